@@ -224,7 +224,7 @@ const coreCommands: readonly ListedCommand[] = [
   {
     name: 'app canary',
     summary: 'route some users to another version of your handlers',
-    load: async () => (await import('./commands/routing/grey.ts')).configureGrey
+    load: async () => (await import('./commands/routing/canary.ts')).configureCanary
   },
   {
     name: 'app request',

@@ -11,7 +11,7 @@ import {
   type PlacedReplica,
   ReplicaOperator
 } from '@ringset/operations/operators/replica-operator.ts'
-import { weakenedByRemoval } from '@ringset/server/services/health/promise-checks.ts'
+import { weakenedByRemoval } from '@ringset/server/services/health/guarantee-checks.ts'
 import type { Command } from 'commander'
 
 type ForcedOptions = ClusterOptions & { readonly force?: true; readonly acceptRisk?: true }

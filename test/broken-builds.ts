@@ -127,8 +127,8 @@ function failedChecks({ report, said }: Drill): string[] {
 
 function row(cells: readonly [string, string, string, string, string]): void {
   const [name, scenario, seed, took, noticed] = cells
-  const figures = `${seed.padStart(4)} ${took.padStart(7)}`
-  console.log(`${name.padEnd(22)} ${scenario.padEnd(28)} ${figures}  ${noticed}`)
+  const stats = `${seed.padStart(4)} ${took.padStart(7)}`
+  console.log(`${name.padEnd(22)} ${scenario.padEnd(28)} ${stats}  ${noticed}`)
 }
 
 /** Whether the drill has the verdict `fail` with one of the seeds, and an expected check fails. */

@@ -11,9 +11,9 @@ import {
 } from '@ringset/operations/cli/terminal.ts'
 import { columnsOf, widthOf, wrap } from '@ringset/operations/cli/wrap.ts'
 import type { ChaosProgress } from '@ringset/verify/chaos/chaos-options.ts'
-import { useText } from '@ringset/verify/chaos/observe/processor-use.ts'
+import { useText } from '@ringset/verify/chaos/observe/cpu-usage.ts'
 import { isFailure } from '@ringset/verify/chaos/report/checks/verdicts.ts'
-import type { ComparedFigure, Comparison } from '@ringset/verify/chaos/report/compare.ts'
+import type { ComparedMetric, Comparison } from '@ringset/verify/chaos/report/compare.ts'
 import { impactCells, impactColumns } from '@ringset/verify/chaos/report/impact.ts'
 import { duration } from '@ringset/verify/chaos/report/page/report-html.ts'
 import type { Percentiles, RecoveryTimes } from '@ringset/verify/chaos/report/recovery.ts'
@@ -276,7 +276,7 @@ function passedOf(runs: readonly { readonly verdict: string }[]): number {
   return runs.filter(({ verdict }) => verdict === 'pass').length
 }
 
-const changeWords: Readonly<Record<ComparedFigure['change'], string>> = {
+const changeWords: Readonly<Record<ComparedMetric['change'], string>> = {
   better: 'better',
   worse: 'worse',
   same: '',

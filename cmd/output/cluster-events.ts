@@ -1,4 +1,7 @@
-import type { ClusterStatus, GroupView } from '@ringset/server/services/control/cluster-status.ts'
+import type {
+  ClusterStatus,
+  RaftGroupView
+} from '@ringset/server/services/control/cluster-status.ts'
 
 /** The differences between two states of a cluster, one sentence each. */
 export function clusterEvents(before: ClusterStatus, after: ClusterStatus): string[] {
@@ -22,7 +25,7 @@ export function clusterEvents(before: ClusterStatus, after: ClusterStatus): stri
   return events
 }
 
-function leaderEvents(name: string, before: GroupView, after: GroupView): string[] {
+function leaderEvents(name: string, before: RaftGroupView, after: RaftGroupView): string[] {
   if (before.leader === after.leader) return []
   return [
     `${name}: leader ${before.leader ?? 'none'} → ${after.leader ?? 'none'} (term ${after.term})`

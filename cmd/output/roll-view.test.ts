@@ -12,8 +12,8 @@ it.each([
     'failures',
     'users were affected:\n  TIMEOUT 2 times'
   ]
-])('the verdict agrees with %j', (figures, effect, verdict) => {
-  const report = rollReport(restarted, { ...unharmed, ...figures })
+])('the verdict agrees with %j', (stats, effect, verdict) => {
+  const report = rollReport(restarted, { ...unharmed, ...stats })
   expect(report.effect).toBe(effect)
   expect(rollLines(report).slice(2).join('\n')).toBe(verdict)
 })

@@ -95,9 +95,9 @@ const noTraffic: Proof = {
   findings: []
 }
 
-export function rollReport(restarted: Restarted, { ok, ...figures } = noTraffic): RollReport {
-  const withoutFailures = figures.longestGapMs < noticedMs ? 'none' : 'delays'
-  return { ...restarted, ...figures, effect: ok ? withoutFailures : 'failures' }
+export function rollReport(restarted: Restarted, { ok, ...stats } = noTraffic): RollReport {
+  const withoutFailures = stats.longestGapMs < noticedMs ? 'none' : 'delays'
+  return { ...restarted, ...stats, effect: ok ? withoutFailures : 'failures' }
 }
 
 export function rollLines(report: RollReport): string[] {

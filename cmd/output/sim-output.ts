@@ -1,6 +1,6 @@
 import { grouped } from '@ringset/core/base/counted.ts'
 import { clean, paint, print } from '@ringset/operations/cli/terminal.ts'
-import type { Mark } from '@ringset/verify/sim/marks.ts'
+import type { CoveragePoint } from '@ringset/verify/sim/coverage-points.ts'
 import { type SimOptions, type SimVerdict, simulate } from '@ringset/verify/sim/simulate.ts'
 
 /** A seed that broke a rule, and the command that reproduces it. */
@@ -19,9 +19,9 @@ export interface SimSummary {
   readonly realSeconds: number
   readonly events: number
   /** Number of runs that reached each rare situation. */
-  readonly marks: Readonly<Partial<Record<Mark, number>>>
+  readonly marks: Readonly<Partial<Record<CoveragePoint, number>>>
   /** The situations that no run reached. */
-  readonly missing: readonly Mark[]
+  readonly missing: readonly CoveragePoint[]
 }
 
 /** Only the last events are shown: the broken rule is at the end. */
@@ -88,7 +88,7 @@ export function printSummary(summary: SimSummary): void {
  * The rare situations that the runs reached, and those that they did not reach and therefore did
  * not test.
  */
-export function printMarks({ marks, missing }: SimSummary): void {
+export function printCoverage({ marks, missing }: SimSummary): void {
   const hit = Object.entries(marks)
   print(`reached ${hit.length} of ${hit.length + missing.length} rare situations:`)
   for (const [mark, times] of hit) print(`  ${grouped(times).padStart(9)}  ${mark}`)

@@ -12,10 +12,10 @@ import { columnsOf, wrapLines } from '@ringset/operations/cli/wrap.ts'
 import { slotsText } from '@ringset/operations/operators/slot-list.ts'
 import {
   type ClusterStatus,
-  type GroupView,
   type NodeView,
   nodeVersions,
   openUpgrade,
+  type RaftGroupView,
   type SetView
 } from '@ringset/server/services/control/cluster-status.ts'
 import type {
@@ -24,7 +24,7 @@ import type {
   SinkView
 } from '@ringset/server/services/control/service-views.ts'
 import type { Health } from '@ringset/server/services/health/health.ts'
-import { busiestFigureLines, runningText } from './handlers/handler-lines.ts'
+import { busiestStatsLines, runningText } from './handlers/handler-lines.ts'
 import type { Picture, SetRates } from './rates.ts'
 
 /** Below this width, the view with rates omits the columns that change rarely. */
@@ -54,7 +54,7 @@ export function statusLines(picture: Picture, withRates: boolean): string[] {
     ...(status.sinks.length > 0 ? ['', ...sinkLines(status.sinks)] : []),
     ...(status.relays ? ['', ...relayLines(status.relays)] : []),
     ...(status.handlers ? ['', ...handlerLines(status.handlers)] : []),
-    ...(status.handlerFigures ? ['', ...busiestFigureLines(status.handlerFigures)] : []),
+    ...(status.handlerFigures ? ['', ...busiestStatsLines(status.handlerFigures)] : []),
     '',
     ...nodeLines(picture, shown)
   ]
@@ -255,7 +255,7 @@ function leaderText({ state, router, isAway }: SetView): string {
 }
 
 /** The replica whose data is read. The other replicas of a lost set are no longer used. */
-function survivorText({ replicas }: GroupView): string {
+function survivorText({ replicas }: RaftGroupView): string {
   const texts = replicas.map(({ id, role }) => {
     if (role === 'unreachable') return paint(`${id}:down`, 'red')
     return role === 'removed' ? paint(`${id}:removed`, 'yellow') : `${id}:read`
@@ -264,7 +264,7 @@ function survivorText({ replicas }: GroupView): string {
 }
 
 /** The lag of each replica behind the commit index of its leader. */
-function replicasText({ replicas, commit, joint }: GroupView): string {
+function replicasText({ replicas, commit, joint }: RaftGroupView): string {
   const texts = replicas.map(({ id, role, match, isolated }) => {
     if (role === 'unreachable') return paint(`${id}:down`, 'red')
     if (isolated) return paint(`${id}:isolated`, 'red')

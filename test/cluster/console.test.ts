@@ -170,14 +170,14 @@ describe('the console with sign-in', () => {
     const group = test.logicClient().group('team')
     await group.create({ members: ['bob', 'carl'] })
     const { code } = await group.invite()
-    const rights = {
+    const permissions = {
       name: 'orders',
       scopes: ['tokens'],
       tenant: '',
       expiresAtMs: 0,
       callsPerSecond: 0
     }
-    const { key } = await new KeyOperator(test.cluster.control).create(rights)
+    const { key } = await new KeyOperator(test.cluster.control).create(permissions)
     await shown('keys').toMatchObject([{ name: 'orders' }])
     await shown('user?name=bob').toMatchObject({
       set: 's1',

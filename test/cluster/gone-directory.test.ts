@@ -26,7 +26,7 @@ it('a single server whose database is deleted stops, and loses no acknowledged m
   await expect.poll(() => test.logs(['n1']), { timeout: 30_000 }).toContain('error DATA_GONE')
   await logic.close()
   expect(await writing).toBe('refused')
-  await expect.poll(() => test.cluster.endedByThemselves(), { timeout: 30_000 }).toHaveLength(1)
+  await expect.poll(() => test.cluster.exitedUnexpectedly(), { timeout: 30_000 }).toHaveLength(1)
   await expect(test.cluster.startNode('n1')).rejects.toThrow('DATA_GONE')
 
   const rescued = at(readdirSync(folder).find(name => name.startsWith('db.rescued'))!)

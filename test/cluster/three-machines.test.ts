@@ -39,7 +39,7 @@ it('three-machines.yaml survives a machine and a drain, and then spreads its lea
   const zones = new ZoneOperator(control)
   await expect(zones.drain('mars')).rejects.toMatchObject({ code: 'ZONE_UNKNOWN' })
   const sample = await control.sample()
-  const obstaclesWith = (cpuShare: number, limit: number): readonly string[] => {
+  const blockersWith = (cpuShare: number, limit: number): readonly string[] => {
     const nodes = sample.nodes.map(({ id, status, error }) => {
       const metrics = { ...status!.metrics, transfer_connections_limit: limit }
       return { id, error, controlAddress: `${id}:7011`, status: { ...status!, metrics } }
@@ -47,8 +47,8 @@ it('three-machines.yaml survives a machine and a drain, and then spreads its lea
     const shares = new Map(nodes.map(({ id }) => [id, cpuShare]))
     return planDrain({ ...sample, nodes }, 'machine-1', shares).obstacles
   }
-  expect(obstaclesWith(0.5, 10)).toEqual([])
-  expect(obstaclesWith(0.7, 0).join()).toMatch(/set s1: it has 1 connection.*about 105 %/)
+  expect(blockersWith(0.5, 10)).toEqual([])
+  expect(blockersWith(0.7, 0).join()).toMatch(/set s1: it has 1 connection.*about 105 %/)
 
   const { nodes } = await cluster.status()
   const { transfers } = (await cluster.status()).sets[0]!

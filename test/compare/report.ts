@@ -11,7 +11,7 @@ export interface Row extends Pick<Contender, 'name' | 'guarantee'> {
 
 type Column = readonly [title: string, phase: 'steady' | 'saturated', figure: keyof PhaseResult]
 
-const figures = [
+const stats = [
   ['p50, ms', 'p50Ms'],
   ['p99, ms', 'p99Ms'],
   ['p99.9, ms', 'p999Ms'],
@@ -27,7 +27,7 @@ const otherPercentMax = 25
 /** The result as Markdown: a table for each phase, the conditions, and the README's summary. */
 export function report(rows: readonly Row[], load: Load): string {
   const columnsOf = (phase: Column[1]) =>
-    figures.map(([title, figure]): Column => [title, phase, figure])
+    stats.map(([title, figure]): Column => [title, phase, figure])
   const throughput: Column = ['messages/s', 'saturated', 'perSecond']
   const summary: Column[] = [
     ['saturated: messages/s', 'saturated', 'perSecond'],

@@ -6,7 +6,7 @@ import { pathToFileURL } from 'node:url'
 import type { connect } from '@ringset/sdk/client'
 import { startLayout } from '@ringset/verify/bench/bench-cluster.ts'
 import { gatewayAddresses } from '@ringset/verify/traffic/addresses.ts'
-import { closeAll, lastingToken } from '@ringset/verify/traffic/driver.ts'
+import { closeAll, longLivedToken } from '@ringset/verify/traffic/driver.ts'
 import { type Contender, type Service, userName } from './contender.ts'
 import type { Sandbox } from './sandbox.ts'
 
@@ -59,7 +59,7 @@ async function start(program: string, sandbox: Sandbox): Promise<Service> {
     pids: (await statuses()).map(({ pid }) => pid),
     async connect(user, onMessage) {
       const uid = userName(user)
-      const client = await sdk.connect({ uid, token: lastingToken(secret, uid), addresses })
+      const client = await sdk.connect({ uid, token: longLivedToken(secret, uid), addresses })
       clients.push(client)
       client.on('message', message => {
         if (message.from !== uid) onMessage(message.text ?? '')

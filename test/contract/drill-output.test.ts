@@ -46,8 +46,8 @@ it('excuses a long wait only by an outage of the set, or by a saturated machine'
   )
   const faults = [{ ...lasting, nodes: ['s1-a', 's1-b'] }]
   expect(textOf({ samples, faults })).toMatch(/^holds: Users who.*time: pass/ms)
-  const processorsDuring = () => ({ count: 2, busyShare: 1, waitShare: 0.9 })
-  expect(textOf({ samples, processorsDuring })).toMatch(/^undecided: Users.*time: inconclusive/ms)
+  const cpuUsageDuring = () => ({ count: 2, busyShare: 1, waitShare: 0.9 })
+  expect(textOf({ samples, cpuUsageDuring })).toMatch(/^undecided: Users.*time: inconclusive/ms)
 })
 
 it('claims liveness only for the faults and requests that could have violated it', () => {

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { RingsetError } from '@ringset/core/base/errors.ts'
 import { noMetrics, silentLog } from '@ringset/core/base/ports.ts'
-import type { GroupStore } from '@ringset/core/raft'
+import type { ReplicaStore } from '@ringset/core/raft'
 import { type Database, openDatabase } from '@ringset/server/storage'
 import type { DatabaseOptions } from '../../src/server/storage/database.ts'
 import type { StoreHarness } from './store-contract.ts'
@@ -62,7 +62,7 @@ export class LevelHarness implements StoreHarness {
     return this
   }
 
-  group(name: string): Promise<GroupStore> {
+  group(name: string): Promise<ReplicaStore> {
     return this.#database!.group(name)
   }
 

@@ -1,8 +1,8 @@
 import { readdirSync, readFileSync, rmSync, statSync, truncateSync } from 'node:fs'
 import { join } from 'node:path'
-import type { GroupWrite } from '@ringset/core/raft'
+import type { ReplicaWrite } from '@ringset/core/raft'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { GroupKeys } from '../../src/server/storage/keys.ts'
+import { RaftGroupKeys } from '../../src/server/storage/keys.ts'
 import { createLevel } from '../../src/server/storage/level.ts'
 import { sample } from '../support/sample.ts'
 import { flipBit, judge, newestLog, work, zeroPage } from './level-damage.ts'
@@ -126,7 +126,7 @@ describe('a damaged write-ahead log', () => {
     const count = 1000
     const log = Array.from({ length: count }, (_, i) => workloadEntry('set-1', i + 1))
     const hardState = workloadHardState(count, 0)
-    const write = (it: GroupWrite): Promise<unknown> =>
+    const write = (it: ReplicaWrite): Promise<unknown> =>
       runAsync(done => store.write(it, () => done(true)))
     await write({ hardState, entries: log, sync: true })
     const rowsFrom = statSync(newestLog(directory)).size
@@ -155,7 +155,7 @@ describe('a damaged write-ahead log', () => {
     await runAsync(done => store.write({ entries: log, sync: true }, () => done(true)))
     await database.close()
     const level = createLevel(join(directory, 'level'))
-    await level.del(new GroupKeys('set-1').log(end + 1), { sync: true })
+    await level.del(new RaftGroupKeys('set-1').log(end + 1), { sync: true })
     await level.close()
     database = await openAt(directory)
     const damaged = await database.group('set-1')

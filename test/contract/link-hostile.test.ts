@@ -324,8 +324,8 @@ describe('a listener that is not of the cluster', () => {
   })
 })
 
-describe('a guest', () => {
-  const guest: Claims = {
+describe('an untrusted peer', () => {
+  const untrusted: Claims = {
     purpose: 'logic-client',
     endpoints: [
       { index: 0, id: 'router/s/2' },
@@ -335,8 +335,8 @@ describe('a guest', () => {
 
   it('gets a name of its own, whatever it calls itself, and can be answered', async () => {
     const under = await start()
-    const raw = await enter(under, guest)
-    const twin = await enter(under, guest)
+    const raw = await enter(under, untrusted)
+    const twin = await enter(under, untrusted)
     raw.write(frameOf(request(1), { to: 0, from: 4 }))
     twin.write(frameOf(request(2), { to: 0, from: 4 }))
     await until('heard', () => under.received.length === 2)
@@ -362,7 +362,7 @@ describe('a guest', () => {
   it('does not push a node of the same name aside', async () => {
     const under = await start()
     const node = await enter(under, { nodeId: 'n', bootId: 5 })
-    await enter(under, { ...guest, nodeId: 'n', bootId: 6 })
+    await enter(under, { ...untrusted, nodeId: 'n', bootId: 6 })
     node.write(frameOf(request(1), { to: 0, from: 0 }))
     await until('the node is heard', () => under.received.length === 1)
     expect(under.peers).not.toContain('logic/raw refused')
@@ -370,7 +370,7 @@ describe('a guest', () => {
 
   it('may not send what only the cluster may', async () => {
     const under = await start()
-    const raw = await enter(under, guest)
+    const raw = await enter(under, untrusted)
     const forbidden = [
       packet('RAFT', { data: Buffer.alloc(1) }, { bootId: 5, sequence: 1 }),
       packet('CHANNEL_OK', { position: 1 }, { bootId: 5, sequence: 2 }),
@@ -385,7 +385,7 @@ describe('a guest', () => {
 
   it('cannot plant a table, and is forgotten when it leaves', async () => {
     const under = await start({ table: fakeTable(4, 'own') })
-    const raw = await enter(under, guest)
+    const raw = await enter(under, untrusted)
     const at = { to: 0, from: 0, epoch: 99, clusterTag: 7, table: fakeTable(99, 'mine') }
     raw.write(frameOf(request(1), at))
     await until('heard', () => under.received.length === 1)

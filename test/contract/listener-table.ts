@@ -23,7 +23,7 @@ import { forEachCall } from '../../src/server/services/control/control-source.ts
 import { Budgets } from '../../src/server/services/foundation/budgets/budgets.ts'
 import { certificateFiles } from '../support/certificates.ts'
 import { startListener } from '../support/client-listener-harness.ts'
-import { sightWith } from '../support/control-messages.ts'
+import { observationWith } from '../support/control-messages.ts'
 import { testCredential } from '../support/credentials.ts'
 import { EntryHarness } from '../support/entry-harness.ts'
 import { startMqttListener } from '../support/mqtt.ts'
@@ -276,7 +276,7 @@ const controlPort: Listener = {
   source: 'src/server/services/control/control-server.ts',
   start: async () => {
     const calls = forEachCall(() => () => Promise.reject(new Error('refused')))
-    const source = { ...calls, sight: () => sightWith({}) } as ControlSource
+    const source = { ...calls, sight: () => observationWith({}) } as ControlSource
     const credential = constant(await testCredential('node', 'n1'))
     return startControlServer({ host: '127.0.0.1', port: 0, credential, source, log: silentLog })
   },
@@ -304,8 +304,14 @@ function apiPort(protocol: 'http' | 'grpc' | 'grpc with TLS'): Listener {
     name: `server API (${protocol})`,
     source: `src/server/services/api/${protocol === 'http' ? 'api' : 'grpc-transport'}.ts`,
     start: async () => {
-      const rights = { name: 'test', scopes: [], tenant: '', expiresAtMs: 0, callsPerSecond: 1e6 }
-      const table = { tenants: [], apiKeys: [{ ...rights, hash: hashOfApiKey('rsk_test') }] }
+      const permissions = {
+        name: 'test',
+        scopes: [],
+        tenant: '',
+        expiresAtMs: 0,
+        callsPerSecond: 1e6
+      }
+      const table = { tenants: [], apiKeys: [{ ...permissions, hash: hashOfApiKey('rsk_test') }] }
       const timeouts = { requestMs: timeoutMs, idleMs: timeoutMs, responseMs: timeoutMs }
       const isSecure = protocol === 'grpc with TLS'
       const clock = { nowMs: () => performance.now(), wallMs: Date.now }

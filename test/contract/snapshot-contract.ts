@@ -1,7 +1,7 @@
 import type {
-  GroupStore,
-  GroupWrite,
   HardState,
+  ReplicaStore,
+  ReplicaWrite,
   SnapshotMeta,
   SnapshotSource
 } from '@ringset/core/raft'
@@ -15,14 +15,14 @@ const hardState: HardState = { term: 3, vote: 2, commit: 0 }
 export function describeSnapshots(name: string, open: () => Promise<StoreHarness>): void {
   describe(`a snapshot of ${name}`, () => {
     let harness: StoreHarness
-    let store: GroupStore
+    let store: ReplicaStore
     beforeEach(async () => {
       harness = await open()
       store = await harness.group('set-1')
     })
     afterEach(() => harness.dispose())
 
-    const write = (it: GroupWrite): Promise<void> => writeAll(harness, store, it)
+    const write = (it: ReplicaWrite): Promise<void> => writeAll(harness, store, it)
     const reopen = async (): Promise<void> => {
       await harness.reopen()
       store = await harness.group('set-1')
@@ -122,7 +122,7 @@ export function describeSnapshots(name: string, open: () => Promise<StoreHarness
       expect(target.getState('old')).toBeDefined()
       const newHard = { term: 4, vote: 0, commit: 20 }
       await harness.run<void>(done => target.finishInstall(newHard, () => done()))
-      const check = (it: GroupStore): void => {
+      const check = (it: ReplicaStore): void => {
         expect(it.getState('old')).toBeUndefined()
         expect(String(it.getState('key-00001'))).toBe('value 1 .')
         expect(String(it.getState('key-00299'))).toBe(`value 299 ${'.'.repeat(49)}`)

@@ -1,8 +1,8 @@
 import type {
-  GroupStore,
-  GroupWrite,
   HardState,
   LogEntry,
+  ReplicaStore,
+  ReplicaWrite,
   SnapshotSource
 } from '@ringset/core/raft'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
@@ -11,7 +11,7 @@ import { members } from './store-workload.ts'
 /** One process's storage, opened; closed and opened again at will. */
 export interface StoreHarness {
   /** A store of the process as it is open now. */
-  group(name: string): Promise<GroupStore>
+  group(name: string): Promise<ReplicaStore>
   /** Starts an operation and waits for its callback, driving the disk if it has to be driven. */
   run<T>(start: (done: (value: T) => void) => void): Promise<T>
   /** Shuts down gracefully and opens again. */
@@ -41,17 +41,17 @@ export function rows(
 
 export async function writeAll(
   harness: Pick<StoreHarness, 'run'>,
-  store: GroupStore,
-  write: GroupWrite
+  store: ReplicaStore,
+  write: ReplicaWrite
 ): Promise<void> {
   await harness.run<void>(done => store.write(write, () => done()))
 }
 
 /** Log, rows, compaction and completion of a store. */
 export function describeStore(name: string, open: () => Promise<StoreHarness>): void {
-  describe(`${name} as a GroupStore`, () => {
+  describe(`${name} as a ReplicaStore`, () => {
     let harness: StoreHarness
-    let store: GroupStore
+    let store: ReplicaStore
 
     beforeEach(async () => {
       harness = await open()
@@ -59,7 +59,7 @@ export function describeStore(name: string, open: () => Promise<StoreHarness>): 
     })
     afterEach(() => harness.dispose())
 
-    const write = (it: GroupWrite): Promise<void> => writeAll(harness, store, it)
+    const write = (it: ReplicaWrite): Promise<void> => writeAll(harness, store, it)
     const reopen = async (): Promise<void> => {
       await harness.reopen()
       store = await harness.group('set-1')

@@ -1,4 +1,4 @@
-import type { GroupStore, GroupWrite, HardState, LogEntry } from '@ringset/core/raft'
+import type { HardState, LogEntry, ReplicaStore, ReplicaWrite } from '@ringset/core/raft'
 import { expect } from 'vitest'
 
 export type ModelOperation =
@@ -16,7 +16,7 @@ export class ModelStore {
   #compacted = 0
 
   /** Turns an operation into a write that is legal now, and follows it. */
-  next(operation: ModelOperation): GroupWrite | undefined {
+  next(operation: ModelOperation): ReplicaWrite | undefined {
     if (operation.do === 'append') return this.#append(operation)
     if (operation.do === 'truncate') {
       const truncateFrom = Math.max(this.#applied + 1, this.#log.length + 1 - operation.back)
@@ -31,7 +31,7 @@ export class ModelStore {
   }
 
   /** @param settled all writes are done. */
-  check(store: GroupStore, settled: boolean): void {
+  check(store: ReplicaStore, settled: boolean): void {
     const first = store.firstIndex()
     expect(first).toBeLessThanOrEqual(this.#compacted + 1)
     expect(store.lastIndex()).toBe(this.#log.length)
@@ -44,14 +44,14 @@ export class ModelStore {
     }
   }
 
-  checkRecovered(store: GroupStore): void {
+  checkRecovered(store: ReplicaStore): void {
     const { recovered } = store
     expect(recovered.quarantine).toBeUndefined()
     expect(recovered.applied).toBe(this.#applied)
     if (this.#log.length > 0) expect(recovered.hardState.term).toBe(this.#hardState.term)
   }
 
-  #append(operation: { count: number; bytes: number; newTerm: boolean }): GroupWrite {
+  #append(operation: { count: number; bytes: number; newTerm: boolean }): ReplicaWrite {
     if (operation.newTerm) {
       this.#hardState = { ...this.#hardState, term: this.#hardState.term + 1 }
     }
@@ -65,7 +65,7 @@ export class ModelStore {
     return { hardState: this.#hardState, entries: added, sync: true }
   }
 
-  #apply(operation: { count: number; key: number; delete: boolean }): GroupWrite {
+  #apply(operation: { count: number; key: number; delete: boolean }): ReplicaWrite {
     this.#applied = Math.min(this.#log.length, this.#applied + operation.count)
     const key = `row ${operation.key}`
     const value = operation.delete ? undefined : Buffer.from(`as of ${this.#applied}`)

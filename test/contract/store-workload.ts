@@ -1,4 +1,4 @@
-import type { GroupStore, HardState, LogEntry, Membership } from '@ringset/core/raft'
+import type { HardState, LogEntry, Membership, ReplicaStore } from '@ringset/core/raft'
 import type { Database } from '@ringset/server/storage'
 
 export function runAsync<T>(start: (done: (value: T) => void) => void): Promise<T> {
@@ -32,7 +32,7 @@ function workloadRow(row: number, applied: number): string | undefined {
  * on where the stores are.
  */
 export class Workload {
-  readonly #stores: { readonly name: string; readonly store: GroupStore; applied: number }[] = []
+  readonly #stores: { readonly name: string; readonly store: ReplicaStore; applied: number }[] = []
   readonly #keep: number
 
   /** @param keep entries that compaction leaves. */
@@ -69,7 +69,7 @@ export class Workload {
     return this.#stores.map(group => group.store.lastIndex())
   }
 
-  #apply(group: { store: GroupStore; applied: number }): void {
+  #apply(group: { store: ReplicaStore; applied: number }): void {
     const applied = group.store.lastIndex() - 2
     const rows = new Map<string, Buffer>()
     for (let index = group.applied + 1; index <= applied; index++) {
@@ -90,7 +90,7 @@ function sameEntry(a: LogEntry, b: LogEntry): boolean {
  * Whatever is there must be true: rows stand for the applied index, entries are those that were
  * written. Says what is not.
  */
-export function liesOf(name: string, store: GroupStore): string[] {
+export function liesOf(name: string, store: ReplicaStore): string[] {
   const { applied, hardState } = store.recovered
   const first = store.firstIndex()
   const last = store.lastIndex()

@@ -29,7 +29,7 @@ import {
   finishEntry,
   writeCommand
 } from '../../src/core/roles/router/state/commands.ts'
-import { setAsideKey } from '../../src/core/roles/router/state/fence/resumption-state.ts'
+import { divergedKey } from '../../src/core/roles/router/state/fence/resumption-state.ts'
 import { blockItems } from '../../src/core/roles/router/state/journal/journal-rows.ts'
 import type { SlotStep } from '../../src/core/roles/router/state/ownership.ts'
 import { emptyState } from '../../src/core/roles/router/state/sessions/session-state.ts'
@@ -83,10 +83,10 @@ function amendment(clientMsgId: number, kind: keyof typeof messageKinds, text: s
   const header = { ...plainHeader, kind: messageKinds[kind], target: 2, withheld: kind === 'pin' }
   const content = { type: 0, header, body: Buffer.from(text) }
   const payload = { session, uid: 'ann', deviceId: 'phone', clientMsgId, ...content }
-  const rights = { isBackEnd: true, blocksPeer: false, editWindowMs: 60_000 }
+  const permissions = { isBackEnd: true, blocksPeer: false, editWindowMs: 60_000 }
   return [
     'append',
-    writer => writeAppend(writer, home.slot, home.slotEpoch, routing, payload, rights)
+    writer => writeAppend(writer, home.slot, home.slotEpoch, routing, payload, permissions)
   ]
 }
 
@@ -343,8 +343,8 @@ routerScript.push([
     const payload = { session, uid: 'ann', deviceId: 'tablet', clientMsgId: 1, ...content }
     const target = decodeMessage(stored(2, 'ann'))
     const archived = { asOf: 40, target, edits: [9], effect: 'changes' as const }
-    const rights = { isBackEnd: false, blocksPeer: false, editWindowMs: 0, archived }
-    writeAppend(writer, home.slot, home.slotEpoch, routing, payload, rights)
+    const permissions = { isBackEnd: false, blocksPeer: false, editWindowMs: 0, archived }
+    writeAppend(writer, home.slot, home.slotEpoch, routing, payload, permissions)
   }
 ])
 routerScript.push(
@@ -639,7 +639,7 @@ routerScript.push(
   step('dropDiverged', { ...resumed, forkMsgid: 3, limit: 2 }),
   step('dropMessages', { limit: 2 }),
   step('appendSetAside', {
-    items: [{ key: setAsideKey(resumed.session, message(3, 'gus')), targetSets: ['s2'] }]
+    items: [{ key: divergedKey(resumed.session, message(3, 'gus')), targetSets: ['s2'] }]
   }),
   slotStep('imported', resumed.move, 0, resumed.slot),
   step('resumed', {}),
@@ -690,14 +690,19 @@ routerScript.push(
         type: 2,
         body: Buffer.from('hi')
       }
-      const rights = { isBackEnd: false, blocksPeer: false, editWindowMs: 0, statesLifetime: true }
+      const permissions = {
+        isBackEnd: false,
+        blocksPeer: false,
+        editWindowMs: 0,
+        statesLifetime: true
+      }
       writeAppend(
         writer,
         timed.slot,
         timed.slotEpoch,
         { localMembers: 3, targetSets: [] },
         payload,
-        rights
+        permissions
       )
     }
   ]
@@ -757,8 +762,8 @@ const appendKeyed = (key: number): Step => [
   writer => {
     const content = { clientMsgId: 2 ** 52 + key, type: 0, body: Buffer.from('hello') }
     const payload = { session: notes, uid: unseen, deviceId: 'shop', ...content }
-    const rights = { isBackEnd: true, blocksPeer: false, editWindowMs: 0, keysMax: 300 }
-    writeAppend(writer, ofRevoked.slot, ofRevoked.slotEpoch, routing, payload, rights)
+    const permissions = { isBackEnd: true, blocksPeer: false, editWindowMs: 0, keysMax: 300 }
+    writeAppend(writer, ofRevoked.slot, ofRevoked.slotEpoch, routing, payload, permissions)
   }
 ]
 routerScript.push(appendKeyed(7), appendKeyed(5))
@@ -811,13 +816,16 @@ const arbiterScript: readonly ArbiterCommand[] = [
   ...(['add', 'drain', 'clean', 'remove'] as const).map(
     step => ({ type: 'set', change: { step, ...newSet, routers } }) satisfies ArbiterCommand
   ),
-  { type: 'order', order: { type: 'pin', match: 'uid', value: 'ann', setId: 's2' } },
-  { type: 'order', order: { type: 'unpin', match: 'uid', value: 'ann' } },
+  { type: 'routing', request: { type: 'pin', match: 'uid', value: 'ann', setId: 's2' } },
+  { type: 'routing', request: { type: 'unpin', match: 'uid', value: 'ann' } },
   {
-    type: 'order',
-    order: { type: 'grey', rule: { version: '2.0.0', percent: 5, uids: ['ann'], prefixes: ['b'] } }
+    type: 'routing',
+    request: {
+      type: 'setCanary',
+      rule: { version: '2.0.0', percent: 5, uids: ['ann'], prefixes: ['b'] }
+    }
   },
-  { type: 'order', order: { type: 'ungrey', version: '2.0.0' } },
+  { type: 'routing', request: { type: 'removeCanary', version: '2.0.0' } },
   { type: 'set', change: { step: 'lose', ...newSet, setId: 's2', routers } },
   { type: 'level', level: tableLevels['1.1.0'] },
   {
@@ -864,10 +872,10 @@ const arbiterScript: readonly ArbiterCommand[] = [
   { type: 'keyScopes', hash: 'ab'.repeat(32), scopes: ['tokens'] },
   { type: 'level', level: 5 },
   { type: 'zone', change: { step: 'drain', drained: { zone: 'east', nodes: ['n1'] } } },
-  { type: 'order', order: { type: 'addTenant', id: 'acme', prefix: 'acme-' } },
-  { type: 'order', order: { type: 'settleSplit', prefix: 'acme-', changedEpoch: 1_000_027 } },
-  { type: 'order', order: { type: 'placeTenant', tenant: 'acme', ...inFirstSet } },
-  { type: 'order', order: { type: 'removeTenant', id: 'acme' } },
+  { type: 'routing', request: { type: 'addTenant', id: 'acme', prefix: 'acme-' } },
+  { type: 'routing', request: { type: 'settleSplit', prefix: 'acme-', changedEpoch: 1_000_027 } },
+  { type: 'routing', request: { type: 'placeTenant', tenant: 'acme', ...inFirstSet } },
+  { type: 'routing', request: { type: 'removeTenant', id: 'acme' } },
   { type: 'level', level: 7 },
   { type: 'mark', setId: 's1', mark },
   { type: 'stable', changes: [{ tenant: '', name: 'orders.get', from: '', to: '1.0' }] },
@@ -875,10 +883,10 @@ const arbiterScript: readonly ArbiterCommand[] = [
   { type: 'endMoves', moves: ofSecondSet.map(slot => ({ slot, epoch: 1_000_033 })), done: true },
   { type: 'takeOverAt', atMs: 3_000 },
   { type: 'level', level: 8 },
-  { type: 'resume', order: [{ setId: 's1', replicaId: 2, bootId: 77, index: 2e9, slots: [] }] },
-  { type: 'access', order: { type: 'close', sets: ['s1'], sinceMs: 2_000 }, atMs: 4_000 },
-  { type: 'access', order: { type: 'open', epoch: 1_000_038, voidsSignIns: true }, atMs: 5_000 },
-  { type: 'access', order: { type: 'signOut', tenant: undefined }, atMs: 6_000 },
+  { type: 'resume', request: [{ setId: 's1', replicaId: 2, bootId: 77, index: 2e9, slots: [] }] },
+  { type: 'access', request: { type: 'close', sets: ['s1'], sinceMs: 2_000 }, atMs: 4_000 },
+  { type: 'access', request: { type: 'open', epoch: 1_000_038, voidsSignIns: true }, atMs: 5_000 },
+  { type: 'access', request: { type: 'signOut', tenant: undefined }, atMs: 6_000 },
   { type: 'reject', version: '2.0', services: ['orders'] },
   { type: 'logRevocations', logged: { atMs: 7_000, records: ['{}'] } },
   { type: 'copyRevocations', logged: { atMs: 8e9, records: ['[]'] } },

@@ -23,7 +23,7 @@ import { macOf } from '../../src/server/node/table-cache.ts'
 import { releaseConfig, releaseFolder } from '../releases/release-cluster.ts'
 import { replayGroup } from '../releases/stored-kinds.ts'
 import { ArbiterNode } from '../support/arbiter-node.ts'
-import { FakeGroup } from '../support/fake-replica.ts'
+import { FakeRaftGroup } from '../support/fake-replica.ts'
 import { MapRows } from '../support/map-rows.ts'
 import { sampleTable } from '../support/sample-table.ts'
 
@@ -109,7 +109,7 @@ it('a new arbiter creates the table of an upgraded cluster from its whole log', 
 })
 
 it('an arbiter withholds an older table from its node until it leads', () => {
-  const group = new FakeGroup()
+  const group = new FakeRaftGroup()
   const writer = group.join(2, new ArbiterMachine(), () => {})
   const node = new ArbiterNode(group, 1)
   group.lead(2)

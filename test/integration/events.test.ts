@@ -9,7 +9,7 @@ import { sinksOf } from '../../src/server/config/schema/events-schema.ts'
 import { Archive } from '../../src/server/services/adapters/archive/archive.ts'
 import { CommandLine } from '../support/command-line.ts'
 import { eventually } from '../support/eventually.ts'
-import { startReceivers, withoutRepeats } from '../support/receivers.ts'
+import { startReceivers, withoutDuplicates } from '../support/receivers.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 
 const withinMs = 30_000
@@ -45,7 +45,7 @@ describe('the sinks of a cluster', () => {
       )
     })
   const inConversation = (events: readonly PublicEvent[], conversation: string) =>
-    withoutRepeats(events).filter(({ data }) => data.conversation === conversation)
+    withoutDuplicates(events).filter(({ data }) => data.conversation === conversation)
   const archived = (conversation: string) =>
     receivers.postgres.query<{ text: string | null; withheld: boolean; encoded: Buffer }>(
       'SELECT * FROM ringset.messages WHERE conversation = $1 ORDER BY msgid',

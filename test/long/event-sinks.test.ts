@@ -4,7 +4,7 @@ import type { PublicEvent } from '@ringset/server/services/foundation/events/eve
 import { expect, it, onTestFinished } from 'vitest'
 import { CommandLine } from '../support/command-line.ts'
 import { eventually } from '../support/eventually.ts'
-import { startReceivers, withoutRepeats } from '../support/receivers.ts'
+import { startReceivers, withoutDuplicates } from '../support/receivers.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 
 const withinMs = 90_000
@@ -67,7 +67,7 @@ it('all receivers get every message in order, whatever is killed', async () => {
   const check = (events: readonly PublicEvent[]): void => {
     const latest = new Map<unknown, number>()
     const texts = new Map<string, unknown>()
-    for (const { data } of withoutRepeats(events)) {
+    for (const { data } of withoutDuplicates(events)) {
       expect(data.msgid).toBe((latest.get(data.conversation) ?? 0) + 1)
       latest.set(data.conversation, data.msgid as number)
       if (data.text !== undefined) texts.set(`${data.conversation} ${data.msgid}`, data.text)

@@ -1,5 +1,5 @@
 import { timeUnits } from '@ringset/core/base/units/units.ts'
-import { dayOf } from '@ringset/core/protocol/statistics/set-figures.ts'
+import { dayOf } from '@ringset/core/protocol/statistics/set-stats.ts'
 import { dateOf } from '@ringset/features/statistics/day-records.ts'
 import { consoleSecret, createToken } from '@ringset/net/clients/token.ts'
 import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'

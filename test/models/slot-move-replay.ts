@@ -4,7 +4,7 @@ import { runsOf } from '@ringset/core/protocol/table/runs.ts'
 import type { SlotSpace } from '@ringset/core/protocol/table/slot-of.ts'
 import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import { expect } from 'vitest'
-import { moveOf, withMoves, withMovesEnded } from '../../src/core/roles/arbiter/moves.ts'
+import { moveOf, withMoves, withMovesFinished } from '../../src/core/roles/arbiter/moves.ts'
 import { judgeSet } from '../../src/core/roles/arbiter/sets.ts'
 import { withTenant } from '../../src/core/roles/arbiter/tenants/tenants.ts'
 import { firstStep, lastSteps } from '../../src/core/roles/router/moves/next-step.ts'
@@ -92,8 +92,8 @@ export class SlotMoveReplay {
       begin: () => withMoves(table, slots, setId, epoch),
       lose: () => judgeSet(table, loss, epoch, () => undefined),
       split: () => withTenant(table, tenant, epoch),
-      done: () => withMovesEnded(table, moves, true, epoch),
-      abort: () => withMovesEnded(table, moves, false, epoch)
+      done: () => withMovesFinished(table, moves, true, epoch),
+      abort: () => withMovesFinished(table, moves, false, epoch)
     }
     const changed = changes[kind as keyof typeof changes]()
     if (typeof changed === 'string') return changed

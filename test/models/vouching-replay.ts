@@ -1,6 +1,6 @@
 import { silentLog } from '@ringset/core/base/ports.ts'
 import { Prng } from '@ringset/core/base/prng.ts'
-import type { GroupStore, RaftMessage, StandingRecord } from '@ringset/core/raft'
+import type { RaftMessage, ReplicaStore, StandingRecord } from '@ringset/core/raft'
 import { expect } from 'vitest'
 import { Vouching } from '../../src/core/raft/replica/vouching.ts'
 
@@ -52,7 +52,7 @@ class Machine {
     }
     this.vouching = new Vouching({
       id: this.#id,
-      store: store as unknown as GroupStore,
+      store: store as unknown as ReplicaStore,
       founders: voters,
       membership,
       random: this.#random,

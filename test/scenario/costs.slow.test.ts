@@ -1,4 +1,4 @@
-import type { GroupWrite } from '@ringset/core/raft'
+import type { ReplicaWrite } from '@ringset/core/raft'
 import { expect, it } from 'vitest'
 import type { Variant } from '../../src/verify/sim/tampering.ts'
 import { Trace } from '../../src/verify/sim/trace.ts'
@@ -35,7 +35,7 @@ const budget: Readonly<Record<string, number>> = {
 }
 const otherKind = 0.05
 
-function bytesOf({ entries = [], rows = new Map(), added = new Map() }: GroupWrite): number {
+function bytesOf({ entries = [], rows = new Map(), added = new Map() }: ReplicaWrite): number {
   const ofRows = [...rows, ...added].map(([key, value]) => key.length + (value?.length ?? 0))
   return [...entries.map(({ data }) => data.length), ...ofRows].reduce((a, b) => a + b, 0)
 }
@@ -60,7 +60,7 @@ it('a message stays within its budget of packets, entries, syncs and bytes', () 
     shared: true,
     journal: true,
     tenants: false,
-    processorWait: 0,
+    cpuWait: 0,
     tokenMs: 0
   }
   const load = { users: 25, sendEveryMs: 500, heartbeatMaxMs: 30_000 }

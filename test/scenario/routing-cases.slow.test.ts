@@ -1,6 +1,6 @@
 import { errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
 import { Prng } from '@ringset/core/base/prng.ts'
-import type { Mark } from '@ringset/verify/sim/marks.ts'
+import type { CoveragePoint } from '@ringset/verify/sim/coverage-points.ts'
 import type { SimVerdict } from '@ringset/verify/sim/simulate.ts'
 import { describe, expect, it } from 'vitest'
 import { atArbiter } from '../../src/verify/sim/faults/slot-operations.ts'
@@ -104,7 +104,11 @@ describe('a back end that starts with a table', () => {
           moveSessions(world, bots, 2_000)
           moveSessions(world, bots, 4_000)
         })
-      let missing: Mark[] = ['slot moved', 'table adopted from a client', 'router behind its asker']
+      let missing: CoveragePoint[] = [
+        'slot moved',
+        'table adopted from a client',
+        'router behind its asker'
+      ]
       for (let seed = 1; seed <= 4; seed++) {
         const verdict = hears(seed)
         mustPass(verdict)

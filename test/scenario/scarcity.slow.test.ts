@@ -134,7 +134,7 @@ describe.each(seeds)('on a slow link, seed %d', seed => {
 it.each(seeds)('with a tenth of a core for each node, 26 slots move (seed %d)', seed => {
   const found = measured({ seed, seconds: 90, world: { users: 6 } }, world => {
     at(world, 1_000, () => {
-      for (const { processor } of world.nodes) processor.share = 0.1
+      for (const { cpu } of world.nodes) cpu.share = 0.1
     })
     let slots: number[] = []
     const ownerOf = (slot: number) => world.nodes[0]!.keeper.view().owner(slot)!.setId

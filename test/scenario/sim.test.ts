@@ -1,4 +1,4 @@
-import { Marks } from '@ringset/verify/sim/marks.ts'
+import { Coverage } from '@ringset/verify/sim/coverage-points.ts'
 import { simulate } from '@ringset/verify/sim/simulate.ts'
 import { describe, expect, it } from 'vitest'
 import type { World } from '../../src/verify/sim/world.ts'
@@ -36,7 +36,7 @@ describe('the simulation', () => {
   it('finds nothing wrong in the pinned seeds', () => {
     let acked = 0
     let received = 0
-    const marks = new Marks()
+    const marks = new Coverage()
     const seeds = sample([1, 2, 3, 4, 5, 6, 7, 8, 9], 2)
     for (const seed of seeds) {
       const verdict = simulate({ seed, faultMs })

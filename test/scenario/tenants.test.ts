@@ -30,7 +30,7 @@ function addAndMove(world: World, seed: number, untilMs: number): void {
       const to = pick(random, world.topology.firstSets)
       if (moves.length === 0 && random.below(3) === 0) {
         const id = `t${Buffer.from(name).toString('hex')}`
-        changes.order({ type: 'addTenant', id, prefix: name }, () => {})
+        changes.changeRouting({ type: 'addTenant', id, prefix: name }, () => {})
       } else if (moves.length === 0) {
         for (const one of new Set([slot, slot % slotCount])) {
           if (random.below(3) > 0) changes.move([one], to, () => {})
@@ -68,7 +68,7 @@ describe('tenants that are added while slots move', () => {
         world.kernel.schedule(2_300, () => world.node(survivor!.nodeId).crash('killed', 0))
         repeatedly(world, { fromMs: 2_400, untilMs: 2_900, everyMs: 100 }, () =>
           atArbiter(world, ({ changes }) =>
-            changes.order({ type: 'addTenant', id: 'members', prefix: 'm' }, () => {})
+            changes.changeRouting({ type: 'addTenant', id: 'members', prefix: 'm' }, () => {})
           )
         )
         world.kernel.schedule(3_000, () => {

@@ -4,7 +4,7 @@ import { answer, type Packet, packet } from '@ringset/core/protocol/packets/pack
 import { createTableKeeper } from '@ringset/core/protocol/table/create-table-keeper.ts'
 import { Arbiter } from '@ringset/core/roles/arbiter'
 import { knownProcesses } from '../../src/core/roles/arbiter/processes.ts'
-import { FakeDisk, FakeGroup, type FakeReplica } from './fake-replica.ts'
+import { FakeDisk, FakeRaftGroup, type FakeReplica } from './fake-replica.ts'
 import { FakeRoleEnv } from './fake-role-env.ts'
 
 export const announceMs = 1_000
@@ -32,7 +32,7 @@ export class ArbiterNode {
    */
   observed: (nodeId: string, observer: string) => boolean | undefined = () => false
 
-  constructor(group: FakeGroup, replicaId: number, disk = new FakeDisk(), plan = bootstrap) {
+  constructor(group: FakeRaftGroup, replicaId: number, disk = new FakeDisk(), plan = bootstrap) {
     this.env = new FakeRoleEnv(`arbiter/${replicaId}`)
     this.env.view = () => this.keeper.view()
     this.arbiter = new Arbiter(this.env, {
@@ -119,8 +119,8 @@ export function announcement(change: Partial<PayloadOf<'ANNOUNCE'>>): PayloadOf<
 }
 
 /** The first arbiter of a cluster, as leader and with its first table. */
-export function leading(): { group: FakeGroup; node: ArbiterNode } {
-  const group = new FakeGroup()
+export function leading(): { group: FakeRaftGroup; node: ArbiterNode } {
+  const group = new FakeRaftGroup()
   const node = new ArbiterNode(group, 1)
   group.lead(1)
   node.run(20)

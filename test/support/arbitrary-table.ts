@@ -121,18 +121,20 @@ export function tenantsOf(slotCount: number): fc.Arbitrary<Tenant[]> {
 
 const names = fc.subarray(['alice', 'b'.repeat(128), 'vip-', '用户'])
 
-const rulesOfGrey = fc.subarray(['0.1.0', '0.2.0', '1.0.0-rc.1', 'v'.repeat(32)]).chain(versions =>
-  fc.tuple(
-    ...versions.map(version =>
-      fc.record({
-        version: fc.constant(version),
-        percent: fc.constantFrom(0, 0.01, 5, 33.33, 100),
-        uids: names,
-        prefixes: names
-      })
+const canaryRuleLists = fc
+  .subarray(['0.1.0', '0.2.0', '1.0.0-rc.1', 'v'.repeat(32)])
+  .chain(versions =>
+    fc.tuple(
+      ...versions.map(version =>
+        fc.record({
+          version: fc.constant(version),
+          percent: fc.constantFrom(0, 0.01, 5, 33.33, 100),
+          uids: names,
+          prefixes: names
+        })
+      )
     )
   )
-)
 
 /**
  * Valid tables of all shapes: few and many sets, ordered and scattered slots, with and without
@@ -174,7 +176,7 @@ export const arbitraryTable: fc.Arbitrary<RoutingTable> = fc
             slots.map(([, slotEpoch]) => slotEpoch)
           )
         ),
-      grey: fc.oneof(fc.constant([]), rulesOfGrey),
+      grey: fc.oneof(fc.constant([]), canaryRuleLists),
       sets: fc.tuple(...setIds.map(setAt)),
       arbiters: fc.constantFrom(
         [],

@@ -3,7 +3,10 @@ import {
   WatchResponseSchema
 } from '@ringset/net/rpc/gen/ringset/control/v1/control_pb.ts'
 import { decodePlain, encodePlain } from '@ringset/net/rpc/plain.ts'
-import type { NodeSight, NodeStatus } from '@ringset/server/services/control/control-source.ts'
+import type {
+  NodeObservation,
+  NodeStatus
+} from '@ringset/server/services/control/control-source.ts'
 
 type Part<T> = T extends readonly (infer Item)[]
   ? readonly Part<Item>[]
@@ -15,5 +18,5 @@ type Part<T> = T extends readonly (infer Item)[]
 export const statusWith = (fields: Part<NodeStatus>): NodeStatus =>
   decodePlain(StatusResponseSchema, encodePlain(StatusResponseSchema, fields))
 
-export const sightWith = (fields: Part<NodeSight>): NodeSight =>
+export const observationWith = (fields: Part<NodeObservation>): NodeObservation =>
   decodePlain(WatchResponseSchema, encodePlain(WatchResponseSchema, fields))

@@ -10,7 +10,7 @@ import type { NodeStatus } from '@ringset/server/services/control/control-source
 import { loadCredential } from '@ringset/server/services/pki/pki.ts'
 import type { RoleConfigOf } from '../../src/server/config/schema/schema.ts'
 import { forEachCall } from '../../src/server/services/control/control-source.ts'
-import { sightWith, statusWith } from './control-messages.ts'
+import { observationWith, statusWith } from './control-messages.ts'
 
 /**
  * A process that behaves like a node towards the commands that start and watch it. Replica 1 of
@@ -42,7 +42,7 @@ const server = await startControlServer({
   source: {
     ...forEachCall(() => unsupported),
     status: async () => status(),
-    sight: () => sightWith({ pid: process.pid, epoch: epoch() }),
+    sight: () => observationWith({ pid: process.pid, epoch: epoch() }),
     table: async () => ({ epoch: epoch(), json: JSON.stringify(table(config)) })
   }
 })

@@ -30,7 +30,7 @@ export class FakeDisk {
  * all proposals; each replica applies committed entries in its own `flush`. `lead` changes the
  * leader and drops uncommitted entries.
  */
-export class FakeGroup {
+export class FakeRaftGroup {
   readonly log: LoggedEntry[] = []
   readonly replicas = new Map<number, FakeReplica>()
   committed = 0
@@ -69,7 +69,7 @@ export class FakeGroup {
 
 export class FakeReplica implements ReplicaApi {
   readonly stepped: RaftMessage[] = []
-  readonly #group: FakeGroup
+  readonly #group: FakeRaftGroup
   readonly #id: number
   readonly #machine: StateMachine
   readonly #onLeadership: (leading: boolean) => void
@@ -91,7 +91,7 @@ export class FakeReplica implements ReplicaApi {
   diskBusy = false
 
   constructor(
-    group: FakeGroup,
+    group: FakeRaftGroup,
     id: number,
     machine: StateMachine,
     onLeadership: (leading: boolean) => void,

@@ -26,7 +26,7 @@ export class FakeRoleEnv implements RoleEnv {
   aheadMs = 0
   /** Arguments of `flushIn`. */
   readonly flushesIn: number[] = []
-  /** Result of `processorWait`. */
+  /** Result of `cpuWait`. */
   waitShare = 0
   /** Results of `windowBytes` and `lagMs`. */
   link = { windowBytes: Number.POSITIVE_INFINITY, lagMs: 0 }
@@ -66,7 +66,7 @@ export class FakeRoleEnv implements RoleEnv {
     this.flushesIn.push(delayMs)
   }
 
-  processorWait(): number {
+  cpuWait(): number {
     return this.waitShare
   }
 

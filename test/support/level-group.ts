@@ -5,9 +5,9 @@ import { noMetrics, silentLog } from '@ringset/core/base/ports.ts'
 import { Prng } from '@ringset/core/base/prng.ts'
 import {
   createReplica,
-  type GroupStore,
   type RaftMessage,
   type ReplicaApi,
+  type ReplicaStore,
   type StateMachine
 } from '@ringset/core/raft'
 import { type Database, openDatabase } from '@ringset/server/storage'
@@ -198,7 +198,7 @@ export class LevelGroup {
 }
 
 /** The same store. `waits` contains its pending calls, so that time can stand still for them. */
-function watched(store: GroupStore, waits: Set<unknown>): GroupStore {
+function watched(store: ReplicaStore, waits: Set<unknown>): ReplicaStore {
   const chunks: unknown[] = []
   const wait = <T extends unknown[]>(done: (...args: T) => void): ((...args: T) => void) => {
     const answered = (...args: T): void => {
@@ -212,7 +212,7 @@ function watched(store: GroupStore, waits: Set<unknown>): GroupStore {
   const forgetChunks = (): void => {
     for (const answered of chunks.splice(0)) waits.delete(answered)
   }
-  const changed: Partial<GroupStore> = {
+  const changed: Partial<ReplicaStore> = {
     write: (what, done) => store.write(what, wait(done)),
     readRange: (range, done) => store.readRange(range, wait(done)),
     beginInstall: (meta, snapshotId) => {

@@ -50,7 +50,7 @@ async function measure(proxy: OfficeProxy, polling: PollingMode): Promise<number
     const after = await office.metrics()
     const growth = (name: string) => (after[name] ?? 0) - (before[name] ?? 0)
     const at = (share: number) => latenciesMs[Math.floor(share * latenciesMs.length)]?.toFixed()
-    const figures = [
+    const stats = [
       `${latenciesMs.length} of ${expected} deliveries`,
       `${reconnects} reconnects`,
       `${growth('client_polling_requests_total')} requests`,
@@ -58,7 +58,7 @@ async function measure(proxy: OfficeProxy, polling: PollingMode): Promise<number
       `latency ${at(0.5)} ms (p50) and ${at(0.99)} ms (p99)`,
       `${cpuMs} ms of CPU time`
     ]
-    console.log(`${proxy}, ${polling === 'never' ? 'WebSocket' : 'polling'}: ${figures.join(', ')}`)
+    console.log(`${proxy}, ${polling === 'never' ? 'WebSocket' : 'polling'}: ${stats.join(', ')}`)
     if (latenciesMs.length !== expected || reconnects > 0) process.exitCode = 1
     return cpuMs
   } finally {

@@ -194,15 +194,15 @@ async function measure(node: OneNode, seconds: number | 'alone', only: RegExp): 
     const before = seconds === 'alone' ? undefined : await period(seconds / 2)
     await ask(name)
     const during = await period(seconds === 'alone' ? 5 : seconds)
-    const figures = [`CPU ${during.cpuPercent.toFixed()} %`, `answers ${await ask('')}`]
+    const stats = [`CPU ${during.cpuPercent.toFixed()} %`, `answers ${await ask('')}`]
     for (const kind of before ? (['read', 'send'] as const) : []) {
       const [quietMs, { p50Ms, p99Ms }] = [before![kind].p50Ms, during[kind]]
       const factor = p50Ms / quietMs
       const median = `${quietMs.toFixed(1)} → ${p50Ms.toFixed(1)} ms`
-      figures.unshift(`${kind} ${median} (× ${factor.toFixed(1)}, p99 ${p99Ms.toFixed()} ms)`)
+      stats.unshift(`${kind} ${median} (× ${factor.toFixed(1)}, p99 ${p99Ms.toFixed()} ms)`)
       if (factor > factorMax || during.failed > 0) process.exitCode = 1
     }
-    console.log(`${name}: ${figures.join(', ')}`)
+    console.log(`${name}: ${stats.join(', ')}`)
   }
   child.kill()
 }

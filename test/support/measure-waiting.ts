@@ -102,8 +102,8 @@ try {
   console.log(`${failures} calls have failed meanwhile.`)
   const ratios = usages.map(({ cpuPercent }) => cpuPercent / usages[1]!.cpuPercent)
   for (const [i, { cpuPercent, rssMiB }] of usages.entries()) {
-    const figures = `${cpuPercent.toFixed(2)} % of a core (${ratios[i]!.toFixed(2)} times)`
-    console.log(`${names[i]}: ${figures}, ${rssMiB.toFixed()} MiB`)
+    const stats = `${cpuPercent.toFixed(2)} % of a core (${ratios[i]!.toFixed(2)} times)`
+    console.log(`${names[i]}: ${stats}, ${rssMiB.toFixed()} MiB`)
   }
   if (ratios.at(-1)! > ratioMax || failures > 0) process.exitCode = 1
 } finally {

@@ -280,7 +280,7 @@ export async function startReceivers() {
 }
 
 /** The first delivery of each event. */
-export function withoutRepeats(events: readonly PublicEvent[]): PublicEvent[] {
+export function withoutDuplicates(events: readonly PublicEvent[]): PublicEvent[] {
   const seen = new Set<string>()
   return events.filter(({ id }) => !seen.has(id) && seen.add(id))
 }

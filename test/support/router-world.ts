@@ -17,7 +17,7 @@ import {
 import type { NotificationOptions } from '../../src/core/roles/router/leader/admission.ts'
 import type { RouterLimits } from '../../src/core/roles/router/limits.ts'
 import { slotStates } from '../../src/core/roles/router/state/ownership.ts'
-import { FakeDisk, FakeGroup, type FakeReplica } from './fake-replica.ts'
+import { FakeDisk, FakeRaftGroup, type FakeReplica } from './fake-replica.ts'
 import { FakeRoleEnv, type SentPacket } from './fake-role-env.ts'
 
 export interface WorldNode {
@@ -50,7 +50,7 @@ export interface WorldOptions {
  * no marks.
  */
 export class RouterWorld {
-  readonly groups = new Map<string, FakeGroup>()
+  readonly groups = new Map<string, FakeRaftGroup>()
   readonly nodes = new Map<EndpointId, WorldNode>()
   /** Packets to endpoints that are not routers. */
   outside: WorldPacket[] = []
@@ -68,7 +68,7 @@ export class RouterWorld {
     this.view = view
     this.#options = options
     for (const setId of setIds) {
-      this.groups.set(setId, new FakeGroup())
+      this.groups.set(setId, new FakeRaftGroup())
       for (const replicaId of [1, 2, 3]) this.#add(setId, replicaId)
     }
     // Each new leader asks the leaders of the other sets.

@@ -41,7 +41,7 @@ function mainThreadMs(): number {
   }
 }
 
-export interface LoopFigures {
+export interface LoopStats {
   /** Longest delay of the event loop. */
   readonly maxMs: number
   readonly p99Ms: number
@@ -67,7 +67,7 @@ class LoopMeter {
     this.#beforeMs = nowMs
   }
 
-  stop(): LoopFigures {
+  stop(): LoopStats {
     this.#delay.disable()
     const toMs = (nanoseconds: number): number => nanoseconds / 1e6
     const { max } = this.#delay
@@ -76,7 +76,7 @@ class LoopMeter {
 }
 
 /** The same for an idle loop, whose delays are due to the machine. */
-export async function measureIdleLoop(forMs: number): Promise<LoopFigures> {
+export async function measureIdleLoop(forMs: number): Promise<LoopStats> {
   const meter = new LoopMeter()
   const endMs = performance.now() + forMs
   while (performance.now() < endMs) {
@@ -86,7 +86,7 @@ export async function measureIdleLoop(forMs: number): Promise<LoopFigures> {
   return meter.stop()
 }
 
-export interface StallFigures extends LoopFigures {
+export interface StallStats extends LoopStats {
   readonly rows: number
   /** From the restart of the replica to the last row. */
   readonly tookMs: number
@@ -97,7 +97,7 @@ export interface StallFigures extends LoopFigures {
  * state. It then restarts and receives a snapshot, while the group continues to work. All share the
  * event loop, so its delay is at least that of a single replica.
  */
-export async function measureSnapshotStall(folder: string, rows: number): Promise<StallFigures> {
+export async function measureSnapshotStall(folder: string, rows: number): Promise<StallStats> {
   const group = new LevelGroup(folder, {
     machine: () => new RowMachine(),
     trim: { trailingEntries: 4, trailingBytes: 1 << 20 },
@@ -125,12 +125,12 @@ export async function measureSnapshotStall(folder: string, rows: number): Promis
   while (group.node(away).replica.status().applied < commit) {
     await write((next++ * rowsMeanwhile) % rows, rowsMeanwhile)
   }
-  const figures = meter.stop()
+  const stats = meter.stop()
   const tookMs = performance.now() - startMs
   for (const row of [0, 1, Math.floor(rows / 2), rows - 1]) {
     const value = group.node(away).replica.getRow(keyOf(row))
     if (value?.readUInt32BE() !== row) throw new Error(`row ${row} did not arrive`)
   }
   await group.stop(...group.nodes.keys())
-  return { ...figures, rows, tookMs }
+  return { ...stats, rows, tookMs }
 }

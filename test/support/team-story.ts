@@ -110,7 +110,7 @@ export function teamStory(launch: () => Promise<Browser>): TeamStory {
     })
   step('the first administrator finds a new team, and names it', setUp)
   step('five people join by personal links and a team link', invite)
-  step('they find an open group', findGroup)
+  step('they find an open group', findRaftGroup)
   step('they discuss in a thread while its leader is killed', discuss)
   step('a file is found by its name', findFile)
   step('one is deactivated, and his group passes on', deactivate)
@@ -201,7 +201,7 @@ async function invite(story: TeamStory): Promise<void> {
   await mei.sees('online')
 }
 
-async function findGroup({ people: [bob, ...others] }: TeamStory): Promise<void> {
+async function findRaftGroup({ people: [bob, ...others] }: TeamStory): Promise<void> {
   await createGroup(bob!, 'Design', 'open')
   for (const person of others) {
     await person.choose('Browse groups')

@@ -4,7 +4,7 @@ import { slotsText } from '@ringset/operations/operators/slot-list.ts'
 import type { ArbiterRecoveryPlan } from '@ringset/operations/recovery/arbiter-recovery.ts'
 import { isDamaged } from '@ringset/operations/recovery/diagnosis.ts'
 import type { RepairPlan } from '@ringset/operations/recovery/recovery.ts'
-import type { GroupPlan } from '@ringset/operations/recovery/resume-plan.ts'
+import type { ResumePlan } from '@ringset/operations/recovery/resume-plan.ts'
 import { type Copy, messagesOf, stoppedText } from '@ringset/server/services/control/histories.ts'
 
 /** The plan of `ringset recover` for `--json`. */
@@ -54,7 +54,7 @@ function bullets(...texts: (string | false)[]): string[] {
   return [...texts.flatMap(text => (text ? `- ${text}` : [])), '']
 }
 
-function summaryOf({ group, chosen, ...loss }: GroupPlan) {
+function summaryOf({ group, chosen, ...loss }: ResumePlan) {
   const copies = group.copies.map(copy => ({
     replica: copy.raft.replica,
     node: copy.node.nodeId,
@@ -73,7 +73,7 @@ function stateOf({ raft, lineage, router }: Copy): string {
   return lineage.needsHealing ? 'has lost data' : ''
 }
 
-function groupLines(plan: GroupPlan): string[] {
+function groupLines(plan: ResumePlan): string[] {
   const isSet = plan.group.set !== ''
   const rows = summaryOf(plan).copies.map(({ replica, node, lastIndex, messages, state }) => {
     return [replica, node, lastIndex, isSet ? messages : '', state]
@@ -84,7 +84,7 @@ function groupLines(plan: GroupPlan): string[] {
   ]
 }
 
-function lossLines(plan: GroupPlan): string[] {
+function lossLines(plan: ResumePlan): string[] {
   const { group, silent, removed, lackingMessages, missingSlots, returningSlots } = plan
   if (plan.isComplete) return bullets('The chosen replica has all that other nodes know of.')
   return bullets(
@@ -102,7 +102,7 @@ function lossLines(plan: GroupPlan): string[] {
   )
 }
 
-function retiredLines({ chosen, silent, missingSlots }: GroupPlan): string[] {
+function retiredLines({ chosen, silent, missingSlots }: ResumePlan): string[] {
   const { nodeId } = chosen!.node
   return bullets(
     `The data on ${nodeId} moves to other sets. The set is removed, and its name cannot be reused.`,

@@ -34,13 +34,13 @@ import {
 import { keepKeyText } from '@ringset/operations/deploy/recovery-key.ts'
 import { generatedSources } from '@ringset/operations/deploy/revisions.ts'
 import { type DataCentre, interleaved } from '@ringset/operations/deploy/sites.ts'
-import { mustKeepPromises } from '@ringset/operations/machines/consent.ts'
+import { mustKeepGuarantees } from '@ringset/operations/machines/consent.ts'
 import { isThisMachine } from '@ringset/operations/machines/shell.ts'
 import { defaultDeployDirectory, installed } from '@ringset/server/config/data-folder.ts'
 import { type Command, InvalidArgumentError, Option } from 'commander'
+import { guaranteeLines } from '../machines/guarantee-lines.ts'
 import { addInstallCommands } from '../machines/install.ts'
 import { addLaterCommands } from '../machines/later-steps.ts'
-import { promiseLines } from '../machines/promise-lines.ts'
 import {
   accessTo,
   type CertificateOptions,
@@ -131,7 +131,7 @@ export function configureDeploy(command: Command): void {
 async function refresh(directory: string, options: JsonOptions & { acceptRisk?: true }) {
   const site = { ...accessTo(directory, options), acceptsRisk: options.acceptRisk }
   const sources = generatedSources(directory)
-  await mustKeepPromises(site, sources && { sources, hasData: false })
+  await mustKeepGuarantees(site, sources && { sources, hasData: false })
   report(await updateDeployment(directory), options, directory)
 }
 
@@ -226,7 +226,7 @@ function report(deployment: Deployment, { json }: JsonOptions, installWords: str
   }
   const rows = deployment.machines.map(({ nodes, folder }) => [nodes.join(', '), folder])
   for (const line of tableLines(['nodes', 'folder'], rows)) print(line)
-  for (const line of ['', ...promiseLines(deployment.promises)]) printText(line)
+  for (const line of ['', ...guaranteeLines(deployment.promises)]) printText(line)
   for (const warning of deployment.warnings) note(`${paint('warning', 'yellow')}: ${warning}`)
   print(withProgram(`\nNext: ringset deploy install ${installWords}`))
 }

@@ -34,7 +34,7 @@ import {
   type ClusterStatus,
   clusterStatus
 } from '@ringset/server/services/control/cluster-status.ts'
-import { fencedGroups } from '@ringset/server/services/health/data-checks.ts'
+import { fencedRaftGroups } from '@ringset/server/services/health/data-checks.ts'
 import type { Command } from 'commander'
 import { clusterEvents } from '../../output/cluster-events.ts'
 import { type Picture, pictureOf } from '../../output/rates.ts'
@@ -90,7 +90,7 @@ async function up(options: UpOptions): Promise<void> {
   try {
     const sample = await cluster.control.sample()
     const status = clusterStatus(sample)
-    const fenced = fencedGroups(status)
+    const fenced = fencedRaftGroups(status)
     for (const { text, remedy } of fenced) note(`${text}; ${remedy}`)
     if (options.json) printJson(upReport(cluster, status))
     else if (fenced.length === 0)

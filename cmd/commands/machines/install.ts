@@ -16,7 +16,7 @@ import { replicate } from '@ringset/operations/machines/store.ts'
 import { changeLines } from '@ringset/operations/machines/survey.ts'
 import { defaultDeployDirectory } from '@ringset/server/config/data-folder.ts'
 import type { Command } from 'commander'
-import { promiseLines } from './promise-lines.ts'
+import { guaranteeLines } from './guarantee-lines.ts'
 import { atSite, hostList, type SiteOptions, withSite } from './site-options.ts'
 
 interface InstallOptions extends SiteOptions {
@@ -88,7 +88,7 @@ async function run(
     invitation && `${new URL(deployment.publicUrl).origin}/#invitation=${invitation.code}`
   if (json) return printJson({ ...deployment, link })
   deployment.warnings.forEach(site.onWarning)
-  promiseLines(deployment.promises).forEach(printText)
+  guaranteeLines(deployment.promises).forEach(printText)
   print(`The cluster runs at ${deployment.publicUrl}.`)
   if (link) print(`Open this link to choose the password of ${admin}:\n${link}`)
   else

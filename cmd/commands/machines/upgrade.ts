@@ -17,8 +17,8 @@ import {
 } from '@ringset/operations/machines/upgrade-machines.ts'
 import {
   forceRollback,
-  lastingDamage,
-  mustBeUnfinalized
+  mustBeUnfinalized,
+  permanentDamage
 } from '@ringset/operations/roll/forced-rollback.ts'
 import {
   finalizeUpgrade,
@@ -132,7 +132,7 @@ async function rollBack(
   // This precedes the health check, because it repairs a node that the new version cannot start.
   if (isDeployment && !options.exec) await installPrevious(target, options, previous)
   await target.exclusively(async () => {
-    const damage = await lastingDamage(control, isDeployment ? settleMs : damagedAfterMs)
+    const damage = await permanentDamage(control, isDeployment ? settleMs : damagedAfterMs)
     if (damage !== undefined) return rollBackDamaged(target, options, version, damage)
     const sample = await sampleOf(control)
     const status = clusterStatus(sample)
@@ -153,7 +153,7 @@ async function installPrevious(
 ): Promise<void> {
   const { data, json } = options
   const access = accessTo(data, options)
-  const isDamaged = (await lastingDamage(control, 0)) !== undefined
+  const isDamaged = (await permanentDamage(control, 0)) !== undefined
   const lost = isDamaged ? await unreachableHosts(access) : []
   const timeout = isDamaged ? Math.min(options.timeout, settleMs / 1_000) : options.timeout
   const words = installOptions({ ...options, timeout })

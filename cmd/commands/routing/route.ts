@@ -2,7 +2,7 @@ import { exitCodes } from '@ringset/operations/cli/failure.ts'
 import { type ClusterOptions, withCluster } from '@ringset/operations/cli/options.ts'
 import { withControl } from '@ringset/operations/cli/target.ts'
 import { clean, paint, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
-import { GreyOperator } from '@ringset/operations/operators/grey-operator.ts'
+import { CanaryOperator } from '@ringset/operations/operators/canary-operator.ts'
 import type { ResponseOf } from '@ringset/server/services/control/control-source.ts'
 import {
   type HandlerRoute,
@@ -21,7 +21,7 @@ async function route(uid: string, options: ClusterOptions): Promise<void> {
   const { answer, isRuleOfHandlers } = await withControl(options, async control => {
     const found = await control.any(({ calls }) => calls.route({ uid }))
     const sample = await control.sample()
-    const rules = found.version === '' ? [] : (await new GreyOperator(control).list()).rules
+    const rules = found.version === '' ? [] : (await new CanaryOperator(control).list()).rules
     const hasVersion = ({ version }: { version: string }) => version === found.version
     return {
       answer: { ...found, handlers: handlerRoutes(sample, found) },

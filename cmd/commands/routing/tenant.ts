@@ -139,26 +139,26 @@ async function carry(
 }
 
 function tenantPlanLines(plan: TenantPlan): string[] {
-  const { tenant, orders, reindexes, moves } = plan
-  const placed = orders.flatMap(order => {
-    if (order.type !== 'placeTenant') return []
-    if (order.sets.length === 0) return `tenant ${tenant} may be in all shared sets`
-    const others = order.isExclusive ? 'no other users' : 'other users too'
-    return `tenant ${tenant} is kept in ${order.sets.join(', ')}, with ${others}`
+  const { tenant, commands, reindexes, moves } = plan
+  const placed = commands.flatMap(request => {
+    if (request.type !== 'placeTenant') return []
+    if (request.sets.length === 0) return `tenant ${tenant} may be in all shared sets`
+    const others = request.isExclusive ? 'no other users' : 'other users too'
+    return `tenant ${tenant} is kept in ${request.sets.join(', ')}, with ${others}`
   })
   return [
     ...effectLines(plan),
     ...(reindexes && !plan.names ? ['an earlier command has not finished the handles'] : []),
     ...placed,
-    ...(orders.at(-1)!.type === 'addTenant' ? ['no slot moves'] : planLines(moves))
+    ...(commands.at(-1)!.type === 'addTenant' ? ['no slot moves'] : planLines(moves))
   ]
 }
 
 /** What changes for the users who join or leave the tenant. */
 function effectLines(plan: TenantPlan): string[] {
-  const { tenant, prefix, orders, names, isIsolated, hasRetention, deletion, formerTenant } = plan
+  const { tenant, prefix, commands, names, isIsolated, hasRetention, deletion, formerTenant } = plan
   if (names === undefined) return []
-  const joins = orders[0]!.type === 'addTenant'
+  const joins = commands[0]!.type === 'addTenant'
   const who = `${counted(names.users, 'user')} and ${counted(names.groups, 'group')}`
   const examples = names.examples.length > 0 ? `, such as ${clean(names.examples.join(', '))}` : ''
   const isolation = joins
@@ -206,10 +206,10 @@ function listed(heading: string, items: readonly string[]): string[] {
   return [clean(`${heading}: ${items.slice(0, namedMax).join(', ')}${more}`)]
 }
 
-function reportLines({ tenant, orders }: TenantPlan, report: TenantReport): string[] {
+function reportLines({ tenant, commands }: TenantPlan, report: TenantReport): string[] {
   const { moved, total, seconds, aborted, newHandles, isComplete } = report
   const done =
-    { addTenant: 'added', removeTenant: 'removed' }[orders[0]!.type as string] ?? 'placed'
+    { addTenant: 'added', removeTenant: 'removed' }[commands[0]!.type as string] ?? 'placed'
   return [
     ...Object.entries(newHandles).map(([uid, handle]) => clean(`${uid} is now @${handle}`)),
     ...(total > 0 ? [`${moved} of ${total} slots moved in ${seconds.toFixed(1)} s`] : []),

@@ -29,7 +29,7 @@ import { restartTimeoutMs } from '@ringset/operations/roll/restarts.ts'
 import { Roll } from '@ringset/operations/roll/roll.ts'
 import { loadConfig } from '@ringset/server/config/config.ts'
 import { claimsOf, livenessClaim } from '@ringset/verify/chaos/claims.ts'
-import { type AttachOptions, obstaclesOn } from '@ringset/verify/chaos/cluster/attach.ts'
+import { type AttachOptions, blockersOn } from '@ringset/verify/chaos/cluster/attach.ts'
 import { undoDrill } from '@ringset/verify/chaos/cluster/undo.ts'
 import type { RollWork } from '@ringset/verify/chaos/faults/operations.ts'
 import { scenarioText, withRandomFaults } from '@ringset/verify/chaos/faults/random-faults.ts'
@@ -323,7 +323,7 @@ function listScenarios(json: boolean): void {
 
 async function listForCluster(options: JsonOptions & TargetOptions): Promise<void> {
   const scenarios = shippedScenarios()
-  const obstacles = await obstaclesOn(
+  const obstacles = await blockersOn(
     options,
     scenarios.map(scenario => withRandomFaults(scenario, 1))
   )

@@ -14,8 +14,8 @@ import {
 } from '@ringset/operations/cli/options.ts'
 import { print, printJson } from '@ringset/operations/cli/terminal.ts'
 import type { HistoryLine } from '@ringset/verify/check/history.ts'
+import { Coverage } from '@ringset/verify/sim/coverage-points.ts'
 import { traceHeader } from '@ringset/verify/sim/explain.ts'
-import { Marks } from '@ringset/verify/sim/marks.ts'
 import { shrink } from '@ringset/verify/sim/shrink.ts'
 import {
   recordRun,
@@ -26,8 +26,8 @@ import {
 import { drawSwarm, type Swarm } from '@ringset/verify/sim/swarm.ts'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import {
+  printCoverage,
   printFailure,
-  printMarks,
   printSummary,
   printVerdict,
   type SimFailureReport,
@@ -119,7 +119,7 @@ async function sim(options: SimCommandOptions): Promise<void> {
   const startedMs = performance.now()
   const failures: SimFailureReport[] = []
   const total = { seeds: 0, virtualSeconds: 0, events: 0 }
-  const marks = new Marks()
+  const marks = new Coverage()
   const summaryOf = (): SimSummary => ({
     ...total,
     failures,
@@ -143,7 +143,7 @@ async function sim(options: SimCommandOptions): Promise<void> {
   if (failures.length > 0) process.exitCode = exitCodes.refused
   if (options.json) printJson(summary)
   else printSummary(summary)
-  if (options.verbose && !options.json) printMarks(summary)
+  if (options.verbose && !options.json) printCoverage(summary)
 }
 
 function followMessage(message: string, options: SimCommandOptions): void {

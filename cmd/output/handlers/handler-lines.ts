@@ -1,6 +1,6 @@
 import { clean, paint, tableLines } from '@ringset/operations/cli/terminal.ts'
 import type {
-  HandlerFigureView,
+  HandlerStatsView,
   HandlerView
 } from '@ringset/server/services/control/service-views.ts'
 
@@ -15,12 +15,12 @@ export const runningText = ({ pending, concurrency }: HandlerView): string =>
  * A table with the rate, the errors and the latency of each handler and version in the last 30 s.
  * @param whomOf the text of a further column, which says whom a version serves.
  */
-export function figureLines(
-  figures: readonly HandlerFigureView[],
-  whomOf?: (row: HandlerFigureView) => string
+export function statsLines(
+  stats: readonly HandlerStatsView[],
+  whomOf?: (row: HandlerStatsView) => string
 ): string[] {
   const head = ['handler', 'version', ...(whomOf ? ['serves'] : []), 'instances', 'req/s']
-  const rows = figures.map(row => {
+  const rows = stats.map(row => {
     const { name, tenant, version, isStable, instances, perSecond, p50Ms, p99Ms } = row
     return [
       (name || '(unknown names)') + (tenant && ` of ${tenant}`),
@@ -35,18 +35,18 @@ export function figureLines(
   return tableLines([...head, 'errors', 'p50', 'p99'], rows)
 }
 
-/** Like `figureLines`, but omits the handlers with the fewest requests from a long table. */
-export function busiestFigureLines(figures: readonly HandlerFigureView[]): string[] {
-  const ranked = figures.toSorted((a, b) => b.perSecond - a.perSecond || b.instances - a.instances)
+/** Like `statsLines`, but omits the handlers with the fewest requests from a long table. */
+export function busiestStatsLines(stats: readonly HandlerStatsView[]): string[] {
+  const ranked = stats.toSorted((a, b) => b.perSecond - a.perSecond || b.instances - a.instances)
   const shown = new Set(ranked.slice(0, busiestRows))
-  const omitted = figures.length - shown.size
-  const lines = figureLines(figures.filter(row => shown.has(row)))
+  const omitted = stats.length - shown.size
+  const lines = statsLines(stats.filter(row => shown.has(row)))
   return omitted === 0
     ? lines
     : [...lines, `and ${omitted} more: \`ringset app canary list\` shows all`]
 }
 
-function errorsText({ outcomes }: HandlerFigureView): string {
+function errorsText({ outcomes }: HandlerStatsView): string {
   const total = (names: readonly string[]) =>
     names.reduce((sum, one) => sum + (outcomes[one] ?? 0), 0)
   const errors = total(errorOutcomes)

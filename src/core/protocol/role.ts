@@ -32,7 +32,7 @@ export interface RoleEnv extends Clock {
    * CPU contention on this machine: the share, 0 to 1, of its runnable time in which this process
    * waited for a CPU.
    */
-  processorWait(): number
+  cpuWait(): number
   /**
    * How many bytes a bulk transfer may have in flight to `to`, so that other packets on that link
    * do not wait long: see `LinkWindow`. Infinity without a link, and within this process.

@@ -5,9 +5,9 @@ import {
   checkUid,
   groupSession,
   isSession,
+  memberIndexOf,
   p2pSession,
   parseSession,
-  positionOf,
   readSession,
   routingKeyOf
 } from './session.ts'
@@ -54,13 +54,13 @@ it('the short ways to read a session agree with the whole one', () => {
       const parts = parseSession(session)
       const members: readonly string[] = parts.type === 'p2p' ? parts.members : []
       for (const user of [a, b, other, `${a}/${b}`]) {
-        expect(positionOf(session, user)).toBe(members.indexOf(user))
+        expect(memberIndexOf(session, user)).toBe(members.indexOf(user))
       }
       for (const id of [session, groupSession(a), `p2p/${a}/${b}`]) {
         expect(isSession(id)).toBe(readSession(id) !== undefined)
         expect(routingKeyOf(id)).toBe(readSession(id)?.routingKey)
       }
-      expect(positionOf(groupSession(a), a)).toBe(-1)
+      expect(memberIndexOf(groupSession(a), a)).toBe(-1)
     })
   )
 })

@@ -3,7 +3,8 @@ import { RingsetError } from '#base/errors.ts'
 import { platformBytes } from '#base/platform-bytes.ts'
 import { hardLimits } from './packets/layouts.ts'
 
-// biome-ignore lint/suspicious/noControlCharactersInRegex: refusing control characters is the point.
+// biome-ignore lint/suspicious/noControlCharactersInRegex: refusing control characters is the
+// point.
 const controlCharacters = /[\u0000-\u001f\u007f-\u009f]/
 
 /**
@@ -98,7 +99,7 @@ export function routingKeyOf(session: string): string | undefined {
 }
 
 /** The position of a user among the two members of a valid session id; −1 for others. */
-export function positionOf(session: string, uid: string): number {
+export function memberIndexOf(session: string, uid: string): number {
   if (!session.startsWith(p2pPrefix)) return -1
   const name = uid.includes('%') || uid.includes('/') ? escapeUid(uid) : uid
   const slash = session.indexOf('/', p2pPrefix.length)

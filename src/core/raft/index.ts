@@ -17,9 +17,9 @@ export type { ReplicaApi } from './replica/replica-api.ts'
 export { rowContent, storedRow } from './replica/row-format.ts'
 export type { Attempt, Rows, StateMachine } from './replica/state-machine.ts'
 export type {
-  GroupStore,
-  GroupWrite,
-  RecoveredGroup,
+  RecoveredReplica,
+  ReplicaStore,
+  ReplicaWrite,
   RowPage,
   RowRange,
   SnapshotSource

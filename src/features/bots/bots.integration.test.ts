@@ -21,7 +21,7 @@ import { launchBrowser } from '@ringset/test/support/browser.ts'
 import { eventually } from '@ringset/test/support/eventually.ts'
 import { visit } from '@ringset/test/support/page-person.ts'
 import { programPath } from '@ringset/test/support/programs.ts'
-import { withoutRepeats } from '@ringset/test/support/receivers.ts'
+import { withoutDuplicates } from '@ringset/test/support/receivers.ts'
 import type { Browser } from 'playwright-core'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 
@@ -200,7 +200,7 @@ it('a webhook gets only the conversations of its bot, in order, also after failu
   await api.addGroupMembers({ group, uids: [uid] })
   await say({ group }, 'back')
   const received = () =>
-    withoutRepeats(events).flatMap(({ type, data }) => (type === 'message.created' ? data : []))
+    withoutDuplicates(events).flatMap(({ type, data }) => (type === 'message.created' ? data : []))
   const expected = [
     { text: '/ship it', command: { name: 'ship', text: 'it' } },
     { text: 'reply', content },

@@ -8,7 +8,7 @@ import {
   requireIsolation,
   sessionAt
 } from '@ringset/server/services/api/method.ts'
-import { pageTokenOf, positionOf } from '@ringset/server/services/api/page-token.ts'
+import { pageCursorOf, pageTokenOf } from '@ringset/server/services/api/page-token.ts'
 import { Bots } from './bots.ts'
 import { Streams, streamLimits } from './streams.ts'
 
@@ -63,7 +63,7 @@ export const botMethods = {
   listBots: {
     names: () => [],
     async run({ pageToken }, call) {
-      const after = positionOf(call, pageToken, 'bots') || undefined
+      const after = pageCursorOf(call, pageToken, 'bots') || undefined
       const { bots, next, isPartial } = await new Bots(call).list(after, call.caller.tenant?.prefix)
       return {
         bots: bots.filter(({ uid }) => call.caller.owns(uid)),

@@ -115,7 +115,7 @@ export class Streams {
       const stored = await this.#streams.get(owner, key)
       const earlier = stored ? undefined : await this.#ends.get(owner, key)
       const known = (stored ?? earlier)?.value
-      if (known !== undefined) await this.#checkRepetition(owner, known, piece)
+      if (known !== undefined) await this.#checkRetry(owner, known, piece)
       if (earlier !== undefined) return earlier.value
       let stream = stored?.value ?? (await this.#begin(owner, piece))
       if (stream.state === 'open' && (index >= stream.pieces || piece.last)) {
@@ -161,7 +161,7 @@ export class Streams {
     )
   }
 
-  async #checkRepetition(
+  async #checkRetry(
     owner: string,
     { id, pieces, digests }: Pick<StreamEnd, 'id' | 'pieces' | 'digests'>,
     piece: Piece

@@ -3,7 +3,7 @@ import { callLimits } from '@ringset/core/protocol/calls/call-types.ts'
 import { dialScope } from '@ringset/core/protocol/table/api-keys.ts'
 import { maskedNumber } from '@ringset/server/config/schema/phone-numbers.ts'
 import { type ApiExtension, inRange, type Methods } from '@ringset/server/services/api/method.ts'
-import { pageTokenOf, positionOf } from '@ringset/server/services/api/page-token.ts'
+import { pageCursorOf, pageTokenOf } from '@ringset/server/services/api/page-token.ts'
 import { ignoreUnavailable } from '@ringset/server/services/foundation/records/sets.ts'
 import { callTargetOf } from './call-access.ts'
 import { CallStore } from './call-store.ts'
@@ -21,7 +21,7 @@ const methods = {
   listCalls: {
     names: () => [],
     async run({ pageToken }, call, { calls: store }) {
-      const after = positionOf(call, pageToken, 'calls') || undefined
+      const after = pageCursorOf(call, pageToken, 'calls') || undefined
       const { calls, next, isPartial } = await store.list(after, call.caller.tenant?.prefix)
       return {
         calls: calls

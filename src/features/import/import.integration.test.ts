@@ -8,7 +8,7 @@ import { p2pSession } from '@ringset/core/protocol/session.ts'
 import type { ApiCalls } from '@ringset/net/rpc/api-calls.ts'
 import { restoreBackup } from '@ringset/operations/backup/restore-backup.ts'
 import { CommandLine } from '@ringset/test/support/command-line.ts'
-import { WebhookReceiver, withoutRepeats } from '@ringset/test/support/receivers.ts'
+import { WebhookReceiver, withoutDuplicates } from '@ringset/test/support/receivers.ts'
 import { smallNodes, TestCluster, withEntryPoint } from '@ringset/test/support/test-cluster.ts'
 import { writeZip } from '@ringset/test/support/zip.ts'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
@@ -240,7 +240,7 @@ it('continues after a crash, warns of retention, and deletes nothing that a sink
   expect(plan.warnings.join()).toContain('retention will DELETE')
   receiver.status = 204
   const received = () =>
-    withoutRepeats(receiver.events).filter(
+    withoutDuplicates(receiver.events).filter(
       ({ type, data }) => type.startsWith('message.') && data.conversation === p2pSession(ann, bob)
     )
   await expect.poll(() => received().length, patient).toBe(texts.length)

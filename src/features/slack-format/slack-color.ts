@@ -19,7 +19,7 @@ const hues = [
 const chromaMin = 32
 
 /** The emoji for the `color` of an attachment: a name or a hex code. Undefined for grey. */
-export function colorMark(color: string): string | undefined {
+export function colorEmoji(color: string): string | undefined {
   const text = color.trim().toLowerCase()
   const digits = /^#?([\da-f]{3}|[\da-f]{6})$/.exec(text)?.[1]
   if (digits === undefined) return named.get(text)

@@ -1,5 +1,5 @@
 import type { EmojiOf } from './emoji.ts'
-import { colorMark } from './slack-color.ts'
+import { colorEmoji } from './slack-color.ts'
 
 // Converts messages of Slack to the Markdown of the chat page. Any JSON value is a valid input, and
 // the time is linear in its size. https://docs.slack.dev/messaging/formatting-message-text
@@ -123,7 +123,7 @@ class Converter {
     ])
     return lines([
       this.mrkdwn(one.pretext),
-      marked(body || this.mrkdwn(one.fallback), colorMark(asText(one.color))),
+      marked(body || this.mrkdwn(one.fallback), colorEmoji(asText(one.color))),
       this.mrkdwn(one.footer)
     ])
   }

@@ -1,6 +1,6 @@
 import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
 import { timeUnits } from '@ringset/core/base/units/units.ts'
-import { dayOf, type GatewayReport } from '@ringset/core/protocol/statistics/set-figures.ts'
+import { dayOf, type GatewayReport } from '@ringset/core/protocol/statistics/set-stats.ts'
 
 /** All sets note their connections at the end of the same intervals, so the notes can be added. */
 const intervalMs = 5 * timeUnits.min

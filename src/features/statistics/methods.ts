@@ -1,5 +1,5 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
-import { dayOf } from '@ringset/core/protocol/statistics/set-figures.ts'
+import { dayOf } from '@ringset/core/protocol/statistics/set-stats.ts'
 import { sketchError } from '@ringset/core/protocol/statistics/user-sketch.ts'
 import { tenantNamed, tenantUnknown } from '@ringset/core/protocol/table/tenants.ts'
 import { type Call, inRange, type Methods } from '@ringset/server/services/api/method.ts'

@@ -1,9 +1,5 @@
 import { timeUnits } from '@ringset/core/base/units/units.ts'
-import {
-  dayOf,
-  partitionsOf,
-  type SetFigures
-} from '@ringset/core/protocol/statistics/set-figures.ts'
+import { dayOf, partitionsOf, type SetStats } from '@ringset/core/protocol/statistics/set-stats.ts'
 import { UserSketch } from '@ringset/core/protocol/statistics/user-sketch.ts'
 import type { RoutingTable, Tenant } from '@ringset/core/protocol/table/table.ts'
 import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
@@ -23,7 +19,7 @@ const ownerWithoutSlots = '#statistics'
 export interface RecorderPorts {
   readonly setId: string
   readonly records: Records
-  readonly figures: SetFigures
+  readonly figures: SetStats
   readonly scan: ScanRecords
   table(): TableView
   /** The term in which this replica leads; 0 if it does not. */
@@ -72,14 +68,14 @@ export class StatisticsRecorder {
    * save makes up for the failed one.
    */
   async check(): Promise<void> {
-    const { figures, records, setId } = this.#ports
+    const { figures: stats, records, setId } = this.#ports
     const term = this.#ports.ledTerm()
     if (term !== this.#term) this.#meter = new ConnectionMeter()
     this.#term = term
     const { table } = this.#ports.table()
     if (term === 0 || table === undefined) return
     const wallMs = records.wallMs()
-    this.#meter.measure(figures.gateways(), wallMs)
+    this.#meter.measure(stats.gateways(), wallMs)
     if (this.#isBusy) return
     const hasSlots = table.runs.some(run => run.setId === setId)
     // The nodes of a set are stopped soon after its last slot has left.
@@ -109,7 +105,7 @@ export class StatisticsRecorder {
   }
 
   async #save(table: RoutingTable, wallMs: number): Promise<void> {
-    const { figures, records, setId } = this.#ports
+    const { figures: stats, records, setId } = this.#ports
     const sets = records.requireSets()
     await this.#census.refresh(table).catch(ignoreUnavailable)
     const hasFiles = this.#census.isComplete(table)
@@ -124,12 +120,12 @@ export class StatisticsRecorder {
         layout: sets.layout,
         sets: setIds,
         ...(isHere && { databaseBytes: await this.#sizeOf(table, tenant, sets.layout, wallMs) }),
-        ...(hasFiles && { fileBytes: sum(partitions.map(one => figures.fileBytes(one))) })
+        ...(hasFiles && { fileBytes: sum(partitions.map(one => stats.fileBytes(one))) })
       }
       const scope = { tenant, partitions, owner, present, today: dayOf(wallMs) }
       const days = partitions.flatMap(partition => [
-        ...figures.counts(partition).map(({ day }) => day),
-        ...figures.activeUsers(partition).keys()
+        ...stats.counts(partition).map(({ day }) => day),
+        ...stats.activeUsers(partition).keys()
       ])
       if (isHere) days.push(scope.today)
       days.push(...this.#meter.days.filter(day => this.#meter.of(day, tenant?.prefix)?.peak))
@@ -155,7 +151,7 @@ export class StatisticsRecorder {
     if (day <= today - keptDays) return
     const prefix = tenant?.prefix ?? ''
     const key = dayKey({ tenant: tenant?.id ?? allUsers, day, setId, prefix }, owner)
-    const { users, ...counted } = this.#figuresOf(scope, day)
+    const { users, ...counted } = this.#statsOf(scope, day)
     const input = JSON.stringify([counted, users.toText()])
     saved.set(key, input)
     if (this.#saved.get(key) === input) return
@@ -166,15 +162,15 @@ export class StatisticsRecorder {
     // The sketch comes first, so that a day with a record has its users.
     const merged = (text = '') => UserSketch.fromText(text).merge(users).toText() || undefined
     await records.collection(statisticsRecords.users).update(owner, key, merged, dueAtMs)
-    await days.update(owner, key, stored => withFigures(stored, counted), dueAtMs)
+    await days.update(owner, key, stored => withStats(stored, counted), dueAtMs)
   }
 
-  #figuresOf({ tenant, partitions, present, today }: Scope, day: number) {
-    const { figures } = this.#ports
-    const counts = partitions.flatMap(one => figures.counts(one)).filter(one => one.day === day)
+  #statsOf({ tenant, partitions, present, today }: Scope, day: number) {
+    const { figures: stats } = this.#ports
+    const counts = partitions.flatMap(one => stats.counts(one)).filter(one => one.day === day)
     const users = new UserSketch()
     for (const partition of partitions) {
-      const sketch = figures.activeUsers(partition).get(day)
+      const sketch = stats.activeUsers(partition).get(day)
       if (sketch !== undefined) users.merge(sketch)
     }
     const { peak = 0, intervals = [] } = this.#meter.of(day, tenant?.prefix) ?? {}
@@ -189,24 +185,24 @@ export class StatisticsRecorder {
   }
 }
 
-interface DayFigures extends Pick<SetDay, 'messages' | 'newUsers'> {
+interface DayStats extends Pick<SetDay, 'messages' | 'newUsers'> {
   readonly peak: number
   readonly intervals: readonly (readonly [interval: number, connections: number])[]
   readonly present: Scope['present'] | undefined
 }
 
-function withFigures(stored: SetDay | undefined, figures: DayFigures): SetDay {
+function withStats(stored: SetDay | undefined, stats: DayStats): SetDay {
   const connections = [...(stored?.connections ?? [])]
-  for (const [interval, count] of figures.intervals) connections[interval] = count
+  for (const [interval, count] of stats.intervals) connections[interval] = count
   const length = connections.findLastIndex(count => count > 0) + 1
-  const { layout, sets, databaseBytes, fileBytes } = { ...stored, ...figures.present }
+  const { layout, sets, databaseBytes, fileBytes } = { ...stored, ...stats.present }
   // `Collection.update` detects an unchanged value only with the fields in the order of the schema.
   return {
     layout: layout ?? 0,
     sets: sets ?? [],
-    messages: Math.max(stored?.messages ?? 0, figures.messages),
-    newUsers: Math.max(stored?.newUsers ?? 0, figures.newUsers),
-    peakConnections: Math.max(stored?.peakConnections ?? 0, figures.peak),
+    messages: Math.max(stored?.messages ?? 0, stats.messages),
+    newUsers: Math.max(stored?.newUsers ?? 0, stats.newUsers),
+    peakConnections: Math.max(stored?.peakConnections ?? 0, stats.peak),
     connections: Array.from({ length }, (_, interval) => connections[interval] ?? 0),
     databaseBytes,
     fileBytes

@@ -82,7 +82,7 @@ export async function readStatistics(
     const bySet = figures.get(day)
     const lacksSet = !bySet || (setId === undefined && lacksRecord(bySet))
     days.push({
-      ...unknownFigures,
+      ...unknownStats,
       date: dateOf(day),
       ...(bySet && { ...activeUsersOn(day, users), ...totalsOf(bySet, setId) }),
       // After a day without figures, the counting may have begun late.
@@ -174,7 +174,7 @@ function totalsOf(bySet: ReadonlyMap<string, SetDay>, setId: string | undefined)
   }
 }
 
-const unknownFigures = {
+const unknownStats = {
   dailyActiveUsers: undefined,
   weeklyActiveUsers: undefined,
   monthlyActiveUsers: undefined,
@@ -190,7 +190,7 @@ const unknownFigures = {
  * figure is empty.
  */
 export function csvOf(days: readonly DayStatistics[]): string {
-  const columns = ['date', ...Object.keys(unknownFigures), 'isPartial'] as (keyof DayStatistics)[]
+  const columns = ['date', ...Object.keys(unknownStats), 'isPartial'] as (keyof DayStatistics)[]
   const rows = [columns, ...days.map(day => columns.map(name => day[name] ?? ''))]
   return rows.map(cells => `${cells.join(',')}\r\n`).join('')
 }

@@ -75,7 +75,7 @@ export interface PeerNetworkOptions extends Instruments {
 const sweepMs = 100
 const maxLocalEndpoints = 255
 const maxHints = 1_000
-const guestKey = 'guest '
+const untrustedKey = 'untrusted '
 
 /**
  * The links of this process to all others. Opens and shares connections, transports packets between
@@ -112,7 +112,7 @@ export class PeerNetwork implements LinkHost {
   readonly #links = new Map<PeerLink, Dialer | undefined>()
   readonly #receiver: PeerReceiver
   #keyLinks: KeyLinks | undefined
-  #guests = 0
+  #untrustedCount = 0
   #listener: TlsListener | undefined
   #sweepAtMs: number
   readonly #sweeper: Periodic
@@ -347,7 +347,7 @@ export class PeerNetwork implements LinkHost {
   detours(): Map<string, string> {
     const found = new Map<string, string>()
     for (const [key, { sending }] of this.#processes) {
-      if (sending.via !== '' && !key.startsWith(guestKey)) found.set(key, sending.via)
+      if (sending.via !== '' && !key.startsWith(untrustedKey)) found.set(key, sending.via)
     }
     return found
   }
@@ -455,7 +455,7 @@ export class PeerNetwork implements LinkHost {
   }
 
   #join(link: PeerLink): PeerProcess {
-    const key = link.trusted ? link.nodeId : `${guestKey}${++this.#guests}`
+    const key = link.trusted ? link.nodeId : `${untrustedKey}${++this.#untrustedCount}`
     const known = this.#processes.get(key)
     if (known !== undefined && known.bootId === link.bootId) {
       for (const other of [...known.links]) {
@@ -479,7 +479,7 @@ export class PeerNetwork implements LinkHost {
     for (const { index, id } of endpoints) {
       if (index === linkIndex || process.endpoints[index] !== undefined) continue
       const endpoint = this.#endpoints.of(
-        link.trusted ? id : `client/${link.bootId}/${++this.#guests}`
+        link.trusted ? id : `client/${link.bootId}/${++this.#untrustedCount}`
       )
       if (endpoint.localIndex >= 0) {
         this.#log.warn('link_claims_local_endpoint', { nodeId: link.nodeId, endpoint: id })
@@ -570,7 +570,7 @@ export class PeerNetwork implements LinkHost {
     const endpoints = this.#endpoints.at(process)
     for (const endpoint of endpoints) {
       endpoint.process = undefined
-      if (process.key.startsWith(guestKey)) endpoint.wanted = false
+      if (process.key.startsWith(untrustedKey)) endpoint.wanted = false
       // Roles send nothing to an endpoint that is down, so only a new link can report it up again.
       else if (endpoint.dialer !== undefined) endpoint.wanted = true
       if (replaced || endpoint.dialer === undefined) this.#endpoints.down(endpoint, replaced)

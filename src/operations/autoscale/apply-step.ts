@@ -14,7 +14,7 @@ import { type CarriedSlots, SetOperator, type SetWork } from '../operators/set-o
 import { SlotOperator } from '../operators/slot-operator.ts'
 import { TransferOperator } from '../operators/transfer-operator.ts'
 import { leaseEnvironment } from '../roll/maintenance-lease.ts'
-import { superviseGroup } from '../roll/process-group.ts'
+import { superviseProcessGroup } from '../roll/process-group.ts'
 import type { Step } from './advice.ts'
 
 const operatorTimeoutMs = 60_000
@@ -106,7 +106,7 @@ async function runCommand(
     stdio: ['ignore', 2, 2],
     detached: true
   })
-  const [code, signal] = await superviseGroup(child, commandTimeoutMs)
+  const [code, signal] = await superviseProcessGroup(child, commandTimeoutMs)
   if (code !== 0)
     throw new RingsetError('NODE_FAILED', `the command has ended with ${signal ?? code}`)
 }

@@ -23,7 +23,7 @@ type Figures = Pick<ClusterHistory, 'points' | 'slotSharesOf'>
  */
 export function advise(sample: ClusterSample, history: Figures, settings: ScaleSettings): Advice {
   const status = clusterStatus(sample)
-  const obstacle = obstacleOf(sample, status)
+  const obstacle = blockerOf(sample, status)
   if (obstacle !== undefined) return { text: `Waiting, because ${obstacle}.` }
   const { growAfterMs, shrinkAfterMs, coolDownMs } = settings.autoscale
   // The first point of an epoch began before it.
@@ -56,7 +56,7 @@ export function advise(sample: ClusterSample, history: Figures, settings: ScaleS
   return adviceFor(load, settings)
 }
 
-function obstacleOf(sample: ClusterSample, status: ClusterStatus): string | undefined {
+function blockerOf(sample: ClusterSample, status: ClusterStatus): string | undefined {
   const [problem] = healthOf(sample, clusterChecks).problems
   if (problem !== undefined || sample.table === undefined)
     return `the cluster is degraded: ${problem}`

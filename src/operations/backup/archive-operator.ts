@@ -105,7 +105,7 @@ export class ArchiveOperator {
       const elapsedMs = performance.now() - startMs
       const status = clusterStatus(await this.#control.sample())
       const { archive } = status
-      const obstacle = obstacleOf(status)
+      const obstacle = blockerOf(status)
       if (obstacle === '') stuckSinceMs = performance.now()
       else if (performance.now() - stuckSinceMs < obstacleMs) continue
       else
@@ -196,7 +196,7 @@ export class ArchiveOperator {
 }
 
 /** Empty if a refill can proceed. */
-function obstacleOf(status: ClusterStatus): string {
+function blockerOf(status: ClusterStatus): string {
   const { archive, sinks } = status
   const leaderless = listedSets(status).find(({ router }) => router.leader === null)
   if (leaderless !== undefined) return `set ${leaderless.id} has no leader`

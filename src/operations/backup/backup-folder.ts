@@ -68,7 +68,7 @@ const manifestSchema = z.object({
   omittedArchive: count.optional()
 })
 
-export type GroupEntry = z.infer<typeof groupSchema>
+export type RaftGroupEntry = z.infer<typeof groupSchema>
 export type FilesEntry = z.infer<typeof filesSchema>
 export type Manifest = z.infer<typeof manifestSchema>
 

@@ -10,11 +10,11 @@ import { filesName, NamedFiles } from './backup-files.ts'
 import {
   BackupWriter,
   backupFormat,
-  type GroupEntry,
   groupFileName,
   type Manifest,
   mustBeEmpty,
-  mustHaveRoom
+  mustHaveRoom,
+  type RaftGroupEntry
 } from './backup-folder.ts'
 import { copyFiles, type FileOptions } from './copy-files.ts'
 import { allEnded, type Cut, close, download, openCut, type Snapshot } from './cut.ts'
@@ -82,7 +82,7 @@ async function write(
   const stop = AbortSignal.any([failed.signal, ...(signal ? [signal] : [])])
   const arbiterRows = new Map<string, Buffer>()
   let readBytes = 0
-  const copy = async (snapshot: Snapshot): Promise<GroupEntry> => {
+  const copy = async (snapshot: Snapshot): Promise<RaftGroupEntry> => {
     const { set, index, term } = snapshot
     let rows = 0
     const chunks = download(snapshot, bytesPerSecond, stop, chunk => {

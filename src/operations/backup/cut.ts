@@ -8,7 +8,7 @@ import {
   listedSets
 } from '@ringset/server/services/control/cluster-status.ts'
 import type { ControlCalls, ResponseOf } from '@ringset/server/services/control/control-source.ts'
-import { fencedGroups } from '@ringset/server/services/health/data-checks.ts'
+import { fencedRaftGroups } from '@ringset/server/services/health/data-checks.ts'
 import pRetry from 'p-retry'
 
 export interface Snapshot extends ResponseOf<'openSnapshot'> {
@@ -52,7 +52,7 @@ async function attemptCut(control: ClusterControl): Promise<Cut> {
     const text = `set ${lost.id} is lost: complete \`ringset recover\` first`
     throw new RingsetError('SET_UNAVAILABLE', text, { set: lost.id })
   }
-  const [fenced] = fencedGroups(status)
+  const [fenced] = fencedRaftGroups(status)
   if (fenced !== undefined) {
     throw new RingsetError('SET_UNAVAILABLE', `${fenced.text}; ${fenced.remedy}`, {
       set: fenced.id

@@ -7,7 +7,7 @@ import { storedTable } from '@ringset/core/roles/arbiter'
 import { decodeEra, isEraKey } from '@ringset/core/roles/router/state/eras.ts'
 import { archivedMessages } from './backup-archive.ts'
 import { type FileSizes, readFileSizes } from './backup-files.ts'
-import { BackupReader, type GroupEntry, groupFileName, type Manifest } from './backup-folder.ts'
+import { BackupReader, groupFileName, type Manifest, type RaftGroupEntry } from './backup-folder.ts'
 
 export interface VerifiedBackup {
   readonly reader: BackupReader
@@ -78,7 +78,7 @@ export function hasAllSets(table: RoutingTable, groups: readonly { set: string }
 
 async function readRows(
   reader: BackupReader,
-  { set, rows }: GroupEntry,
+  { set, rows }: RaftGroupEntry,
   onRow: (key: string, value: Buffer) => void
 ): Promise<void> {
   let found = 0

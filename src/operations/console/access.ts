@@ -12,8 +12,8 @@ import { bearerOf, type Callers } from '@ringset/server/services/foundation/call
 import type { Directory } from '@ringset/server/services/foundation/directory/directory.ts'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { LRUCache } from 'lru-cache'
+import type { Action, Issue } from './api/actions.ts'
 import { consoleHeader, type Operator } from './api/console-api.ts'
-import type { Action, Issue } from './api/orders.ts'
 
 /** More would only lengthen the header with the policy. */
 const originsMax = 8

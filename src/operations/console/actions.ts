@@ -21,10 +21,10 @@ import { batchesAtOnce, SlotOperator } from '../operators/slot-operator.ts'
 import { TraceOperator } from '../operators/trace-operator.ts'
 import { TransferOperator } from '../operators/transfer-operator.ts'
 import { withMaintenanceLease } from '../roll/maintenance-lease.ts'
+import type { Action } from './api/actions.ts'
 import type { Plan } from './api/console-api.ts'
-import type { Action } from './api/orders.ts'
 import type { ConsoleHost } from './console-host.ts'
-import { prepareLabOrder } from './lab/lab-orders.ts'
+import { prepareLabCommand } from './lab/lab-commands.ts'
 import { prepareSettingsAction } from './manage/settings-actions.ts'
 import type { Of, Preparation, Scene } from './scene.ts'
 import type { Prepared, Progress } from './tasks.ts'
@@ -71,7 +71,7 @@ function prepareOne(scene: Scene, action: Action): Preparation {
     case 'key-scopes':
       return prepareSettingsAction(scene, action)
     default:
-      return prepareLabOrder(scene.place, scene.observer, action)
+      return prepareLabCommand(scene.place, scene.observer, action)
   }
 }
 

@@ -12,7 +12,7 @@ import { ClusterControl } from '@ringset/server/services/control/cluster-control
 import type { Directory } from '@ringset/server/services/foundation/directory/directory.ts'
 import type { DoctorOptions } from '#doctor/doctor.ts'
 import { placesOf } from '../launch/running-cluster.ts'
-import type { ApiAction } from './api/orders.ts'
+import type { ApiAction } from './api/actions.ts'
 
 export interface PlaceOptions {
   readonly parts: NodeParts

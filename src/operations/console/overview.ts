@@ -4,9 +4,9 @@ import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
 import {
   type ClusterStatus,
-  type GroupView,
   listedSets,
   openUpgrade,
+  type RaftGroupView,
   type SetView
 } from '@ringset/server/services/control/cluster-status.ts'
 import {
@@ -20,10 +20,10 @@ import { connectionsWatermark } from '@ringset/server/services/health/resource-c
 import { advise } from '../autoscale/measured-load.ts'
 import type {
   ClusterNode,
-  Group,
   History,
   Member,
   Overview,
+  RaftGroup,
   Ring,
   Verdict
 } from './api/console-api.ts'
@@ -160,7 +160,7 @@ function dataVerdictOf(status: ClusterStatus, health: Health): Omit<Verdict, 'se
 }
 
 /** `sound`: the voters that count for a majority now. */
-function redundancyOf({ replicas }: GroupView, { nodes }: ClusterStatus) {
+function redundancyOf({ replicas }: RaftGroupView, { nodes }: ClusterStatus) {
   const voters = replicas.filter(({ voter }) => voter)
   const sound = voters.filter(({ node, role, isBehind, isolated }) => {
     if (isolated || role === 'unreachable' || role === 'quarantined') return false
@@ -170,12 +170,12 @@ function redundancyOf({ replicas }: GroupView, { nodes }: ClusterStatus) {
   return { voters: voters.length, sound, spare: sound - Math.floor(voters.length / 2) - 1 }
 }
 
-function groupFacts(view: GroupView, status: ClusterStatus) {
+function groupFacts(view: RaftGroupView, status: ClusterStatus) {
   return { leader: view.leader, term: view.term, spare: redundancyOf(view, status).spare }
 }
 
 /** Also lists the nodes that belong to no set. */
-function arbitersOf(status: ClusterStatus): Group {
+function arbitersOf(status: ClusterStatus): RaftGroup {
   const { arbiter, sets, nodes } = status
   const members = membersOf(arbiter, { transfers: [], logics: [] })
   const all = [...members, ...sets.flatMap(set => membersOf(set.router, set))]
@@ -196,7 +196,7 @@ function arbitersOf(status: ClusterStatus): Group {
 }
 
 function membersOf(
-  { leader, commit, replicas }: GroupView,
+  { leader, commit, replicas }: RaftGroupView,
   { transfers, logics }: Pick<SetView, 'transfers' | 'logics'>
 ): Member[] {
   const ids = new Set([...replicas, ...transfers, ...logics].map(({ node }) => node))

@@ -11,8 +11,8 @@ import { codedError, failureOf } from '@ringset/server/services/foundation/route
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { z } from 'zod'
 import { failoverOrigins, type Operators, pagePolicy, refuseOtherPages } from './access.ts'
+import { type Action, action, type Issue, issue } from './api/actions.ts'
 import type { Greeting, Operator, Reads, Writes } from './api/console-api.ts'
-import { type Action, action, type Issue, issue } from './api/orders.ts'
 
 const query = z.object({
   /** A uid, the name of a group, or the position after a page. */

@@ -1,5 +1,5 @@
+import type { Action } from './api/actions.ts'
 import type { Plan } from './api/console-api.ts'
-import type { Action } from './api/orders.ts'
 import type { ConsoleHost } from './console-host.ts'
 import type { Observer } from './observer.ts'
 import type { Prepared } from './tasks.ts'

@@ -10,8 +10,8 @@ import {
   operatorsOwner
 } from '@ringset/server/services/foundation/audit/audit-log.ts'
 import type { Collection } from '@ringset/server/services/foundation/records/collection.ts'
+import type { Action } from './api/actions.ts'
 import type { Plan, Task } from './api/console-api.ts'
-import type { Action } from './api/orders.ts'
 import type { ConsoleHost } from './console-host.ts'
 
 export interface Progress {

@@ -6,7 +6,7 @@ import type { ClusterSample } from '@ringset/server/services/control/cluster-con
 import { testDeployment } from '@ringset/test/support/deployment.ts'
 import { expect, it } from 'vitest'
 import { deploymentChecks } from '../doctor/deployment-checks.ts'
-import { mustKeepPromises } from '../machines/consent.ts'
+import { mustKeepGuarantees } from '../machines/consent.ts'
 import { type InitOptions, updateDeployment } from './deploy.ts'
 import { write } from './deploy-folder.ts'
 import { readSources } from './revisions.ts'
@@ -22,7 +22,7 @@ async function edited(store: InitOptions['store'], file: string, from: RegExp, t
   expect(read(file)).toMatch(from)
   write(join(directory, file), read(file).replace(from, to))
   return (acceptsRisk = false) =>
-    mustKeepPromises({ directory, acceptsRisk, onWarning() {} }, { sources, hasData: true })
+    mustKeepGuarantees({ directory, acceptsRisk, onWarning() {} }, { sources, hasData: true })
 }
 
 it.each([

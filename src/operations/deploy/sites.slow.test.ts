@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
 import { checkConfigText } from '@ringset/server/config/config.ts'
-import { plannedVerdicts } from '@ringset/server/config/promises/promises.ts'
+import { plannedVerdicts } from '@ringset/server/config/guarantees/guarantees.ts'
 import { homeNodesOf } from '@ringset/server/config/rules/zone-rules.ts'
 import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
 import { testDeployment } from '@ringset/test/support/deployment.ts'

@@ -5,12 +5,12 @@ import type { ClusterConfig, NodeConfig } from '@ringset/server/config/schema/sc
 import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
 import { nodeVersions, openUpgrade } from '@ringset/server/services/control/cluster-status.ts'
 import { foreignTables, type IssuedTable } from '@ringset/server/services/control/issued-tables.ts'
-import { activeGroups } from '@ringset/server/services/health/availability-checks.ts'
+import { activeRaftGroups } from '@ringset/server/services/health/availability-checks.ts'
 import type { Check, Facts } from '@ringset/server/services/health/check.ts'
 import { diskOutlooks, outlookText } from '@ringset/server/services/health/disk-outlooks.ts'
 import type { Finding } from '@ringset/server/services/health/finding.ts'
+import { guaranteeFindings } from '@ringset/server/services/health/guarantee-checks.ts'
 import { factsOf, healthOf } from '@ringset/server/services/health/health.ts'
-import { promiseFindings } from '@ringset/server/services/health/promise-checks.ts'
 import { fail, ok, warn } from './finding.ts'
 import { limitChecks } from './limit-checks.ts'
 
@@ -47,7 +47,7 @@ export function examineCluster(sample: ClusterSample, around: Surroundings): Fin
   ]
   const passed = Object.entries(healthyTexts(facts, around))
     .flatMap(([topic, text]) => (text ? ok(topic, text) : []))
-    .concat(promiseFindings(sample))
+    .concat(guaranteeFindings(sample))
   return [...found, ...passed.filter(({ check }) => found.every(other => other.check !== check))]
 }
 
@@ -55,7 +55,7 @@ export function examineCluster(sample: ClusterSample, around: Surroundings): Fin
 function healthyTexts(facts: Facts, { dueEpoch = facts.status.epoch }: Surroundings) {
   const { nodes, reports, status } = facts
   const { sinks, handlers, relays, mode } = status
-  const groups = activeGroups(facts)
+  const groups = activeRaftGroups(facts)
   const replicas = groups.flatMap(({ view }) => view.replicas)
   const down = replicas.filter(({ role }) => role === 'unreachable').length
   const others = down === 0 ? '' : `${down} of ${replicas.length} are down; the others are `
@@ -81,7 +81,7 @@ function healthyTexts(facts: Facts, { dueEpoch = facts.status.epoch }: Surroundi
 
 /** Replicas that are configured, but are not members of their group. */
 function idleReplicas(facts: Facts): Finding[] {
-  return activeGroups(facts).flatMap(({ name, set, view }) =>
+  return activeRaftGroups(facts).flatMap(({ name, set, view }) =>
     view.replicas.flatMap(({ id, node, role }) => {
       const who = `${name}: replica ${id} on ${node}`
       if (role === 'removed') {

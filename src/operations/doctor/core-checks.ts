@@ -1,5 +1,5 @@
 import { counted } from '@ringset/core/base/counted.ts'
-import { advice } from '@ringset/server/config/promises/supervisors.ts'
+import { advice } from '@ringset/server/config/guarantees/supervisors.ts'
 import type {
   ClusterControl,
   ClusterSample

@@ -13,8 +13,8 @@ import { defaultTimeoutMs } from '@ringset/server/services/control/control-clien
 import { issuedTable } from '@ringset/server/services/control/issued-tables.ts'
 import { nodeChecks } from '@ringset/server/services/health/availability-checks.ts'
 import type { Finding } from '@ringset/server/services/health/finding.ts'
+import { adviceFor, refreshGuarantees } from '@ringset/server/services/health/guarantee-checks.ts'
 import { healthOf } from '@ringset/server/services/health/health.ts'
-import { adviceFor, refreshPromises } from '@ringset/server/services/health/promise-checks.ts'
 import { readRecord } from '../launch/cluster-record.ts'
 import { isRunning } from '../launch/node-process.ts'
 import { secretsFolder, supervisedNodes } from '../launch/supervised.ts'
@@ -211,7 +211,7 @@ async function clusterFindings(
       ...(await publicReach(sample))
     ]
   }
-  await refreshPromises(control, first)
+  await refreshGuarantees(control, first)
   let findings = await look(await control.sample())
   const settles = ({ check, level }: Finding): boolean =>
     level !== 'ok' &&

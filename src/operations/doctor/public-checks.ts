@@ -9,7 +9,7 @@ import { proxyFor, TunnelAgent } from '@ringset/net/http-proxy.ts'
 import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
 import { clusterStatus, listedSets } from '@ringset/server/services/control/cluster-status.ts'
 import type { Finding } from '@ringset/server/services/health/finding.ts'
-import { adviceFor } from '@ringset/server/services/health/promise-checks.ts'
+import { adviceFor } from '@ringset/server/services/health/guarantee-checks.ts'
 import { fail, ok } from './finding.ts'
 
 const check = 'public-address'

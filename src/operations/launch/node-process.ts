@@ -15,7 +15,7 @@ export interface NodeProcess {
 }
 
 /** Exit code or signal of a process that this one started. */
-export interface Ending {
+export interface ExitStatus {
   readonly code: number | null
   readonly signal: NodeJS.Signals | null
 }
@@ -39,7 +39,7 @@ export function spawnNode(
   id: string,
   folder: DataFolder,
   program: readonly string[],
-  onEnd: (ending: Ending) => void,
+  onEnd: (exit: ExitStatus) => void,
   enter: readonly string[] = [],
   variables: Readonly<Record<string, string>> = {}
 ): NodeProcess {

@@ -27,7 +27,7 @@ import { programArguments } from './entry.ts'
 import { withLaunchLock } from './launch-lock.ts'
 import { lowerPriority } from './lower-priority.ts'
 import {
-  type Ending,
+  type ExitStatus,
   isRunning,
   logTail,
   type NodeProcess,
@@ -90,7 +90,7 @@ export interface SpawnOptions {
 const readyTimeoutMs = 60_000
 const stopTimeoutMs = 15_000
 const killTimeoutMs = 5_000
-const endingMs = 1_000
+const exitWaitMs = 1_000
 const pollMs = 100
 
 /**
@@ -104,9 +104,9 @@ export class RunningCluster {
   readonly #folder: DataFolder
   readonly #spawning: SpawnOptions
   /** The endings of the processes that this one started, by process id. */
-  readonly #endings = new Map<number, Promise<Ending>>()
+  readonly #exitStatuses = new Map<number, Promise<ExitStatus>>()
   /** Process ids that this instance has stopped or tried to stop. */
-  readonly #endedHere = new Set<number>()
+  readonly #stoppedHere = new Set<number>()
   /** Marks the record if this instance starts the cluster. */
   readonly #startId = randomUUID()
 
@@ -157,17 +157,17 @@ export class RunningCluster {
   }
 
   /** Processes that have ended, but were not stopped by this instance. */
-  endedByThemselves(): NodeProcess[] {
+  exitedUnexpectedly(): NodeProcess[] {
     return this.processes().filter(node => {
-      return !this.#endedHere.has(node.pid) && !isRunning(node, this.#folder)
+      return !this.#stoppedHere.has(node.pid) && !isRunning(node, this.#folder)
     })
   }
 
   /** How a process ended: `SIGKILL`, `exit code 1`. Undefined unless this instance started it. */
-  async endingOf({ pid }: NodeProcess): Promise<string | undefined> {
+  async exitStatusOf({ pid }: NodeProcess): Promise<string | undefined> {
     // The process can disappear shortly before its exit event arrives.
-    const ending = await within(endingMs, this.#endings.get(pid))
-    return ending === undefined ? undefined : (ending.signal ?? `exit code ${ending.code}`)
+    const exit = await within(exitWaitMs, this.#exitStatuses.get(pid))
+    return exit === undefined ? undefined : (exit.signal ?? `exit code ${exit.code}`)
   }
 
   isRunning(id: string): boolean {
@@ -345,7 +345,7 @@ export class RunningCluster {
       return { id: node.id, pid: node.pid, how, ms: Math.round(performance.now() - startMs) }
     }
     if (!isRunning(node, this.#folder)) return report('gone')
-    this.#endedHere.add(node.pid)
+    this.#stoppedHere.add(node.pid)
     if (gracefulMs > 0) {
       signalNode(node, this.#folder, 'SIGTERM')
       // A paused process handles SIGTERM only after SIGCONT.
@@ -357,15 +357,15 @@ export class RunningCluster {
   }
 
   #spawn(id: string): NodeProcess {
-    let ended!: (ending: Ending) => void
-    const ending = new Promise<Ending>(resolve => {
+    let ended!: (exit: ExitStatus) => void
+    const exit = new Promise<ExitStatus>(resolve => {
       ended = resolve
     })
     const { program = programArguments(), executable, enter, niceness, variables } = this.#spawning
     const command = executable === undefined ? [process.execPath, ...program] : [executable]
     const spawned = spawnNode(id, this.#folder, command, ended, enter?.(id), variables)
     if (niceness !== undefined) void lowerPriority(spawned.pid, niceness)
-    this.#endings.set(spawned.pid, ending)
+    this.#exitStatuses.set(spawned.pid, exit)
     const record = this.#record()
     const others = record.nodes.filter(node => node.id !== id)
     try {
@@ -404,11 +404,11 @@ export class RunningCluster {
   async #mustLive(id: string): Promise<void> {
     const known = this.#process(id)
     if (known !== undefined && isRunning(known, this.#folder)) return
-    const ending = known && (await this.endingOf(known))
-    const how = ending === undefined ? '' : ` (${ending})`
+    const exit = known && (await this.exitStatusOf(known))
+    const how = exit === undefined ? '' : ` (${exit})`
     const last = logTail(id, this.#folder).at(-1)?.slice(0, 300) ?? 'its log is empty'
     // SIGKILL comes from outside the process, so its log does not have the cause.
-    const cause = ending === 'SIGKILL' ? '' : `: ${last}`
+    const cause = exit === 'SIGKILL' ? '' : `: ${last}`
     throw new RingsetError('NODE_FAILED', `node ${id} has ended${how}${cause}`, { id })
   }
 }

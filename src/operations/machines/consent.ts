@@ -12,9 +12,9 @@ import {
   fixedDifferences,
   foundationOf,
   idleChanges
-} from '@ringset/server/config/promises/configuration.ts'
-import { groupName } from '@ringset/server/config/promises/losses.ts'
-import { plannedVerdicts, weakenings } from '@ringset/server/config/promises/promises.ts'
+} from '@ringset/server/config/guarantees/configuration.ts'
+import { plannedVerdicts, weakenings } from '@ringset/server/config/guarantees/guarantees.ts'
+import { groupName } from '@ringset/server/config/guarantees/losses.ts'
 import { missingFileStore } from '@ringset/server/config/rules/file-rules.ts'
 import { type ClusterConfig, setOfRole } from '@ringset/server/config/schema/schema.ts'
 import { valueIn } from '@ringset/server/config/settings.ts'
@@ -52,7 +52,7 @@ export function installedSources(surveys: readonly Survey[]): Former | undefined
  * Examines the edits in the folder. Throws CHANGE_WITHOUT_EFFECT, CONFIG_INVALID, and like
  * `mustConsent`. The edits of an unfinished change have had their consent.
  */
-export async function mustKeepPromises(
+export async function mustKeepGuarantees(
   site: Consenting,
   former: Former | undefined
 ): Promise<void> {

@@ -6,7 +6,7 @@ import { addressesOf, type Deployment, readDeployment, updateDeployment } from '
 import { hostOfUrl, hostsOf, pathsOf } from '../deploy/deploy-folder.ts'
 import { readiness, unlistedSets } from '../launch/readiness.ts'
 import { installArchive } from './archive.ts'
-import { installedSources, mustKeepPromises } from './consent.ts'
+import { installedSources, mustKeepGuarantees } from './consent.ts'
 import { send } from './shell.ts'
 import { persist, type Site, withNodes } from './site.ts'
 import { awaitStore } from './store.ts'
@@ -62,7 +62,7 @@ export async function prepareInstall(
 export async function mustBeSafe(site: Site, surveys: readonly Survey[]): Promise<void> {
   warnAboutSizes(site, surveys)
   mustKeepData(site, surveys)
-  await mustKeepPromises(site, installedSources(surveys))
+  await mustKeepGuarantees(site, installedSources(surveys))
 }
 
 export interface Prepared {

@@ -14,7 +14,7 @@ import { continuationOf } from '../doctor/deployment-checks.ts'
 import { ReplicaOperator } from '../operators/replica-operator.ts'
 import { TransferOperator } from '../operators/transfer-operator.ts'
 import { Roll } from '../roll/roll.ts'
-import { installedSources, mustConsent, mustKeepPromises } from './consent.ts'
+import { installedSources, mustConsent, mustKeepGuarantees } from './consent.ts'
 import { applyCertificate, planDomain } from './domain.ts'
 import { awaitNodes, installAll, leftovers, prepareInstall, uninstall } from './install.ts'
 import { checkAllFiles } from './move-files.ts'
@@ -123,7 +123,7 @@ export async function runChange(
 
 /**
  * Throws DEPLOYMENT_DIFFERS unless the folder is as new as the machines that stay. A change also
- * installs the edits of the operator, so this throws like `mustKeepPromises` too.
+ * installs the edits of the operator, so this throws like `mustKeepGuarantees` too.
  * @param abandons as for `openChange`.
  */
 export async function mustBeCurrent(site: Site, request: Request, abandons = false): Promise<void> {
@@ -137,7 +137,7 @@ export async function mustBeCurrent(site: Site, request: Request, abandons = fal
     hostsOf(config, setup).filter(host => !remove.includes(host))
   )
   if (domain === undefined) mustKeepDomain(site, surveys)
-  await mustKeepPromises(site, installedSources(surveys))
+  await mustKeepGuarantees(site, installedSources(surveys))
 }
 
 /** New machines copy their data from running ones. Throws USAGE if there is none. */

@@ -1,6 +1,6 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
+import { type Machine, machinesOf } from '@ringset/server/config/guarantees/losses.ts'
 import { portsOf } from '@ringset/server/config/node-ports.ts'
-import { type Machine, machinesOf } from '@ringset/server/config/promises/losses.ts'
 import { hasSites, homeZoneOf, zonesIn } from '@ringset/server/config/rules/zone-rules.ts'
 import {
   type ClusterConfig,

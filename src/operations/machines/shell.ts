@@ -45,10 +45,8 @@ export function openShell(ssh: string, onWarning: (text: string) => void): Shell
     ])
     if (code !== 0) {
       const reason = errors.trim().split('\n').slice(-errorLinesMax).join('\n')
-      const ending = signal
-        ? `interrupted by ${signal}; run the command again`
-        : `exit code ${code}`
-      throw new RingsetError('MACHINE_FAILED', `${host}: ${reason || ending}`, { host })
+      const exit = signal ? `interrupted by ${signal}; run the command again` : `exit code ${code}`
+      throw new RingsetError('MACHINE_FAILED', `${host}: ${reason || exit}`, { host })
     }
     for (const warning of errors.match(/(?<=^warning: ).*/gm) ?? [])
       onWarning(`${host}: ${warning}`)

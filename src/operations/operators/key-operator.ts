@@ -29,11 +29,11 @@ export class KeyOperator {
    * TENANT_UNKNOWN, USAGE.
    */
   async create(
-    rights: Omit<ApiKey, 'hash' | 'createdAtMs'>
+    permissions: Omit<ApiKey, 'hash' | 'createdAtMs'>
   ): Promise<KeyChange & { readonly secret: string }> {
     const secret = createApiKey()
-    const scopes = [...new Set(rights.scopes)].sort()
-    const key = { ...rights, scopes, hash: hashOfApiKey(secret), createdAtMs: Date.now() }
+    const scopes = [...new Set(permissions.scopes)].sort()
+    const key = { ...permissions, scopes, hash: hashOfApiKey(secret), createdAtMs: Date.now() }
     const { epoch } = await this.#arbiters.ask(({ calls }) => calls.addApiKey(key))
     return { secret, key, pending: await this.#arbiters.spread(epoch) }
   }

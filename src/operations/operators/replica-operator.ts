@@ -4,7 +4,7 @@ import { decisiveZone } from '@ringset/core/protocol/table/zones.ts'
 import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
 import {
   clusterStatus,
-  type GroupView,
+  type RaftGroupView,
   zonesOf
 } from '@ringset/server/services/control/cluster-status.ts'
 import type { ControlClient } from '@ringset/server/services/control/control-client.ts'
@@ -178,7 +178,10 @@ export class ReplicaOperator {
     return seen
   }
 
-  #atLeader<T>(set: string, ask: (node: OperatedNode, view: GroupView) => Promise<T>): Promise<T> {
+  #atLeader<T>(
+    set: string,
+    ask: (node: OperatedNode, view: RaftGroupView) => Promise<T>
+  ): Promise<T> {
     const look = async () => see(await this.#cluster.sample(), set).view
     const group = nameOf(set)
     const timeoutMs = this.#timeoutMs * (this.#cluster.slowdown?.() ?? 1)
@@ -188,7 +191,7 @@ export class ReplicaOperator {
 }
 
 interface Seen {
-  readonly view: GroupView
+  readonly view: RaftGroupView
   /** Numbers of the replicas in the routing table. */
   readonly listed: readonly number[]
   /** Node id → zone. */
@@ -272,7 +275,7 @@ const nameOf = (set: string): string => (set === arbiterGroup ? 'the arbiter gro
 /** For the field `set` of reports. */
 const shortName = (set: string): string => (set === arbiterGroup ? 'arbiter' : set)
 
-function placeOf(view: GroupView, replica: number): PlacedReplica {
+function placeOf(view: RaftGroupView, replica: number): PlacedReplica {
   return { replica, node: view.replicas.find(({ id }) => id === replica)?.node ?? '' }
 }
 

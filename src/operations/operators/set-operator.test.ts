@@ -23,7 +23,7 @@ const newSet = {
 /** A cluster that executes orders at the next read. */
 class FakeCluster implements SetCluster {
   table: RoutingTable
-  readonly orders: RequestOf<'changeSet'>[] = []
+  readonly commands: RequestOf<'changeSet'>[] = []
   /** Errors of the next orders, one each. */
   readonly refusals: ('SET_NOT_EMPTY' | 'BAD_PACKET' | 'SET_USED')[] = []
   /** Slots whose moves are aborted, with the number of times. */
@@ -51,11 +51,11 @@ class FakeCluster implements SetCluster {
         this.table = { ...this.table, epoch: this.table.epoch + 1, moves }
         return { epoch: this.table.epoch }
       },
-      changeSet: async order => {
-        this.orders.push(order)
+      changeSet: async request => {
+        this.commands.push(request)
         const refusal = this.refusals.shift()
         if (refusal !== undefined) throw new RingsetError(refusal)
-        if (order.change === 'drain') this.#state(order.set, 'draining')
+        if (request.change === 'drain') this.#state(request.set, 'draining')
         return { epoch: this.table.epoch }
       },
       drainTransfer: async () => ({ changed: true })
@@ -128,7 +128,7 @@ describe('a set that is added', () => {
     const operator = new SetOperator(cluster, 0)
     expect(await codeOf(operator.mustBeFree('s3'))).toBe('SET_USED')
     expect(await codeOf(operator.mustBeFree('s4'))).toBe('done')
-    for (const { routers } of cluster.orders) expect(routers).toEqual([])
+    for (const { routers } of cluster.commands) expect(routers).toEqual([])
   })
 })
 
@@ -140,7 +140,7 @@ describe('a set that is removed', () => {
     const report = await new SetOperator(cluster, 0).drain('s3')
     expect(report).toEqual({ moved: own.length, total: own.length, aborted: [] })
     expect(ownersOf(cluster.table.runs)).toEqual(ring('s1', 's2'))
-    expect(cluster.orders.map(({ change }) => change)).toEqual(['drain'])
+    expect(cluster.commands.map(({ change }) => change)).toEqual(['drain'])
   })
 
   it('reports moves that fail repeatedly', async () => {
@@ -178,6 +178,6 @@ describe('a set that is removed', () => {
     const operator = new SetOperator(cluster, 0)
     expect(await codeOf(operator.planDrain(id))).toBe(code)
     expect(await codeOf(operator.drain(id))).toBe(code)
-    expect(cluster.orders).toEqual([])
+    expect(cluster.commands).toEqual([])
   })
 })

@@ -149,12 +149,12 @@ export class SetOperator {
     const routers = [{ replica: survivor.replica, node: survivor.node, address: '' }]
     await this.#change({ set, change: 'lose', zone: '', weightHundredths: 0, routers })
     // The slots serve nobody until they have moved, so the closure is in time.
-    const order = {
+    const request = {
       change: 'close',
       sets: [set],
       sinceMs: survivor.appliedAtMs
     }
-    await this.#arbiters.ask(({ calls }) => calls.changeAccess(order))
+    await this.#arbiters.ask(({ calls }) => calls.changeAccess(request))
     return this.#carry(async () => drainOf(withClosed(await this.table(), avoided), set), work)
   }
 
@@ -231,8 +231,8 @@ export class SetOperator {
     }
   }
 
-  async #change(order: RequestOf<'changeSet'>): Promise<void> {
-    const { epoch } = await this.#arbiters.ask(({ calls }) => calls.changeSet(order))
+  async #change(request: RequestOf<'changeSet'>): Promise<void> {
+    const { epoch } = await this.#arbiters.ask(({ calls }) => calls.changeSet(request))
     await this.#arbiters.table(epoch)
   }
 }

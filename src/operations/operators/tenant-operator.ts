@@ -14,7 +14,7 @@ import {
   tenantRules,
   tenantUnknown
 } from '@ringset/core/protocol/table/tenants.ts'
-import { codeOfRefusal, type TenantOrder, withOrder } from '@ringset/core/roles/arbiter'
+import { codeOfRefusal, type TenantCommand, withRoutingCommand } from '@ringset/core/roles/arbiter'
 import {
   ArbiterCalls,
   operatorTimeoutMs,
@@ -58,7 +58,7 @@ export interface TenantPlan {
   readonly tenant: string
   readonly prefix: string
   /** The changes of the routing table, in their order. */
-  readonly orders: readonly TenantOrder[]
+  readonly commands: readonly TenantCommand[]
   /** The existing names that join or leave the tenant. Missing if that has happened already. */
   readonly names?: ChangedNames
   /** The removed tenant with this prefix whose users, groups or invitations join the new one. */
@@ -164,7 +164,7 @@ export class TenantOperator {
   async planAdd(id: string, prefix: string, place: TenantPlace = {}): Promise<TenantPlan> {
     const table = await this.#arbiters.table()
     if (splitOf(table, prefix) === undefined) await this.#requireWorkingSinks()
-    const placing = (place.sets ?? place.site) ? [placeOrder(table, id, place)] : []
+    const placing = (place.sets ?? place.site) ? [placementCommand(table, id, place)] : []
     return await this.#plan(table, id, [{ type: 'addTenant', id, prefix }, ...placing])
   }
 
@@ -183,7 +183,7 @@ export class TenantOperator {
   async planMove(id: string, place: TenantPlace): Promise<TenantPlan> {
     const table = await this.#arbiters.table()
     tenantNamed(table, id)
-    return await this.#plan(table, id, [placeOrder(table, id, place)])
+    return await this.#plan(table, id, [placementCommand(table, id, place)])
   }
 
   /** The plan that undoes the addition of a tenant. Throws TENANT_UNKNOWN, TENANT_IN_USE. */
@@ -196,7 +196,7 @@ export class TenantOperator {
    * DELETION_UNCONFIRMED and PREFIX_REUSED.
    */
   async carry(plan: TenantPlan, options: TenantOptions = {}): Promise<TenantReport> {
-    const { tenant: id, orders, deletion, formerTenant } = plan
+    const { tenant: id, commands, deletion, formerTenant } = plan
     if (formerTenant !== undefined && !options.isConfirmed) {
       throw new RingsetError(
         'PREFIX_REUSED',
@@ -207,14 +207,14 @@ export class TenantOperator {
       throw new RingsetError('DELETION_UNCONFIRMED', `this deletes ${deletion}`)
     }
     let epoch = 1
-    for (const order of orders) epoch = await this.#order(id, order)
+    for (const command of commands) epoch = await this.#submit(id, command)
     const { newHandles, isDone } = await this.#reindex(
       await this.#arbiters.table(epoch),
       id,
       options
     )
     const table = await this.#arbiters.table(epoch)
-    const moves = orders.some(movesSlots) ? movesOf(table, id) : []
+    const moves = commands.some(movesSlots) ? movesOf(table, id) : []
     const report = await this.#slots.carry(moves, { batchesAtOnce, ...options })
     return { ...report, newHandles, isComplete: isDone && report.moved === report.total }
   }
@@ -240,8 +240,8 @@ export class TenantOperator {
     return await this.#arbiters.spread(epoch)
   }
 
-  async #plan(table: RoutingTable, id: string, orders: TenantOrder[]): Promise<TenantPlan> {
-    const next = orders.reduce(judged, table)
+  async #plan(table: RoutingTable, id: string, commands: TenantCommand[]): Promise<TenantPlan> {
+    const next = commands.reduce(judged, table)
     const { prefix } = rangeOf(next, id)
     const exists = ({ tenants }: RoutingTable): boolean => tenants.some(one => one.id === id)
     const { settings } = await this.#arbiters.ask(({ calls }) => calls.getSettings({}))
@@ -279,7 +279,7 @@ export class TenantOperator {
     return {
       tenant: id,
       prefix,
-      orders,
+      commands,
       ...(names && { names, ...deletionOf(retention, id, joins) }),
       ...(joins && hasNames && former && former.tenant !== id && { formerTenant: former.tenant }),
       inheritedSettings: joins ? inheritedSettings : [],
@@ -287,7 +287,7 @@ export class TenantOperator {
       hasRetention,
       idleSettings: exists(next) ? [] : idleSettings,
       reindexes: Boolean(splitOf(next, prefix)?.changedEpoch),
-      moves: orders.some(movesSlots) ? movesOf(next, id) : []
+      moves: commands.some(movesSlots) ? movesOf(next, id) : []
     }
   }
 
@@ -320,7 +320,7 @@ export class TenantOperator {
       onUsers?.(count)
       if (signal?.aborted) return { newHandles, isDone: false }
     }
-    await this.#order(id, { type: 'settleSplit', prefix, changedEpoch })
+    await this.#submit(id, { type: 'settleSplit', prefix, changedEpoch })
     return { newHandles, isDone: true }
   }
 
@@ -335,14 +335,14 @@ export class TenantOperator {
   }
 
   /** Returns the epoch of a table with the order. */
-  async #order(tenant: string, order: TenantOrder): Promise<number> {
+  async #submit(tenant: string, command: TenantCommand): Promise<number> {
     const request = {
-      change: changeNames[order.type],
+      change: changeNames[command.type],
       tenant,
-      prefix: 'prefix' in order ? order.prefix : '',
-      sets: 'sets' in order ? [...order.sets] : [],
-      isExclusive: 'isExclusive' in order && order.isExclusive,
-      changedEpoch: 'changedEpoch' in order ? order.changedEpoch : 0
+      prefix: 'prefix' in command ? command.prefix : '',
+      sets: 'sets' in command ? [...command.sets] : [],
+      isExclusive: 'isExclusive' in command && command.isExclusive,
+      changedEpoch: 'changedEpoch' in command ? command.changedEpoch : 0
     }
     return (await this.#arbiters.ask(({ calls }) => calls.changeTenant(request))).epoch
   }
@@ -355,7 +355,7 @@ const changeNames = {
   settleSplit: 'settle'
 } as const
 
-const movesSlots = ({ type }: TenantOrder): boolean => type !== 'addTenant'
+const movesSlots = ({ type }: TenantCommand): boolean => type !== 'addTenant'
 
 /** @param joins the users get the policy of the tenant; otherwise that of the cluster. */
 function deletionOf(retention: Retention, id: string, joins: boolean): { deletion?: string } {
@@ -368,7 +368,7 @@ function deletionOf(retention: Retention, id: string, joins: boolean): { deletio
   return { deletion: `${deleted.join(', and ')}, ${when}, by the retention policy of the ${whose}` }
 }
 
-function placeOrder(table: RoutingTable, tenant: string, place: TenantPlace): TenantOrder {
+function placementCommand(table: RoutingTable, tenant: string, place: TenantPlace): TenantCommand {
   const { site, isExclusive = false } = place
   const active = table.sets.filter(({ state }) => state === 'active')
   const sets = place.sets ?? active.flatMap(({ id, zone }) => (zone === site ? id : []))
@@ -380,8 +380,8 @@ function placeOrder(table: RoutingTable, tenant: string, place: TenantPlace): Te
 }
 
 /** The table that the arbiters would make of an order. Throws their refusal. */
-function judged(table: RoutingTable, order: TenantOrder): RoutingTable {
-  const next = withOrder(table, order, table.epoch + 1)
+function judged(table: RoutingTable, command: TenantCommand): RoutingTable {
+  const next = withRoutingCommand(table, command, table.epoch + 1)
   if (typeof next !== 'string') return next
   if (next === 'malformed') {
     throw new RingsetError('USAGE', `${tenantRules}; the name "${noTenant}" is reserved`)
@@ -392,13 +392,13 @@ function judged(table: RoutingTable, order: TenantOrder): RoutingTable {
     lastSet: 'no set would be left for the other users; `ringset set add` adds one',
     pinned: 'a pin, or the placement of another tenant, does not allow these sets'
   }
-  if (order.type === 'addTenant') texts.overlappingTenant = overlapText(table, order)
-  if (order.type === 'removeTenant') {
-    const keys = (table.apiKeys ?? []).flatMap(key => (key.tenant === order.id ? key.name : []))
-    const isDeclared = rangeOf(table, order.id).first < table.slotCount
+  if (command.type === 'addTenant') texts.overlappingTenant = overlapText(table, command)
+  if (command.type === 'removeTenant') {
+    const keys = (table.apiKeys ?? []).flatMap(key => (key.tenant === command.id ? key.name : []))
+    const isDeclared = rangeOf(table, command.id).first < table.slotCount
     texts.fixedTenant = isDeclared
-      ? `tenant ${order.id} was declared before the first start`
-      : `tenant ${order.id} ${keys.length > 0 ? `has API keys: ${keys.join(', ')}` : 'is suspended'}`
+      ? `tenant ${command.id} was declared before the first start`
+      : `tenant ${command.id} ${keys.length > 0 ? `has API keys: ${keys.join(', ')}` : 'is suspended'}`
   }
   throw new RingsetError(codeOfRefusal[next], texts[next])
 }

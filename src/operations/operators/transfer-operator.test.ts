@@ -25,7 +25,7 @@ class FakeCluster implements DrainedCluster {
   refusal: RingsetError | undefined
   /** Number of reads after which the drain is cancelled. */
   undrainedAfter = 100
-  readonly orders: unknown[] = []
+  readonly commands: unknown[] = []
 
   async sample(): Promise<ClusterSample> {
     const nodes = ['n1', 'n2'].map(id => {
@@ -37,8 +37,8 @@ class FakeCluster implements DrainedCluster {
 
   node(id: string): DrainedNode {
     const calls: DrainedNode['calls'] = {
-      drainTransfer: async order => {
-        this.orders.push(order)
+      drainTransfer: async request => {
+        this.commands.push(request)
         if (this.refusal) throw this.refusal
         const changed = !this.draining
         this.draining = true
@@ -97,7 +97,7 @@ describe('draining a gateway', () => {
       overMs: 50,
       onProgress: progress => seen.push(progress)
     })
-    expect(cluster.orders).toEqual([{ transfer: 't1', overMs: 50, force: false }])
+    expect(cluster.commands).toEqual([{ transfer: 't1', overMs: 50, force: false }])
     expect(done).toMatchObject({
       transfer: 't1',
       node: 'n1',

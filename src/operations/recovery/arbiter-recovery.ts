@@ -96,8 +96,8 @@ export async function recoverArbiters(
 ): Promise<void> {
   const first = arbiters.find(({ fate }) => fate === 'continues')!
   const kept = arbiters.flatMap(({ fate, replica }) => (fate === 'kept' ? replica : []))
-  const order = { table: JSON.stringify(table), kept, term, lastIndex }
-  await cluster.node(first.node).calls.recoverArbiters(order)
+  const request = { table: JSON.stringify(table), kept, term, lastIndex }
+  await cluster.node(first.node).calls.recoverArbiters(request)
   await promoteArbiters(cluster, kept)
 }
 

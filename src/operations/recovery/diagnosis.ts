@@ -6,10 +6,13 @@ import type {
   ClusterSample
 } from '@ringset/server/services/control/cluster-control.ts'
 import { clusterStatus, listedSets } from '@ringset/server/services/control/cluster-status.ts'
-import { type StoppedGroup, stoppedGroups } from '@ringset/server/services/control/histories.ts'
+import {
+  type StoppedRaftGroup,
+  stoppedRaftGroups
+} from '@ringset/server/services/control/histories.ts'
 import { canLeave } from '#operators/set-operator.ts'
 import { type ArbiterRecoveryPlan, planArbiterRecovery } from './arbiter-recovery.ts'
-import { type GroupPlan, namedNodes, planResume } from './resume-plan.ts'
+import { namedNodes, planResume, type ResumePlan } from './resume-plan.ts'
 
 /** The operator's choices. */
 export interface Choices {
@@ -28,9 +31,9 @@ export interface Diagnosis {
   /** Running arbiters that have not got their votes back since an earlier repair. */
   readonly learners: readonly number[]
   /** The groups that continue in place, beginning with the arbiters. */
-  readonly resumed: readonly GroupPlan[]
+  readonly resumed: readonly ResumePlan[]
   /** The sets whose slots move to other sets. */
-  readonly retired: readonly GroupPlan[]
+  readonly retired: readonly ResumePlan[]
   /** The sets that cannot take slots, because they are damaged too. */
   readonly avoided: readonly string[]
 }
@@ -74,11 +77,11 @@ export function diagnose(
   const reports = sample.nodes.flatMap(({ status }) => status ?? [])
   const isSelected = (set: string): boolean => only?.includes(set || 'arbiters') ?? true
   const named = (set: string) => namedNodes(reports, from, set).flat()
-  const stopped = stoppedGroups(reports, table, true)
+  const stopped = stoppedRaftGroups(reports, table, true)
   const avoided = stopped.map(({ set }) => set)
   const groups = stopped.filter(({ set }) => isSelected(set))
   const lostArbiters = groups.find(({ set, cause }) => set === '' && cause === 'unreachable')
-  const canMove = ({ set }: StoppedGroup): boolean => canLeave(table, set, avoided)
+  const canMove = ({ set }: StoppedRaftGroup): boolean => canLeave(table, set, avoided)
   const begun = groups.filter(({ set }) =>
     table.sets.some(it => it.id === set && it.state === 'lost')
   )
@@ -124,7 +127,7 @@ export function diagnose(
   }
 }
 
-function hasOneHistory({ cause, copies, heads }: StoppedGroup): boolean {
+function hasOneHistory({ cause, copies, heads }: StoppedRaftGroup): boolean {
   const isStale = cause === 'diverged' || copies.some(({ router }) => router?.fence)
   return !isStale && (heads.length === 0 || (cause === 'unreachable' && heads.length === 1))
 }

@@ -25,7 +25,7 @@ import { contains, copiesOf } from '@ringset/server/services/control/histories.t
 import { readChunk } from '@ringset/server/storage'
 import { close, download } from '#backup/cut.ts'
 import { type Diagnosis, survivorsOf } from './diagnosis.ts'
-import type { GroupPlan } from './resume-plan.ts'
+import type { ResumePlan } from './resume-plan.ts'
 
 /** A message of any kind that the repaired cluster will not have. */
 export interface DroppedMessage {
@@ -56,7 +56,7 @@ export async function findDropped(
   onProgress: (text: string) => void = () => {}
 ): Promise<DroppedMessage[]> {
   const { table, sample, resumed, retired } = diagnosis
-  const isCompared = ({ group, chosen }: GroupPlan): boolean =>
+  const isCompared = ({ group, chosen }: ResumePlan): boolean =>
     !chosen!.raft.damaged &&
     table.sets.some(({ id, state }) => id === group.set && state !== 'lost')
   if (![...resumed, ...retired].some(isCompared)) return []

@@ -31,7 +31,7 @@ import {
   survivorsOf
 } from './diagnosis.ts'
 import { type DroppedMessage, findDropped, hasText } from './dropped-messages.ts'
-import { arbiterOrderOf, type GroupPlan, resumeOrderOf } from './resume-plan.ts'
+import { arbiterCommandOf, type ResumePlan, resumeCommandOf } from './resume-plan.ts'
 
 /** The repairs of a cluster, and what they cost. */
 export interface RepairPlan extends Diagnosis {
@@ -132,12 +132,12 @@ export class Recovery {
     const stopped = resumed.find(({ group }) => group.set === '')
     if (arbiters !== undefined) await recoverArbiters(this.#control, arbiters)
     else if (stopped !== undefined) {
-      const { kept, ...order } = arbiterOrderOf(stopped, table)
+      const { kept, ...request } = arbiterCommandOf(stopped, table)
       // The abandoned table may have revoked API keys, or signed all users out.
       const closed = closedGroupsOf(diagnosis).includes('') && { closure: { epoch: table.epoch } }
       const { calls } = this.#control.node(stopped.chosen!.node.nodeId)
       await calls.recoverArbiters({
-        ...order,
+        ...request,
         kept,
         table: JSON.stringify({ ...table, ...closed })
       })
@@ -149,7 +149,7 @@ export class Recovery {
     }
   }
 
-  async #retire({ group: { set }, chosen }: GroupPlan, avoided: readonly string[]): Promise<void> {
+  async #retire({ group: { set }, chosen }: ResumePlan, avoided: readonly string[]): Promise<void> {
     const { raft, node, router } = chosen!
     const survivor = { replica: raft.replica, node: node.nodeId, appliedAtMs: router?.appliedAtMs }
     const operator = new SetOperator(this.#control, leaderTimeoutMs)
@@ -177,7 +177,7 @@ export class Recovery {
         await this.#arbiters.ask(({ calls }) => calls.placeReplica(place))
       }
     }
-    const sets = resumeOrderOf(plans, table)
+    const sets = resumeCommandOf(plans, table)
     const { epoch } = await this.#arbiters.ask(({ calls }) => calls.resumeSets({ sets }))
     await this.#arbiters.table(epoch)
     return ids

@@ -3,20 +3,20 @@ import { resumptionOf } from '@ringset/core/protocol/table/lineage.ts'
 import { ownersOf } from '@ringset/core/protocol/table/runs.ts'
 import type { ReplicaEntry, RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import { refoundingIndex } from '@ringset/core/raft'
-import type { ResumeOrder } from '@ringset/core/roles/arbiter'
+import type { ResumeCommand } from '@ringset/core/roles/arbiter'
 import {
   type Copy,
   contains,
   messagesLacking,
   messagesOf,
   type NodeHistories,
-  type StoppedGroup,
-  stoppedGroups
+  type StoppedRaftGroup,
+  stoppedRaftGroups
 } from '@ringset/server/services/control/histories.ts'
 
 /** What `ringset recover` does with a stopped group. */
-export interface GroupPlan {
-  readonly group: StoppedGroup
+export interface ResumePlan {
+  readonly group: StoppedRaftGroup
   /** The copy whose history continues; undefined if the operator must choose one. */
   readonly chosen: Copy | undefined
   /** The nodes of the replicas that do not respond. */
@@ -58,8 +58,8 @@ export function planResume(
   nodes: readonly NodeHistories[],
   table: RoutingTable,
   from: readonly string[] = [],
-  groups: readonly StoppedGroup[] = stoppedGroups(nodes, table)
-): GroupPlan[] {
+  groups: readonly StoppedRaftGroup[] = stoppedRaftGroups(nodes, table)
+): ResumePlan[] {
   const decided = groups.map(group => {
     const [forGroup, forAll] = namedNodes(nodes, from, group.set).map(named => headOn(group, named))
     return forGroup ?? forAll ?? only(completeHeads(group))
@@ -106,7 +106,7 @@ export function planResume(
 }
 
 /** The order for the arbiters. Each set of the plans must have a chosen copy. */
-export function resumeOrderOf(plans: readonly GroupPlan[], table: RoutingTable): ResumeOrder {
+export function resumeCommandOf(plans: readonly ResumePlan[], table: RoutingTable): ResumeCommand {
   return plans.flatMap(({ group: { set: setId, copies }, chosen, returningSlots }) => {
     if (setId === '') return []
     const known = copies.flatMap(({ raft, router }) => [raft.lastIndex, router?.fence?.index ?? 0])
@@ -123,7 +123,7 @@ export function resumeOrderOf(plans: readonly GroupPlan[], table: RoutingTable):
 }
 
 /** The order for the chosen arbiter. Arbiters that do not respond stay, as learners. */
-export function arbiterOrderOf({ group, chosen }: GroupPlan, table: RoutingTable) {
+export function arbiterCommandOf({ group, chosen }: ResumePlan, table: RoutingTable) {
   return {
     table,
     kept: table.arbiters.flatMap(({ replicaId: id }) => (id === chosen!.raft.replica ? [] : id)),
@@ -138,7 +138,7 @@ const hostOf = ({ peerAddress }: NodeHistories): string => peerAddress.replace(/
 
 /** The one history that these nodes have, or else their machines. */
 function headOn(
-  { copies, heads }: StoppedGroup,
+  { copies, heads }: StoppedRaftGroup,
   nodes: readonly NodeHistories[]
 ): Copy | undefined {
   const own = copies.filter(({ node }) => nodes.includes(node))
@@ -151,13 +151,13 @@ function headOn(
 }
 
 /** The histories that lack no message of another one. One that was fenced is known to be old. */
-function completeHeads({ heads, copies }: StoppedGroup): Copy[] {
+function completeHeads({ heads, copies }: StoppedRaftGroup): Copy[] {
   const complete = heads.filter(head => copies.every(other => messagesLacking(head, other) === 0))
   const unfenced = complete.filter(({ router }) => router?.fence === undefined)
   return unfenced.length > 0 ? unfenced : complete
 }
 
-function breakTie(group: StoppedGroup, followed: readonly NodeHistories[]): Copy | undefined {
+function breakTie(group: StoppedRaftGroup, followed: readonly NodeHistories[]): Copy | undefined {
   const complete = completeHeads(group)
   const near = headOn(group, followed)
   if (near !== undefined && complete.includes(near)) return near
@@ -173,7 +173,7 @@ function addsNothing(copy: Copy, chosen: Copy): boolean {
 
 function lackedBy(
   chosen: Copy,
-  { set, copies }: StoppedGroup,
+  { set, copies }: StoppedRaftGroup,
   nodes: readonly NodeHistories[]
 ): number {
   const witnessed = nodes

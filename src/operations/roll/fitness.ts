@@ -8,8 +8,8 @@ import {
 import type { ClusterSample } from '@ringset/server/services/control/cluster-control.ts'
 import {
   clusterStatus,
-  type GroupView,
   listedSets,
+  type RaftGroupView,
   type ReplicaView
 } from '@ringset/server/services/control/cluster-status.ts'
 import { readiness, unlistedSets } from '../launch/readiness.ts'
@@ -27,14 +27,14 @@ interface NamedGroup {
   readonly id: string
   /** For messages. */
   readonly name: string
-  readonly view: GroupView
+  readonly view: RaftGroupView
 }
 
 /**
  * The first fault of any group, as an error that names the group. Undefined when every replica of
  * every group is up, healthy and up to date.
  */
-export function groupFault(sample: ClusterSample, scope?: Scope): RingsetError | undefined {
+export function raftGroupFault(sample: ClusterSample, scope?: Scope): RingsetError | undefined {
   const lost = sample.table?.sets.find(({ state }) => state === 'lost')
   if (lost !== undefined) {
     const text = `set ${lost.id} is lost: first complete its recovery with \`ringset recover\``
@@ -56,7 +56,7 @@ export function wholenessFault(
   sample: ClusterSample,
   scope?: Scope
 ): RingsetError | undefined {
-  const fault = groupFault(sample, scope)
+  const fault = raftGroupFault(sample, scope)
   if (fault !== undefined) return fault
   const isNeeded = (id: string) =>
     !scope?.withoutArbiters || config.nodes.some(node => node.id === id)

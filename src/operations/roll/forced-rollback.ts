@@ -14,15 +14,15 @@ import type {
 } from '@ringset/server/services/control/cluster-control.ts'
 import { clusterStatus } from '@ringset/server/services/control/cluster-status.ts'
 import type { NodeStatus } from '@ringset/server/services/control/control-source.ts'
-import { stoppedGroups, stoppedText } from '@ringset/server/services/control/histories.ts'
-import { groupFault } from './fitness.ts'
+import { stoppedRaftGroups, stoppedText } from '@ringset/server/services/control/histories.ts'
+import { raftGroupFault } from './fitness.ts'
 import { type RestartOptions, Restarts } from './restarts.ts'
 import { mustAllowRollback, runsRelease } from './upgrade.ts'
 
 const pollMs = 200
 
 /** Why the cluster is too damaged for a rolling restart; undefined if it is healthy in time. */
-export async function lastingDamage(
+export async function permanentDamage(
   control: ClusterControl,
   timeoutMs: number
 ): Promise<string | undefined> {
@@ -38,11 +38,11 @@ export async function lastingDamage(
 function damageOf(sample: ClusterSample): string | undefined {
   const silent = sample.nodes.flatMap(({ id, status }) => (status === undefined ? id : []))
   if (silent.length > 0) return `no response from ${silent.join(', ')}`
-  const [stopped] = stoppedGroups(
+  const [stopped] = stoppedRaftGroups(
     sample.nodes.flatMap(({ status }) => status ?? []),
     sample.table
   )
-  return stopped === undefined ? groupFault(sample)?.message : stoppedText(stopped)
+  return stopped === undefined ? raftGroupFault(sample)?.message : stoppedText(stopped)
 }
 
 /**

@@ -6,7 +6,10 @@ import { once } from 'node:events'
  * is killed after the timeout or when this process exits, so that it cannot outlive the maintenance
  * lease.
  */
-export async function superviseGroup(child: ChildProcess, timeoutMs: number): Promise<unknown[]> {
+export async function superviseProcessGroup(
+  child: ChildProcess,
+  timeoutMs: number
+): Promise<unknown[]> {
   const kill = (): void => void process.kill(-child.pid!, 'SIGKILL')
   const timer = setTimeout(kill, timeoutMs)
   process.once('exit', kill)

@@ -5,7 +5,7 @@ import type { ClusterControl } from '@ringset/server/services/control/cluster-co
 import type { NodeStatus } from '@ringset/server/services/control/control-source.ts'
 import type { RunningCluster } from '../launch/running-cluster.ts'
 import { confirmMaintenanceLease, leaseEnvironment } from './maintenance-lease.ts'
-import { superviseGroup } from './process-group.ts'
+import { superviseProcessGroup } from './process-group.ts'
 
 export interface RestartOptions {
   /** The processes that `up` has started on this machine, if any. */
@@ -78,7 +78,7 @@ export class Restarts {
       env: { ...process.env, ...leaseEnvironment(), RINGSET_NODE: nodeId, RINGSET_HOST: host },
       stdio: ['ignore', process.stderr, process.stderr]
     })
-    const [code, signal] = await superviseGroup(child, this.#options.timeoutMs)
+    const [code, signal] = await superviseProcessGroup(child, this.#options.timeoutMs)
     if (code === 0) return
     const text = `the command for node ${nodeId} ended with ${signal ?? `exit code ${code}`}`
     throw new RingsetError('RESTART_FAILED', text, { node: nodeId })

@@ -14,9 +14,9 @@ import { reportedConfig } from '../launch/reported-config.ts'
 import { type DrainProgress, TransferOperator } from '../operators/transfer-operator.ts'
 import {
   expectedPauseMs,
-  groupFault,
   lacksRedundancy,
   nextNode,
+  raftGroupFault,
   stopFault,
   wholenessFault
 } from './fitness.ts'
@@ -43,7 +43,7 @@ export function rolledCluster(
   if (local !== undefined && nodes?.length === ids.length) {
     return { control, config: { ...local, nodes }, hasSettings: true }
   }
-  const fault = sample.nodes.some(({ status }) => status === undefined) && groupFault(sample)
+  const fault = sample.nodes.some(({ status }) => status === undefined) && raftGroupFault(sample)
   if (fault) throw fault
   return { control, config: reportedConfig(sample), hasSettings: false }
 }

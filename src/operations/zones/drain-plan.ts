@@ -6,7 +6,7 @@ import type { ClusterSample } from '@ringset/server/services/control/cluster-con
 import {
   behindEntriesMax,
   clusterStatus,
-  type GroupView,
+  type RaftGroupView,
   type SetView,
   zonesOf
 } from '@ringset/server/services/control/cluster-status.ts'
@@ -46,10 +46,10 @@ export function planDrain(
   const status = clusterStatus(sample)
   const remains: Remains = id => !nodes.includes(id) && !isDrained(sample.table, id)
   const obstacles = [
-    ...groupsOf(status).flatMap(group => majorityObstacle(group, remains)),
-    ...livingSets(status).flatMap(set => setObstacles(sample, set, remains)),
-    ...entryObstacle(status.entries, remains),
-    ...processorObstacle(sample, cpuShares, remains)
+    ...groupsOf(status).flatMap(group => majorityBlocker(group, remains)),
+    ...livingSets(status).flatMap(set => setBlockers(sample, set, remains)),
+    ...entryBlocker(status.entries, remains),
+    ...cpuBlocker(sample, cpuShares, remains)
   ]
   return { zone, nodes, work: workIn(sample, nodes), obstacles }
 }
@@ -65,8 +65,8 @@ export function nodesOf(sample: ClusterSample, zone: string): string[] {
   })
 }
 
-function majorityObstacle(
-  { name, set, view }: { name: string; set?: string; view: GroupView },
+function majorityBlocker(
+  { name, set, view }: { name: string; set?: string; view: RaftGroupView },
   remains: Remains
 ): string[] {
   const voters = view.replicas.filter(({ voter }) => voter)
@@ -85,7 +85,7 @@ function majorityObstacle(
   return [`${name}: ${fit.length} of ${voters.length} voters would work, but ${needed} are needed`]
 }
 
-function setObstacles(sample: ClusterSample, set: SetView, remains: Remains): string[] {
+function setBlockers(sample: ClusterSample, set: SetView, remains: Remains): string[] {
   const isLeft = ({ node, state }: { node: string; state: string }) =>
     remains(node) && state === 'up'
   const gateways = set.transfers.filter(isLeft)
@@ -113,7 +113,7 @@ function setObstacles(sample: ClusterSample, set: SetView, remains: Remains): st
   return found.map(text => `set ${set.id}: ${text}`)
 }
 
-function entryObstacle(entries: readonly { node: string }[], remains: Remains): string[] {
+function entryBlocker(entries: readonly { node: string }[], remains: Remains): string[] {
   const isLost = entries.length > 0 && !entries.some(({ node }) => remains(node))
   return isLost ? ['no entry point would be left'] : []
 }
@@ -122,7 +122,7 @@ function entryObstacle(entries: readonly { node: string }[], remains: Remains): 
  * Assumes equal machines, and that all work of the zone moves. That is cautious, because its
  * replicas continue to store their logs.
  */
-function processorObstacle(
+function cpuBlocker(
   { nodes }: ClusterSample,
   cpuShares: ReadonlyMap<string, number>,
   remains: Remains

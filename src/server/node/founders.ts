@@ -26,7 +26,7 @@ export function bootstrapPlan(config: Config): BootstrapPlan {
 }
 
 /** The configured replicas of a group, as one of them sees it. */
-export interface InitialGroup {
+export interface InitialRaftGroup {
   /** The members until the log of the replica names others. */
   readonly bootstrap: Membership
   /** Replicas that an operator adds to the table and the group later. */
@@ -34,11 +34,11 @@ export interface InitialGroup {
 }
 
 /** @param setId undefined for the arbiters. */
-export function initialGroup(
+export function initialRaftGroup(
   config: Config,
   setId: string | undefined,
   replicaId: number
-): InitialGroup {
+): InitialRaftGroup {
   const numbers = (join: boolean) =>
     replicasOf(config, setId, join).map(replica => replica.replicaId)
   const voters = numbers(false)

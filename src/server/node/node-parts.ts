@@ -7,6 +7,7 @@ import type { ClusterConfig, NodeConfig } from '#config/schema/schema.ts'
 import type { NodeFeature } from '#host/node-feature.ts'
 import type { RequestLog } from '#services/adapters/events/request-log.ts'
 import type { NodeFaults } from './faults/node-faults.ts'
+import type { GuaranteeWatch } from './guarantees/guarantee-watch.ts'
 import type { DiskForecast } from './guards/disk-forecast.ts'
 import type { DiskGuard } from './guards/disk-guard.ts'
 import type { IsolationGuard } from './guards/isolation-guard.ts'
@@ -14,7 +15,6 @@ import type { ShortageGuard } from './guards/shortage-guard.ts'
 import type { LiveSettings } from './live-settings.ts'
 import type { NodeSecrets } from './node-secrets.ts'
 import type { MetricsRegistry } from './observe/metrics.ts'
-import type { PromiseWatch } from './promises/promise-watch.ts'
 import type { RoleRunner } from './role-runner.ts'
 
 /** Shared dependencies of the parts of a node. */
@@ -39,7 +39,7 @@ export interface NodeParts {
   readonly forecast: DiskForecast
   readonly shortages: ShortageGuard
   readonly isolation: IsolationGuard
-  readonly promises: PromiseWatch
+  readonly promises: GuaranteeWatch
   readonly requestLog: RequestLog
   /** The limit that all ports of the node apply to tenants and API keys. */
   readonly tenantWork: TenantWork

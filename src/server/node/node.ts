@@ -44,6 +44,8 @@ import { RouteHandler } from './control/route-handler.ts'
 import { HopLog } from './faults/hop-log.ts'
 import { createNodeFaults } from './faults/node-faults.ts'
 import { crash } from './faults/process-faults.ts'
+import { GuaranteeWatch } from './guarantees/guarantee-watch.ts'
+import type { CheckRepository } from './guarantees/repository-watch.ts'
 import { DiskForecast } from './guards/disk-forecast.ts'
 import { DiskGuard } from './guards/disk-guard.ts'
 import { IsolationGuard } from './guards/isolation-guard.ts'
@@ -62,14 +64,12 @@ import { nodeMetrics } from './monitor/node-metrics.ts'
 import { Readiness } from './monitor/readiness.ts'
 import type { NodeParts } from './node-parts.ts'
 import { NodeSecrets } from './node-secrets.ts'
+import { CpuMeter } from './observe/cpu-meter.ts'
 import { createLog } from './observe/log.ts'
 import { LogRotation } from './observe/log-rotation.ts'
 import { createMetrics } from './observe/metrics.ts'
 import { ProcessMeter } from './observe/process-meter.ts'
-import { ProcessorMeter } from './observe/processor-meter.ts'
 import { Placement } from './placement.ts'
-import { PromiseWatch } from './promises/promise-watch.ts'
-import type { CheckRepository } from './promises/repository-watch.ts'
 import { RoleRunner, type TurnLinks } from './role-runner.ts'
 import { buildRoles, type NodeRoles } from './roles.ts'
 import { Administration } from './services/administration.ts'
@@ -234,7 +234,7 @@ export class Node implements RunningNode {
       forecast: this.#forecastDisk(config, clock),
       shortages: this.#guardShortages(),
       isolation: new IsolationGuard(this.#network, hostPort(node.host, node.peerPort), log),
-      promises: this.#watchPromises(settings, node, clock),
+      promises: this.#watchGuarantees(settings, node, clock),
       requestLog: this.#openRequestLog(config, node, bootId, clock),
       tenantWork: this.#limitTenants(config, clock),
       filesFolder: config.files.folder ?? dataFolder(options.dataDirectory).filesFolder,
@@ -342,10 +342,10 @@ export class Node implements RunningNode {
     return new DiskForecast({ folder, nodeId, config, log: this.#log, wallMs, space })
   }
 
-  #watchPromises(settings: LiveSettings, node: NodeConfig, clock: Clock): PromiseWatch {
+  #watchGuarantees(settings: LiveSettings, node: NodeConfig, clock: Clock): GuaranteeWatch {
     const { dataDirectory, secretsDirectory = dataDirectory } = this.#options
     const shared = { keeper: this.#keeper, log: this.#log, metrics: this.#metrics }
-    return new PromiseWatch({
+    return new GuaranteeWatch({
       ...this.#options,
       ...shared,
       settings,
@@ -356,7 +356,7 @@ export class Node implements RunningNode {
   }
 
   #guardShortages(): ShortageGuard {
-    const processor = new ProcessorMeter()
+    const processor = new CpuMeter()
     const read = () => {
       const nowMs = performance.now()
       return {

@@ -38,9 +38,9 @@ import { isDrainedReplica } from '@ringset/core/protocol/table/zones.ts'
 import {
   createReplica,
   fittest,
-  type GroupStore,
   type RaftMessage,
   type ReplicaApi,
+  type ReplicaStore,
   type StateMachine,
   type Successor
 } from '@ringset/core/raft'
@@ -77,14 +77,19 @@ import type { HookService } from '#services/adapters/hooks/hooks.ts'
 import { GatewayLoads } from '#services/entry/gateway-loads.ts'
 import { type ForwardedProtocol, Forwarder } from '#services/foundation/devices/forwarder.ts'
 import type { Database } from '#storage/database.ts'
-import type { MeasuredStore } from '#storage/group-store.ts'
+import type { MeasuredStore } from '#storage/replica-store.ts'
 import { OutputGate } from './backup/output-gate.ts'
 import { reportTakeover } from './backup/report-takeover.ts'
 import { NodeDirectory } from './control/node-directory.ts'
-import { arbiterFounders, bootstrapPlan, type InitialGroup, initialGroup } from './founders.ts'
+import { CpuWait } from './cpu-wait.ts'
+import {
+  arbiterFounders,
+  bootstrapPlan,
+  type InitialRaftGroup,
+  initialRaftGroup
+} from './founders.ts'
 import { shareMemory } from './memory.ts'
 import type { NodeParts } from './node-parts.ts'
-import { ProcessorWait } from './processor-wait.ts'
 import { RoleMetrics } from './role-metrics.ts'
 import type { RoleRunner } from './role-runner.ts'
 import { allowedPages } from './services/entry-points.ts'
@@ -181,7 +186,7 @@ class RoleBuilder implements NodeRoles {
   }[] = []
   readonly #parts: NodeParts
   readonly #database: Database
-  readonly #processorWait: ProcessorWait
+  readonly #cpuWait: CpuWait
   #hookService: HookService | undefined
   /** For the ports whose protocol belongs to a feature. */
   readonly #translators = new Map<ClientScheme, Translator>()
@@ -189,7 +194,7 @@ class RoleBuilder implements NodeRoles {
   constructor(parts: NodeParts, database: Database) {
     this.#parts = parts
     this.#database = database
-    this.#processorWait = new ProcessorWait({ nowMs: parts.runner.nowMs })
+    this.#cpuWait = new CpuWait({ nowMs: parts.runner.nowMs })
     this.loads = new GatewayLoads(this.#env(balancerEndpoint(parts.node.id)))
     this.directory = new NodeDirectory(this.#env(directoryEndpoint(parts.node.id)), parts)
     this.forwarder = new Forwarder({
@@ -293,7 +298,7 @@ class RoleBuilder implements NodeRoles {
     const store = await this.#database.group(routerGroup(set))
     const counts = new RoleMetrics(this.#parts.metrics)
     for (const name of routerCounters) counts.count(name, 0)
-    const members = initialGroup(config, set, replicaId)
+    const members = initialRaftGroup(config, set, replicaId)
     const { nodeId, address, version, arbiters } = this.#identity()
     let replica: ReplicaApi | undefined
     const direct = this.#env(endpoint, counts)
@@ -354,7 +359,7 @@ class RoleBuilder implements NodeRoles {
     const { config, keeper } = this.#parts
     const endpoint = arbiterEndpoint(replicaId)
     const store = await this.#database.group(arbiterGroup)
-    const members = initialGroup(config, undefined, replicaId)
+    const members = initialRaftGroup(config, undefined, replicaId)
     let replica: ReplicaApi | undefined
     const role: Arbiter = new Arbiter(this.#env(endpoint), {
       replicaId,
@@ -544,7 +549,7 @@ class RoleBuilder implements NodeRoles {
       send: network.send.bind(network, self),
       table: keeper.view.bind(keeper),
       flushIn: delayMs => runner.wakeIn(self, delayMs),
-      processorWait: () => this.#processorWait.share(),
+      cpuWait: () => this.#cpuWait.share(),
       windowBytes: to => network.windowBytes(to),
       lagMs: peer => network.lagWithMs(peer),
       tenantWork
@@ -552,8 +557,8 @@ class RoleBuilder implements NodeRoles {
   }
 
   #replica(
-    store: GroupStore,
-    self: { endpoint: EndpointId; replicaId: number; members: InitialGroup; role: () => Role },
+    store: ReplicaStore,
+    self: { endpoint: EndpointId; replicaId: number; members: InitialRaftGroup; role: () => Role },
     ports: {
       machine: StateMachine
       send: (message: RaftMessage) => void

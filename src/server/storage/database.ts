@@ -5,12 +5,11 @@ import type { Log, Metrics } from '@ringset/core/base/ports.ts'
 import { prepareFormat } from './data-format.ts'
 import type { DiskFaults } from './disk-faults.ts'
 import { type BatchSource, DiskWriter, type WriteTimes } from './disk-writer.ts'
-import type { GroupState } from './group-state.ts'
-import { type GroupStoreParts, LevelGroupStore, type MeasuredStore } from './group-store.ts'
 import { HeldFiles } from './held-files.ts'
 import { identityKey, superKey, superRange } from './keys.ts'
 import { checkBinding, type Level } from './level.ts'
 import { MetaFile } from './meta-file.ts'
+import type { RaftGroupState } from './raft-group-state.ts'
 import { PointReads } from './reads/point-reads.ts'
 import { DirectoryGuard } from './recovery/directory-guard.ts'
 import {
@@ -18,11 +17,12 @@ import {
   type LevelPlace,
   mustBeOpenable,
   openLevel,
-  setAside
+  quarantineDatabase
 } from './recovery/open-level.ts'
 import { type Recovered, recoverDatabase } from './recovery/recover-database.ts'
-import { freshGroup, garbageOf } from './recovery/recover-group.ts'
+import { freshRaftGroup, garbageOf } from './recovery/recover-group.ts'
 import { Scrub } from './recovery/scrub.ts'
+import { LevelReplicaStore, type MeasuredStore, type ReplicaStoreParts } from './replica-store.ts'
 import type { Identity } from './rows/state-rows.ts'
 import { Sweeper } from './rows/sweeper.ts'
 import { sealRecord } from './seal.ts'
@@ -106,7 +106,7 @@ const superWindowBuffers = 3
 
 /**
  * Opens, checks and if necessary corrects the database of a directory. Loss or damage puts the
- * affected groups into quarantine (see `RecoveredGroup`); it is never treated as a fresh start.
+ * affected groups into quarantine (see `RecoveredReplica`); it is never treated as a fresh start.
  * Throws DATA_LOCKED, WRONG_CLUSTER, DATA_DAMAGED, DATA_INACCESSIBLE, FORMAT_TOO_OLD,
  * FORMAT_TOO_NEW, NO_DESCRIPTORS, WRONG_BINDING or DISK_FAILED.
  */
@@ -124,7 +124,7 @@ export async function openDatabase(options: DatabaseOptions): Promise<Database> 
     } catch (error) {
       const failure = storageError(error)
       if (failure.code !== 'DATA_DAMAGED') throw failure
-      await setAside(place, failure)
+      await quarantineDatabase(place, failure)
     }
     return await openOnce(options, place, true)
   } catch (error) {
@@ -156,8 +156,8 @@ class LevelDatabase implements Database {
   readonly #options: DatabaseOptions
   readonly #level: Level
   readonly #replacesDamaged: boolean
-  readonly #stores = new Map<string, LevelGroupStore>()
-  #parts: GroupStoreParts | undefined
+  readonly #stores = new Map<string, LevelReplicaStore>()
+  #parts: ReplicaStoreParts | undefined
   #scrub: Scrub | undefined
   #guard: DirectoryGuard | undefined
   #rescueTimer: NodeJS.Timeout | undefined
@@ -290,7 +290,7 @@ class LevelDatabase implements Database {
     const parts = this.#parts
     assert(parts !== undefined, 'the database is open')
     const vote = parts.meta.state.groups.get(groupId)
-    const store = this.#store(freshGroup(this.#recoverOptions(), groupId, vote), true)
+    const store = this.#store(freshRaftGroup(this.#recoverOptions(), groupId, vote), true)
     return store
   }
 
@@ -355,8 +355,8 @@ class LevelDatabase implements Database {
     if (this.#fatal !== undefined) throw this.#fatal
   }
 
-  #store(state: GroupState, fresh: boolean): LevelGroupStore {
-    const store = new LevelGroupStore(this.#parts!, state, fresh)
+  #store(state: RaftGroupState, fresh: boolean): LevelReplicaStore {
+    const store = new LevelReplicaStore(this.#parts!, state, fresh)
     this.#stores.set(state.name, store)
     return store
   }

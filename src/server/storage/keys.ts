@@ -77,7 +77,7 @@ export interface KeyRange {
 }
 
 /** The keys of one group. */
-export class GroupKeys {
+export class RaftGroupKeys {
   readonly hardState: Buffer
   readonly progress: Buffer
   readonly membership: Buffer

@@ -26,10 +26,10 @@ export interface MetaState {
   watermark: number
   /** LevelDB's files were found damaged while running: they must not be opened again. */
   databaseDamaged: boolean
-  readonly groups: Map<string, MetaGroup>
+  readonly groups: Map<string, RaftGroupMeta>
 }
 
-export interface MetaGroup {
+export interface RaftGroupMeta {
   readonly term: number
   readonly vote: number
   /** A row was found damaged while running: the group's rows must not be used again. */
@@ -38,7 +38,7 @@ export interface MetaGroup {
   readonly quarantined: boolean
 }
 
-const sound: MetaGroup = { term: 0, vote: 0, rowsDamaged: false, quarantined: false }
+const sound: RaftGroupMeta = { term: 0, vote: 0, rowsDamaged: false, quarantined: false }
 
 const blockBytes = 64 * 1024
 /**

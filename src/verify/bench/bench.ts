@@ -74,7 +74,7 @@ export async function measured(
 ): Promise<BenchRun & { readonly usage: Usage }> {
   let meter!: UsageMeter
   let usage!: Usage
-  const { errors, startedPerSecond, ...figures } = await load({
+  const { errors, startedPerSecond, ...stats } = await load({
     onWindow: async edge => {
       if (edge === 'start') meter = await UsageMeter.start(control, sampleMs)
       else usage = await meter.stop()
@@ -82,12 +82,12 @@ export async function measured(
   })
   const facts = {
     startedPerSecond: Math.round(startedPerSecond),
-    cpuMicrosPerOperation: cpuMicrosEach(usage, figures.count),
-    syncsPerOperation: rounded(usage.syncs / Math.max(1, figures.count)),
+    cpuMicrosPerOperation: cpuMicrosEach(usage, stats.count),
+    syncsPerOperation: rounded(usage.syncs / Math.max(1, stats.count)),
     newTerms: usage.terms,
     ...errors
   }
-  return { name, rows: [{ name, ...figures }], usage, facts }
+  return { name, rows: [{ name, ...stats }], usage, facts }
 }
 
 /** The CPU time of the cluster, divided among `count` operations. */

@@ -92,7 +92,7 @@ function ofOtherBuild({ rows: [whole, ...parts], ...run }: BenchRun): BenchRun {
 
 /** For each measurement, the medians of this build divided by those of the other one. */
 function ratios(own: readonly BenchRun[], other: readonly BenchRun[]): BenchRun[] {
-  const figuresOf = ({ rows, perMessage }: BenchRun): Record<string, number> => {
+  const statsOf = ({ rows, perMessage }: BenchRun): Record<string, number> => {
     if (rows.length === 0) return { ...perMessage }
     const { perSecond, p50Ms, p99Ms } = rows.at(-1)!
     return { perSecond, 'delivery p50': p50Ms, 'delivery p99': p99Ms, ...perMessage }
@@ -100,10 +100,10 @@ function ratios(own: readonly BenchRun[], other: readonly BenchRun[]): BenchRun[
   const measured = new Map(other.filter(run => run.perMessage).map(run => [run.name, run]))
   return [...measured].map(([name, run]) => {
     const median = (runs: readonly BenchRun[], figure: string): number => {
-      const values = runs.filter(run => run.name === name).map(run => figuresOf(run)[figure] ?? 0)
+      const values = runs.filter(run => run.name === name).map(run => statsOf(run)[figure] ?? 0)
       return values.sort((a, b) => a - b)[values.length >> 1]!
     }
-    const facts = Object.keys(figuresOf(run))
+    const facts = Object.keys(statsOf(run))
       .filter(figure => median(other, figure) > 0)
       .map(figure => [figure, rounded(median(own, figure) / median(other, figure))])
     return { name: `${name}, this build / other build`, rows: [], facts: Object.fromEntries(facts) }

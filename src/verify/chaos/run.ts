@@ -14,7 +14,7 @@ import { Workload } from '../traffic/workload.ts'
 import type { ChaosOptions, ChaosProgress } from './chaos-options.ts'
 import type { Arena } from './cluster/arena.ts'
 import { withRunningCluster } from './cluster/attach.ts'
-import { withOwnCluster } from './cluster/own-cluster.ts'
+import { withDedicatedCluster } from './cluster/dedicated-cluster.ts'
 import { entryUrls } from './cluster/reach.ts'
 import { recordNames, removeTestData } from './cluster/test-data.ts'
 import { failureText } from './failure-text.ts'
@@ -23,13 +23,13 @@ import { putBack } from './faults/put-back.ts'
 import { gatewaysOn } from './faults/targets.ts'
 import { firstRate, measureRoom, withFewerUsers } from './fit-load.ts'
 import { ClusterWatch } from './observe/cluster-watch.ts'
+import { CpuMeter, type CpuUsage, lookEveryMs } from './observe/cpu-usage.ts'
 import { externalFaults } from './observe/external-faults.ts'
 import { judgeRun, unjudgedIn } from './observe/judge-run.ts'
 import { LogMeter } from './observe/log-growth.ts'
 import { PresenceLog } from './observe/presence-log.ts'
 import { PresenceWatch } from './observe/presence-watch.ts'
-import { ProcessDeaths } from './observe/process-deaths.ts'
-import { lookEveryMs, ProcessorMeter, type ProcessorUse } from './observe/processor-use.ts'
+import { ProcessCrashes } from './observe/process-crashes.ts'
 import { readEachReplica } from './observe/read-back.ts'
 import { RecentRate } from './observe/recent-rate.ts'
 import { logsWithMoves, sealedTimes, takings } from './observe/sealed-times.ts'
@@ -81,7 +81,7 @@ export async function runChaos(options: ChaosOptions): Promise<ChaosReport> {
   }
   if (attach === undefined) {
     options.onProgress(idle('starting'))
-    return withOwnCluster(options, work)
+    return withDedicatedCluster(options, work)
   }
   return withRunningCluster({ ...options, attach, seconds: quietSeconds + scenario.seconds }, work)
 }
@@ -100,7 +100,7 @@ class ChaosRun {
   readonly #schedule: FaultSchedule
   #presence: PresenceWatch | undefined
   readonly #presenceLog = new PresenceLog()
-  readonly #deaths: ProcessDeaths | undefined
+  readonly #crashes: ProcessCrashes | undefined
   readonly #ackRate = new RecentRate()
   #workload: Workload | undefined
   #features: Features | undefined
@@ -119,9 +119,9 @@ class ChaosRun {
   #loadEndMs = 0
   #left: Promise<void> | undefined
   #healedMs = 0
-  #processors: ProcessorUse | null = null
-  #loadMeter: ProcessorMeter | undefined
-  #processorsAtEnd: ProcessorUse | null = null
+  #cpuMeter: CpuUsage | null = null
+  #loadMeter: CpuMeter | undefined
+  #processorsAtEnd: CpuUsage | null = null
   #loadShare = 1
   #users = 0
   /** The final reads that did not succeed; undefined: the drill did not get that far. */
@@ -149,7 +149,7 @@ class ChaosRun {
     })
     // Must be last: they poll the cluster until `end`.
     const processes = scenario.externalFaults ? undefined : arena.processes
-    this.#deaths = processes && new ProcessDeaths(processes)
+    this.#crashes = processes && new ProcessCrashes(processes)
     this.#watch = new ClusterWatch(arena.cluster, this.#history, leaders)
   }
 
@@ -208,15 +208,15 @@ class ChaosRun {
       this.#throwIfStopped()
       if (!(error instanceof RingsetError && isTemporary(error.code))) throw error
       this.#failedBaseline = failureText(error)
-      this.#processors = processors.use()
+      this.#cpuMeter = processors.use()
       this.#startMs = startMs
       return undefined
     }
   }
 
-  #meter(): ProcessorMeter {
+  #meter(): CpuMeter {
     const { processes } = this.#arena
-    return new ProcessorMeter({ nodes: () => processes?.processes().map(({ pid }) => pid) ?? [] })
+    return new CpuMeter({ nodes: () => processes?.processes().map(({ pid }) => pid) ?? [] })
   }
 
   get #isCalibrated(): boolean {
@@ -246,7 +246,7 @@ class ChaosRun {
     } finally {
       await this.#watch.end()
       await this.#presence?.end()
-      await Promise.all([this.#deaths?.end(), this.#removeUsers()])
+      await Promise.all([this.#crashes?.end(), this.#removeUsers()])
     }
   }
 
@@ -445,7 +445,7 @@ class ChaosRun {
       this.#progress()
       await this.#heal()
       this.#healedMs = performance.now()
-      this.#processors = processors.use()
+      this.#cpuMeter = processors.use()
       await this.#wait(finalLoadMs)
     } finally {
       clearInterval(ticker)
@@ -607,7 +607,7 @@ class ChaosRun {
   }
 
   async #facts(startMs: number, endMs: number, missing: readonly string[]): Promise<RunFacts> {
-    const deaths = await this.#deaths?.end()
+    const deaths = await this.#crashes?.end()
     const { scenario, seed, reportDirectory, signal } = this.#options
     const { cluster } = this.#arena
     const gatewaysOf = (node: string): string[] => gatewaysOn(node, cluster.config)
@@ -668,8 +668,8 @@ class ChaosRun {
       ...judged,
       unread: this.#unread,
       failedBaseline: this.#failedBaseline,
-      processors: this.#processors,
-      processorsDuring: (fromMs, untilMs) => this.#loadMeter?.during(fromMs, untilMs) ?? null,
+      processors: this.#cpuMeter,
+      cpuUsageDuring: (fromMs, untilMs) => this.#loadMeter?.during(fromMs, untilMs) ?? null,
       processorsAtEnd: this.#processorsAtEnd,
       slotsMoved: new Set(taken.map(({ slot, epoch }) => `${slot} ${epoch}`)).size,
       sealedMs: logs && sealedTimes(logs)

@@ -7,9 +7,9 @@ import { type Injected, LabFaults } from './lab-faults.ts'
 async function electionsAfterKill(leader: number, known: object, role = 'follower') {
   const reports: ((term: number, leader: number) => void)[] = []
   const node = (id: string) => ({
-    watch(_: number, signal: AbortSignal, onSight: (sight: object) => void) {
+    watch(_: number, signal: AbortSignal, onObservation: (sight: object) => void) {
       const report = (term: number, leader: number) =>
-        onSight({ replicas: [{ set: 's1', replica: Number(id[1]), term, leader }] })
+        onObservation({ replicas: [{ set: 's1', replica: Number(id[1]), term, leader }] })
       reports.push(report)
       report(2, leader)
       return new Promise(resolve => signal.addEventListener('abort', resolve))

@@ -1,10 +1,10 @@
 import { reasonOf } from '@ringset/core/base/errors.ts'
 import { within } from '@ringset/core/base/wait.ts'
+import type { Fault } from '@ringset/operations/console/api/actions.ts'
 import type { Incident } from '@ringset/operations/console/api/console-api.ts'
-import type { Fault } from '@ringset/operations/console/api/orders.ts'
 import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
 import type { ClusterStatus } from '@ringset/server/services/control/cluster-status.ts'
-import type { NodeSight } from '@ringset/server/services/control/control-source.ts'
+import type { NodeObservation } from '@ringset/server/services/control/control-source.ts'
 import { type Disturbances, linkDisturbances } from '../chaos/faults/disturbances.ts'
 import { LeasedFaults } from '../chaos/faults/leased-faults.ts'
 import { plainFault } from '../chaos/scenario.ts'
@@ -128,7 +128,7 @@ export class LabFaults {
     let term = group.leader === null ? 0 : group.term
     const ended = new AbortController()
     setTimeout(() => ended.abort(), watchMs).unref()
-    const onSight = (node: string, sight: NodeSight): void => {
+    const onObservation = (node: string, sight: NodeObservation): void => {
       const own = sight.replicas.find(replica => replica.set === set)
       if (injected.error !== '') ended.abort()
       if (ended.signal.aborted || !own?.leader || own.term < term) return
@@ -145,7 +145,7 @@ export class LabFaults {
     const watch = async (node: string, onFirst: () => void): Promise<void> =>
       this.#cluster.node(node).watch(watchEveryMs, ended.signal, sight => {
         onFirst()
-        onSight(node, sight)
+        onObservation(node, sight)
       })
     return group.replicas
       .filter(replica => replica !== target)

@@ -1,6 +1,6 @@
 import { pause } from '@ringset/core/base/wait.ts'
+import type { LabCommand } from '@ringset/operations/console/api/actions.ts'
 import type { Incident, LabState } from '@ringset/operations/console/api/console-api.ts'
-import type { LabOrder } from '@ringset/operations/console/api/orders.ts'
 import { LabFiles } from '@ringset/operations/console/lab/lab-files.ts'
 import { isLaunched, openCluster } from '@ringset/operations/launch/launch.ts'
 import { placesOf, type RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
@@ -14,7 +14,7 @@ import {
 import { type Injected, LabFaults } from './lab-faults.ts'
 import { LabTraffic } from './lab-traffic.ts'
 
-const orderPollMs = 50
+const commandPollMs = 50
 const publishMs = 200
 const lookMs = 1_000
 /** Traffic, pauses and cuts end this long after the last order. */
@@ -81,14 +81,14 @@ class Lab {
     const looking = setInterval(() => void this.#look(), lookMs)
     try {
       for (let turn = 0; !stop.aborted; turn++) {
-        if (turn % (publishMs / orderPollMs) === 0) {
+        if (turn % (publishMs / commandPollMs) === 0) {
           if (!isLaunched(this.#cluster.dataDirectory)) return
           if (this.#isOver()) break
           this.#traffic.tick()
           this.#files.publish(this.#state())
         }
-        for (const order of this.#files.takeOrders()) this.#carryOut(order)
-        await pause(orderPollMs)
+        for (const command of this.#files.takeCommands()) this.#carryOut(command)
+        await pause(commandPollMs)
       }
       await this.#faults.end()
       this.#files.publish({ ...this.#state(), traffic: 'off' })
@@ -107,14 +107,14 @@ class Lab {
     return quietMs > (this.#faults.isHolding ? labMs : lingerMs)
   }
 
-  #carryOut(order: LabOrder): void {
+  #carryOut(command: LabCommand): void {
     this.#orderedAtMs = performance.now()
     this.#cluster.refresh()
-    if (order.do === 'traffic') {
-      this.#traffic.set(order.on)
+    if (command.do === 'traffic') {
+      this.#traffic.set(command.on)
       return
     }
-    const { do: fault, node } = order
+    const { do: fault, node } = command
     const before = this.#queues.get(node) ?? Promise.resolve()
     const done = before.then(async () =>
       this.#faults.inject(fault, node, await this.#look(), injected => {

@@ -1,8 +1,8 @@
 import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
+import type { Coverage } from './coverage-points.ts'
 import type { SimHistory } from './history.ts'
 import type { Invariants } from './invariants/invariants.ts'
 import type { Kernel } from './kernel.ts'
-import type { Marks } from './marks.ts'
 import type { Swarm } from './swarm.ts'
 import type { Topology } from './topology.ts'
 import type { Trace } from './trace.ts'
@@ -31,7 +31,7 @@ export interface SimContext {
   readonly topology: Topology
   readonly kernel: Kernel
   readonly invariants: Invariants
-  readonly marks: Marks
+  readonly marks: Coverage
   readonly history: SimHistory
   /** The rollback, in a world in which a set goes back in time. */
   readonly rollback: Rollback | undefined

@@ -8,6 +8,7 @@ import { type JudgeName, judge } from '../check/check.ts'
 import type { HistoryLine } from '../check/history.ts'
 import type { Faults } from '../check/liveness/reachability.ts'
 import type { Recording } from '../follow/journey.ts'
+import type { CoveragePoint } from './coverage-points.ts'
 import { drawFrozenFaults } from './faults/frozen-faults.ts'
 import { type DueFault, Nemesis } from './faults/nemesis.ts'
 import { SetRollback } from './faults/set-rollback.ts'
@@ -24,7 +25,6 @@ import { freshState, rowsOf } from './invariants/router-rows.ts'
 import { compareRows } from './invariants/row-comparison.ts'
 import { checkService, unserved } from './invariants/service-check.ts'
 import { TimeTravel } from './lineage/time-travel.ts'
-import type { Mark } from './marks.ts'
 import { bodyOf } from './message-body.ts'
 import type { Swarm } from './swarm.ts'
 import type { Variant } from './tampering.ts'
@@ -78,7 +78,7 @@ export interface SimVerdict {
   /** Counts of faults, state changes and warnings of roles. */
   readonly counts: Readonly<Record<string, number>>
   /** Rare situations that occurred, with their counts. */
-  readonly marks: Readonly<Partial<Record<Mark, number>>>
+  readonly marks: Readonly<Partial<Record<CoveragePoint, number>>>
 }
 
 const defaultCalmMs = 120_000

@@ -84,8 +84,8 @@ export interface Swarm extends ClusterShape {
   readonly diskSpikeMs: number
   /** A turn of the event loop. Packets that arrive within it are handled together. */
   readonly turnMs: number
-  /** As `RoleEnv.processorWait`. */
-  readonly processorWait: number
+  /** As `RoleEnv.cpuWait`. */
+  readonly cpuWait: number
   readonly trailingEntries: number
   readonly snapshotChunkBytes: number
   readonly heartbeatMaxMs: number
@@ -290,7 +290,7 @@ function drawWithoutRollback(seed: number): Swarm {
     diskSpikes: pick(random, [0, 0.001, 0.01]),
     diskSpikeMs: pick(random, [50, 300, 1_500]),
     turnMs: pick(random, [0.01, 0.1, 1]),
-    processorWait: pick(new Prng(seed, 'processors'), [0, 0, 0.3, 1]),
+    cpuWait: pick(new Prng(seed, 'processors'), [0, 0, 0.3, 1]),
     trailingEntries: pick(random, [8, 60, 1_000, 10_000]),
     heartbeatMaxMs: pick(random, [2_000, 5_000, 10_000]),
     snapshotChunkBytes: pick(operations, [256, 256, 2_048, 128 * 1024]),

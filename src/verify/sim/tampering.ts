@@ -1,7 +1,7 @@
 import type { ClientLinks } from '@ringset/core/protocol/client-links.ts'
 import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
 import type { TableKeeper } from '@ringset/core/protocol/table/table-keeper.ts'
-import type { GroupStore, ReplicaApi, StateMachine } from '@ringset/core/raft'
+import type { ReplicaApi, ReplicaStore, StateMachine } from '@ringset/core/raft'
 import type { Transfer } from '@ringset/core/roles/transfer'
 import type { SimNetwork } from './cluster/sim-network.ts'
 import type { ClusterContext, SimProcess } from './cluster/sim-process.ts'
@@ -28,7 +28,7 @@ export interface Site {
  * contains no switch, so a real node cannot run a variant.
  */
 export interface Tampering {
-  store?(store: GroupStore, site: Site): GroupStore
+  store?(store: ReplicaStore, site: Site): ReplicaStore
   /** Surrounds the creation of a replica. */
   createReplica?(create: () => ReplicaApi, site: Site): ReplicaApi
   replica?(replica: ReplicaApi, site: Site): ReplicaApi

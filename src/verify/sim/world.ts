@@ -10,6 +10,7 @@ import { operatorEndpoint } from './cluster/sim-operator.ts'
 import { type HostedReplica, SimProcess } from './cluster/sim-process.ts'
 import { buildRoles } from './cluster/sim-roles.ts'
 import type { Rollback } from './context.ts'
+import { Coverage } from './coverage-points.ts'
 import { noteText } from './explain.ts'
 import { StepKiller } from './faults/step-killer.ts'
 import { SimGroups } from './groups/sim-groups.ts'
@@ -22,7 +23,6 @@ import { SlotWatch } from './invariants/slot-watch.ts'
 import { TrafficWatch } from './invariants/traffic-watch.ts'
 import { TransferWatch } from './invariants/transfer-watch.ts'
 import { Kernel } from './kernel.ts'
-import { Marks } from './marks.ts'
 import { checkedSwarm, defaultShape, drawSwarm, type Swarm } from './swarm.ts'
 import type { Tampering, Variant } from './tampering.ts'
 import { Topology } from './topology.ts'
@@ -47,7 +47,7 @@ export class World {
   readonly topology: Topology
   readonly kernel = new Kernel()
   readonly invariants = new Invariants()
-  readonly marks = new Marks()
+  readonly marks = new Coverage()
   readonly memberWatch: MemberWatch = new MemberWatch(this)
   readonly replicaWatch: ReplicaWatch = new ReplicaWatch(this)
   readonly trafficWatch: TrafficWatch = new TrafficWatch(this)

@@ -37,7 +37,7 @@ const buffers: readonly (readonly [name: string, holder: RegExp, ceilingBytes: n
   ['closed routes', /RouteCloser\.#recent/, perNode.gateways * 10_000 * 512],
   ['earlier routing tables', /KeptTables\.#tables|> partsOf$/, 64 * 64 * kib],
   // A log keeps 10,000 entries for slow followers, and only their positions are in memory.
-  ['Raft log index', /GroupLog\.#records/, perNode.replicas * 10_000 * 256],
+  ['Raft log index', /RaftGroupLog\.#records/, perNode.replicas * 10_000 * 256],
   ['chart points', /History\.#points/, 720 * 4 * kib],
   ['change index', /> Chains\.#\w+$/, perNode.routers * 512 * 1_024 * 96],
   ['cache of short texts', /> texts$/, 8_192 * 128],

@@ -10,7 +10,7 @@ import type { BasicClient } from '@ringset/sdk/client/api.ts'
 import { Files } from '@ringset/sdk/client/files/files.ts'
 import { rolesOf } from '@ringset/server/config/rules/rule.ts'
 import { readSecrets } from '@ringset/server/config/secrets.ts'
-import { closeAll, Driver, lastingToken } from '#traffic/driver.ts'
+import { closeAll, Driver, longLivedToken } from '#traffic/driver.ts'
 import { visitByMqtt } from './mqtt-visit.ts'
 
 /** How often an operation has succeeded, and how often it has failed with each error. */
@@ -160,7 +160,7 @@ export class SoakLoad {
   #visitByMqtt(turn: number): Promise<void> {
     const uid = uidOf('sensor', turn)
     const { mqttPort } = pick(rolesOf(this.#cluster.config, 'transfer'), turn).role
-    const user = { uid, token: lastingToken(this.#secret, uid) }
+    const user = { uid, token: longLivedToken(this.#secret, uid) }
     return visitByMqtt(mqttPort!, user, uidOf('sensor', turn + 1), AbortSignal.timeout(timeoutMs))
   }
 
@@ -168,7 +168,7 @@ export class SoakLoad {
     const response = await fetch(`${this.#url('api', server)}/v1/${method}`, {
       method: 'POST',
       headers: {
-        authorization: `Bearer ${lastingToken(this.#secret, uid)}`,
+        authorization: `Bearer ${longLivedToken(this.#secret, uid)}`,
         'idempotency-key': randomUUID()
       },
       body: JSON.stringify(request),

@@ -22,7 +22,7 @@ it('tells a noisy leak from a holder that fluctuates', () => {
   expect(isNearlySorted([185, 93, 112, 221, 156, 116, 170, 157, 186])).toBe(false)
 })
 
-it.each(['Store.#log > GroupLog.#records', 'Replica.#ahead > ReadAhead.#young'])(
+it.each(['Store.#log > RaftGroupLog.#records', 'Replica.#ahead > ReadAhead.#young'])(
   '%s may fill, but not beyond its ceiling',
   holder => {
     const problems = (...sizesMib: number[]): string[] => {

@@ -72,16 +72,16 @@ export async function strainAt(workload: Workload, rate: number): Promise<Strain
 
 /** The share of the next `ms` in which the CPUs of this machine are in use. */
 export async function busyShareOver(ms: number): Promise<number> {
-  const before = processorTimes(cpus())
+  const before = cpuTimes(cpus())
   await pause(ms)
-  const { idle, total } = processorTimes(cpus())
+  const { idle, total } = cpuTimes(cpus())
   return total > before.total ? 1 - (idle - before.idle) / (total - before.total) : 0
 }
 
-export type Processors = readonly { readonly times: Readonly<Record<string, number>> }[]
+export type CpuTimes = readonly { readonly times: Readonly<Record<string, number>> }[]
 
 /** Milliseconds of all CPUs together. */
-export function processorTimes(processors: Processors): { idle: number; total: number } {
+export function cpuTimes(processors: CpuTimes): { idle: number; total: number } {
   const all = processors.flatMap(({ times }) => Object.values(times))
   const idle = processors.reduce((sum, { times }) => sum + times.idle!, 0)
   return { idle, total: all.reduce((sum, ms) => sum + ms, 0) }

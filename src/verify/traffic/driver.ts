@@ -13,7 +13,7 @@ const sweepStepMs = 10
 export const runMs = 86_400_000
 
 /** A connect token that does not expire during a run. */
-export const lastingToken = (secret: Buffer, uid: string): string =>
+export const longLivedToken = (secret: Buffer, uid: string): string =>
   createToken(secret, uid, Date.now() + runMs)
 
 /** Tries for the whole run, however long a fault lasts. Resolves with false if the client ends. */

@@ -8,7 +8,7 @@ import { contentOf } from './api-values.ts'
 import { Backends } from './backends.ts'
 import type { Outage } from './connection-log.ts'
 import { type Device, Devices } from './devices.ts'
-import { connectPatiently, Driver, lastingToken, runMs, signInAll } from './driver.ts'
+import { connectPatiently, Driver, longLivedToken, runMs, signInAll } from './driver.ts'
 import { GroupTraffic } from './group-traffic.ts'
 import { MessageBodies } from './message-bodies.ts'
 import { MessageLog } from './message-log.ts'
@@ -307,7 +307,7 @@ export class Workload {
   }
 
   readonly #ownToken = (uid: string): string => {
-    return lastingToken(this.#options.secret!, uid)
+    return longLivedToken(this.#options.secret!, uid)
   }
 
   async #sendOne(dueMs: number): Promise<void> {

@@ -15,7 +15,7 @@ import { wholeShare } from '@ringset/core/protocol/share.ts'
 import type { BenchCluster } from '@ringset/verify/bench/bench-cluster.ts'
 import type { BenchTransport } from '@ringset/verify/bench/population/online-users.ts'
 import { gatewayAddresses } from '@ringset/verify/traffic/addresses.ts'
-import { Driver, lastingToken, signInAll } from '@ringset/verify/traffic/driver.ts'
+import { Driver, longLivedToken, signInAll } from '@ringset/verify/traffic/driver.ts'
 import { WebSocket } from 'ws'
 
 const signInTimeoutMs = 60_000
@@ -141,7 +141,7 @@ export class Listeners {
       }
       const wire = dial(address, {
         onOpen: () => {
-          const token = lastingToken(this.#secret, listenerUid(index))
+          const token = longLivedToken(this.#secret, listenerUid(index))
           const device = { deviceId: 'bench', class: 'mobile', sdkVersion: '1' } as const
           listener.send(packet('CONNECT', { token, ...device, connSeq: Date.now() }))
         },

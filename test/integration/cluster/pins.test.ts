@@ -2,7 +2,7 @@ import type { RingsetError } from '@ringset/core/base/errors.ts'
 import { p2pSession, parseSession } from '@ringset/core/protocol/session.ts'
 import type { Hop, TableArrival } from '@ringset/net/peers/hop-trace.ts'
 import { wholeClusterConfig } from '@ringset/operations/launch/whole-cluster.ts'
-import { GreyOperator, type GreyReport } from '@ringset/operations/operators/grey-operator.ts'
+import { CanaryOperator, type CanaryReport } from '@ringset/operations/operators/canary-operator.ts'
 import {
   PinOperator,
   type PinReport,
@@ -15,7 +15,7 @@ import { CommandLine } from '../../support/command-line.ts'
 import { eventually } from '../../support/eventually.ts'
 import { TestCluster } from '../../support/test-cluster.ts'
 
-const grey = '0.2.0-grey'
+const canary = '0.2.0-grey'
 
 describe('the placement of users by an operator', () => {
   let cluster: TestCluster
@@ -27,7 +27,9 @@ describe('the placement of users by an operator', () => {
 
   beforeAll(async () => {
     const { nodes } = await wholeClusterConfig(['s1', 's2'])
-    const labelled = nodes.map(node => (node.id.endsWith('-b') ? { ...node, version: grey } : node))
+    const labelled = nodes.map(node =>
+      node.id.endsWith('-b') ? { ...node, version: canary } : node
+    )
     const tenants = [{ id: 'acme', prefix: 'acme-', slots: 16 }]
     cluster = await TestCluster.start({ nodes: labelled, cluster: { name: 'pins', tenants } })
     ringset = new CommandLine(cluster.directory, cluster.directory)
@@ -157,19 +159,19 @@ describe('the placement of users by an operator', () => {
   })
 
   it('routes only selected users to a version of the logic service, until undone', async () => {
-    const { rules } = await ringset.json<GreyReport>(
+    const { rules } = await ringset.json<CanaryReport>(
       'app',
       'canary',
       'set',
-      grey,
+      canary,
       '--uids',
       ann.uid
     )
     expect(rules.map(({ logics }) => logics.map(({ id }) => id))).toEqual([['s1-l2', 's2-l2']])
-    await expectEverywhere({ version: grey })
-    const operator = new GreyOperator(cluster.cluster.control)
+    await expectEverywhere({ version: canary })
+    const operator = new CanaryOperator(cluster.cluster.control)
     await operator.set({ version: '9.9.9', percent: 0, uids: [], prefixes: [] })
-    const ruled = { version: grey, asRuled: true, logics: [{ id: 's1-l2', version: grey }] }
+    const ruled = { version: canary, asRuled: true, logics: [{ id: 's1-l2', version: canary }] }
     expect(await ringset.json('route', ann.uid)).toMatchObject(ruled)
     expect((await route(bob.uid)).logics).toMatchObject([{ id: 's1-l1' }])
     const before = await requests()
@@ -180,7 +182,7 @@ describe('the placement of users by an operator', () => {
 
     await cluster.cluster.killNode('s1-b')
     await chat(3)
-    const standIn = { version: grey, asRuled: false, logics: [{ id: 's1-l1' }] }
+    const standIn = { version: canary, asRuled: false, logics: [{ id: 's1-l1' }] }
     await eventually('the table has it down', 15_000, async () => (await route()).asRuled === false)
     expect(await route()).toMatchObject(standIn)
     await cluster.startAll()

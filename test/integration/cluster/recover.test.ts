@@ -21,7 +21,7 @@ function ringset({ directory }: TestCluster, ...words: string[]) {
 it('two of three machines go back in time, halt, and resume with one history', async () => {
   const test = await TestCluster.startOnThree()
   onTestFinished(() => test.close())
-  const [ann = '', bob = '', bannedOnNewest = '', bannedOnOlder = '', staysBanned = ''] =
+  const [ann = '', bob = '', bannedOnNewest = '', bannedOnStale = '', staysBanned = ''] =
     await test.usersOf('s1', 5)
   const { api } = test.cluster.control
   const say = async (...bodies: string[]) => {
@@ -61,7 +61,7 @@ it('two of three machines go back in time, halt, and resume with one history', a
   await goBack()
   await say('older 1', 'older 2', 'older 3')
   await createKey('abandoned')
-  await api.banUser({ uid: bannedOnOlder, exact: true })
+  await api.banUser({ uid: bannedOnStale, exact: true })
   const device = test.client(bob, { token: () => test.token(bob) })
   let resets = 0
   device.on('reset', () => resets++)
@@ -95,7 +95,7 @@ it('two of three machines go back in time, halt, and resume with one history', a
   expect((await ringset(test, 'recover', '--yes')).text).toContain('Nothing to recover')
   expect((await test.newestTable()).apiKeys?.map(({ name }) => name)).toEqual(['chosen'])
   for (const group of ['old', 'new']) await api.sendMessage({ from: bob, group, text: 'still in' })
-  for (const uid of [bannedOnNewest, bannedOnOlder, staysBanned]) {
+  for (const uid of [bannedOnNewest, bannedOnStale, staysBanned]) {
     await expect(test.client(uid).connect()).rejects.toMatchObject({ code: 'BANNED' })
   }
   await expect.poll(() => resets, { timeout }).toBe(1)

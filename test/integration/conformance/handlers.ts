@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { GreyOperator } from '@ringset/operations/operators/grey-operator.ts'
+import { CanaryOperator } from '@ringset/operations/operators/canary-operator.ts'
 import { KeyOperator } from '@ringset/operations/operators/key-operator.ts'
 import { expect, it, onTestFinished } from 'vitest'
 import { eventually } from '../../support/eventually.ts'
@@ -71,12 +71,12 @@ export function handlerTests(stageOf: () => Stage): void {
   it('handlers get verified requests, and their results and refusals reach the caller', async () => {
     const stage = stageOf()
     const keys = new KeyOperator(stage.cluster.cluster.control)
-    const rights = {
+    const permissions = {
       scopes: ['handlers:node', 'handlers:python'],
       expiresAtMs: 0,
       callsPerSecond: 0
     }
-    const { secret: key } = await keys.create({ name: 'short', tenant: 'short', ...rights })
+    const { secret: key } = await keys.create({ name: 'short', tenant: 'short', ...permissions })
     const callers = await callersOf(stage, [`${shortPrefix}ann`, `${shortPrefix}bob`])
     const caFile = join(stage.cluster.directory, 'pki/ca.pem')
     const outsider = await sdkCaller(stage, 'outsider')
@@ -188,7 +188,7 @@ export function handlerTests(stageOf: () => Stage): void {
 
   it('handlers start, are released to some users, drain and die under traffic', async () => {
     const stage = stageOf()
-    const grey = new GreyOperator(stage.cluster.cluster.control)
+    const canary = new CanaryOperator(stage.cluster.cluster.control)
     const uids = (
       await Promise.all(['s1', 's2'].map(set => stage.cluster.usersOf(set, 3, 'h')))
     ).flat()
@@ -222,11 +222,11 @@ export function handlerTests(stageOf: () => Stage): void {
         async one => (await callers[0]!.request(`${one}.run`, { id: key }, key)).result.name
       )
     expect(await keyed('before')).toEqual(['a', 'a'])
-    await grey.set({ version: '0.9', percent: 0, uids: chosen, prefixes: [] })
+    await canary.set({ version: '0.9', percent: 0, uids: chosen, prefixes: [] })
     const released = everywhere(uid => (chosen.includes(uid) ? '0.9' : '1'))
     await expect.poll(() => places('version'), soon).toEqual(released)
     expect([...(await keyed('before')), ...(await keyed('during'))]).toEqual(['a', 'a', 'c', 'c'])
-    await grey.undo('')
+    await canary.undo('')
     await expect.poll(() => places('name'), soon).toEqual(everywhere(() => 'a'))
     expect(await keyed('during')).toEqual(['c', 'c'])
 

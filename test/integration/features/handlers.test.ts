@@ -44,9 +44,9 @@ const sample = () => cluster.cluster.control.sample()
 
 it('an instance with only a key reads nothing else, and ends with its key', async () => {
   const keys = new KeyOperator(cluster.cluster.control)
-  const rights = { tenant: '', expiresAtMs: 0, callsPerSecond: 0 }
-  const { secret: key } = await keys.create({ name: 'a', scopes: ['handlers:a'], ...rights })
-  const other = await keys.create({ name: 'b', scopes: ['tokens'], ...rights })
+  const permissions = { tenant: '', expiresAtMs: 0, callsPerSecond: 0 }
+  const { secret: key } = await keys.create({ name: 'a', scopes: ['handlers:a'], ...permissions })
+  const other = await keys.create({ name: 'b', scopes: ['tokens'], ...permissions })
   const addresses = [cluster.peerAddress(cluster.routerNodes('s1')[0]!)]
   const options = { addresses, caFile: join(cluster.directory, 'pki/ca.pem'), deadlineMs: 60_000 }
   for (const [given, code] of [

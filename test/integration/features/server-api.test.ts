@@ -23,9 +23,9 @@ let keys: KeyOperator
 let admin: string
 let tenant: string
 
-async function createKey(name: string, rights: Partial<ApiKey> = {}): Promise<string> {
+async function createKey(name: string, permissions: Partial<ApiKey> = {}): Promise<string> {
   const plain = { name, scopes: allScopes, tenant: '', expiresAtMs: 0, callsPerSecond: 0 }
-  return (await keys.create({ ...plain, ...rights })).secret
+  return (await keys.create({ ...plain, ...permissions })).secret
 }
 
 async function post(name: string, request: unknown, key = admin, idempotencyKey?: string) {

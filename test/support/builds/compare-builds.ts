@@ -30,12 +30,12 @@ for (const name of values.only.split(',')) {
   if (scenario === undefined) throw new Error(`the scenarios are ${Object.keys(scenarios)}`)
   for (let round = 0; round < Number(values.rounds); round++) {
     for (const [at, build] of builds.entries()) {
-      const figures = await scenario(resolve(build), settings)
+      const stats = await scenario(resolve(build), settings)
       console.error(
         build,
-        JSON.stringify(figures, (_, value) => value.toPrecision?.(3) ?? value)
+        JSON.stringify(stats, (_, value) => value.toPrecision?.(3) ?? value)
       )
-      for (const [figure, value] of Object.entries(figures)) {
+      for (const [figure, value] of Object.entries(stats)) {
         if (!results.has(figure))
           results.set(
             figure,

@@ -6,7 +6,7 @@ import pMap from 'p-map'
 import { BuiltCluster } from './built-cluster.ts'
 
 /** Name of a figure → its value. Lower is better for all. */
-export type Figures = Record<string, number>
+export type Stats = Record<string, number>
 
 export interface Settings {
   readonly slots: number
@@ -15,11 +15,11 @@ export interface Settings {
   readonly seconds: number
 }
 
-type Scenario = (build: string, settings: Settings) => Promise<Figures>
+type Scenario = (build: string, settings: Settings) => Promise<Stats>
 
 async function withCluster(
   cluster: BuiltCluster,
-  measure: (cluster: BuiltCluster) => Promise<Figures>
+  measure: (cluster: BuiltCluster) => Promise<Stats>
 ) {
   try {
     await cluster.start()
@@ -30,7 +30,7 @@ async function withCluster(
 }
 
 /** The costs of a command, including the work that the cluster does for it afterwards. */
-async function costsOf(cluster: BuiltCluster, name: string, words = name): Promise<Figures> {
+async function costsOf(cluster: BuiltCluster, name: string, words = name): Promise<Stats> {
   await cluster.settle()
   const epoch = await cluster.epoch()
   const { cpuMs } = cluster.usage()
@@ -57,11 +57,11 @@ const commands =
       // After a start, Node compiles the program, and the first evaluation of the alerts connects
       // to all nodes after 30 s. Neither is a cost of a command.
       await sleep(seconds * 1_000)
-      const figures: Figures = {}
+      const stats: Stats = {}
       for (const [name, words] of Object.entries(all)) {
-        Object.assign(figures, await costsOf(cluster, name, words))
+        Object.assign(stats, await costsOf(cluster, name, words))
       }
-      return figures
+      return stats
     })
 
 /** Lets connected users write to five contacts each. @returns a function that ends the traffic. */
@@ -95,7 +95,7 @@ async function startTraffic(cluster: BuiltCluster, users: number, perSecond: num
   return { latenciesMs, stop }
 }
 
-function quantiles(name: string, latenciesMs: readonly number[]): Figures {
+function quantiles(name: string, latenciesMs: readonly number[]): Stats {
   const sorted = [...latenciesMs].sort((a, b) => a - b)
   const at = (share: number): number => sorted[Math.ceil(share * sorted.length) - 1]!
   return {

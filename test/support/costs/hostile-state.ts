@@ -78,9 +78,9 @@ const times = (count: number, task: (n: number) => Promise<unknown>) =>
 
 /** Creates profiles, and returns the attacker's keys. */
 async function addPeople(test: TestCluster, port: number) {
-  const rights = { name: 'setup', tenant: '', expiresAtMs: 0, callsPerSecond: 0 }
+  const permissions = { name: 'setup', tenant: '', expiresAtMs: 0, callsPerSecond: 0 }
   const keys = new KeyOperator(test.cluster.control)
-  const { secret } = await keys.create({ ...rights, scopes: Object.keys(apiScopes) })
+  const { secret } = await keys.create({ ...permissions, scopes: Object.keys(apiScopes) })
   const call = async (method: string, request: object) => {
     const headers = { authorization: `Bearer ${secret}` }
     const init = { method: 'POST', headers, body: JSON.stringify(request) }

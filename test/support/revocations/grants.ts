@@ -486,8 +486,14 @@ const operatorKinds: Record<string, GrantKind> = {
     storedIn: ['table apiKeys'],
     inGap: 'listed',
     async create({ control }, name) {
-      const rights = { name, scopes: ['tokens'], tenant: '', expiresAtMs: 0, callsPerSecond: 0 }
-      const { secret } = await new KeyOperator(control).create(rights)
+      const permissions = {
+        name,
+        scopes: ['tokens'],
+        tenant: '',
+        expiresAtMs: 0,
+        callsPerSecond: 0
+      }
+      const { secret } = await new KeyOperator(control).create(permissions)
       return {
         use: site => site.callApi('get-key', {}, secret),
         end: ({ control }) => new KeyOperator(control).revoke(name)
@@ -498,8 +504,8 @@ const operatorKinds: Record<string, GrantKind> = {
     storedIn: ['table apiKeys'],
     async create({ control }, name) {
       const scopes = ['tokens', 'accounts:write']
-      const rights = { name, scopes, tenant: '', expiresAtMs: 0, callsPerSecond: 0 }
-      const { secret } = await new KeyOperator(control).create(rights)
+      const permissions = { name, scopes, tenant: '', expiresAtMs: 0, callsPerSecond: 0 }
+      const { secret } = await new KeyOperator(control).create(permissions)
       const has = (scope: string) => async (site: Site) =>
         JSON.stringify(await site.callApi('get-key', {}, secret)).includes(scope)
       return {
@@ -515,8 +521,8 @@ const operatorKinds: Record<string, GrantKind> = {
     inGap: 'link',
     async create(site, name) {
       const scopes = ['accounts:write']
-      const rights = { name, scopes, tenant: '', expiresAtMs: 0, callsPerSecond: 0 }
-      const { secret } = await new KeyOperator(site.control).create(rights)
+      const permissions = { name, scopes, tenant: '', expiresAtMs: 0, callsPerSecond: 0 }
+      const { secret } = await new KeyOperator(site.control).create(permissions)
       const { code } = await site.callApi('invite-account', { uid: name }, secret)
       return {
         use: site => site.call('invitation', { code }),

@@ -84,7 +84,7 @@ export const toolErrors = {
   PROMISE_WEAKENED: refusal(
     763,
     'After this change, the deployment would survive fewer losses.',
-    'Nothing was changed. If you want that, rerun the command with `--accept-risk`. See docs/operate/promises.md.'
+    'Nothing was changed. If you want that, rerun the command with `--accept-risk`. See docs/operate/guarantees.md.'
   ),
   BACKUP_NEEDED: refusal(
     767,
@@ -94,7 +94,7 @@ export const toolErrors = {
   CHANGE_WITHOUT_EFFECT: refusal(
     766,
     'A change of the configuration file would not take effect.',
-    'Nothing was changed. Undo that edit. docs/operate/promises.md lists such settings.'
+    'Nothing was changed. Undo that edit. docs/operate/guarantees.md lists such settings.'
   ),
   DEPLOYED: refusal(
     764,

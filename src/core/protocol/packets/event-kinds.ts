@@ -31,7 +31,7 @@ export const eventLimits = {
   errorBytes: 512,
   reasonBytes: 64,
   /** Maximum dead-lettered events per sink and slot. At the limit, the slot's delivery pauses. */
-  setAsideEvents: 100
+  deadLetters: 100
 } as const
 
 /** `lost`: the gateway has failed, or the user's slot has moved. */
@@ -151,11 +151,11 @@ export const eventOutcome = struct(
 export type EventOutcome = ValueOf<typeof eventOutcome>
 
 /** A dead-lettered event. `isDue`: it is queued for redelivery. */
-export const setAsideFields = { position: uint(), item: journalItem, reason, isDue: bool() }
-const setAsideEvent = record({ slot: u16(), ...setAsideFields }, 'setAsideEvent')
-export type SetAsideEvent = ValueOf<typeof setAsideEvent>
-export const setAsideActions = ['list', 'resend', 'discard'] as const
-export type SetAsideAction = (typeof setAsideActions)[number]
+export const deadLetterFields = { position: uint(), item: journalItem, reason, isDue: bool() }
+const deadLetter = record({ slot: u16(), ...deadLetterFields }, 'deadLetter')
+export type DeadLetter = ValueOf<typeof deadLetter>
+export const deadLetterActions = ['list', 'resend', 'discard'] as const
+export type DeadLetterAction = (typeof deadLetterActions)[number]
 
 const exporter = { sink: name, bootId: id48() }
 const fromNodes = { clients: false, gateways: false, users: false, waits: true } as const
@@ -224,11 +224,11 @@ export const eventKinds = {
   ...request(
     'EVENTS_ASIDE',
     228,
-    struct({ sink: name, action: oneOf(setAsideActions), positions }),
+    struct({ sink: name, action: oneOf(deadLetterActions), positions }),
     struct({
       slots: list(u16(), eventLimits.slots),
       count: uint(),
-      events: list(setAsideEvent, eventLimits.pageEvents)
+      events: list(deadLetter, eventLimits.pageEvents)
     }),
     fromNodes
   )

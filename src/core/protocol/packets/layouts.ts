@@ -109,7 +109,7 @@ export const position = record(
   { slotEpoch: uint(), index: uint(), branch: added(optional(id48()), undefined) },
   'position'
 )
-export type Position = ValueOf<typeof position>
+export type LogPosition = ValueOf<typeof position>
 
 /** The furthest position from which a device may have messages. See "Rollbacks" in protocol.md. */
 export const highWaterMark = added(optional(position), undefined)

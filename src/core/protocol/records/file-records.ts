@@ -23,7 +23,7 @@ export type FileRecord = z.output<typeof fileRecord>
 const ownFile = z.object({ session: z.string(), chargedBytes: z.int() })
 
 /** Builds a key that sorts by msgid within a session. */
-export const messageFilesKey = (session: string, msgid: number): string =>
+export const attachmentsKey = (session: string, msgid: number): string =>
   `${session}/${`${msgid}`.padStart(16, '0')}`
 
 /** Whether the store must have all bytes of the file. */
@@ -50,7 +50,7 @@ export const fileRecords = {
     erasure: 'service',
     export: 'derived'
   }),
-  /** Keyed by `messageFilesKey`. The attachments are deleted when the record is due. */
+  /** Keyed by `attachmentsKey`. The attachments are deleted when the record is due. */
   message: collection({
     name: 'file-message',
     schema: z.object({ ids: z.array(z.string()).readonly() }),

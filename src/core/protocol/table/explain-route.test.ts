@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { compileTable, emptyTableView } from './compile-table.ts'
 import { explainRoute } from './explain-route.ts'
-import type { GreyRule, Pin, ProcessEntry, SlotMove, Tenant } from './table.ts'
+import type { CanaryRule, Pin, ProcessEntry, SlotMove, Tenant } from './table.ts'
 
 const logic = (id: string, version: string, state: ProcessEntry['state'] = 'up'): ProcessEntry => ({
   id,
@@ -16,7 +16,7 @@ const logic = (id: string, version: string, state: ProcessEntry['state'] = 'up')
 interface Change {
   readonly pins?: readonly Pin[]
   readonly moves?: readonly SlotMove[]
-  readonly grey?: readonly GreyRule[]
+  readonly grey?: readonly CanaryRule[]
   readonly logics?: readonly ProcessEntry[]
   readonly tenants?: readonly Tenant[]
 }
@@ -44,7 +44,7 @@ const viewWith = ({ pins = [], moves = [], grey = [], logics = [], tenants = [] 
     arbiters: []
   })
 
-const rule = (version: string, change: Partial<GreyRule> = {}): GreyRule => ({
+const rule = (version: string, change: Partial<CanaryRule> = {}): CanaryRule => ({
   version,
   percent: 0,
   uids: [],

@@ -1,5 +1,5 @@
 import { RingsetError } from '#base/errors.ts'
-import { type GreyMatch, GreyRules } from './grey-rules.ts'
+import { type CanaryMatch, CanaryRules } from './canary-rules.ts'
 import { pinName, pinnedSlots, pinnersOf, pinsOf } from './pins.ts'
 import { slotTotal, tenantOf } from './slot-of.ts'
 import type { Pin, ProcessEntry, Tenant } from './table.ts'
@@ -23,7 +23,7 @@ export interface RouteExplanation {
   /** The target of a move in progress; undefined if there is none. */
   readonly movingTo: string | undefined
   /** The matching rule of a canary release; undefined if there is none. */
-  readonly grey: GreyMatch | undefined
+  readonly grey: CanaryMatch | undefined
   /** Logic services of the set that are up and serve the uid. */
   readonly logics: readonly ProcessEntry[]
   /** False when no logic service of the version in the rule is up, and others serve the user. */
@@ -39,7 +39,7 @@ export function explainRoute(view: TableView, uid: string): RouteExplanation {
   const { table } = view
   if (table === undefined || owner === undefined) throw new RingsetError('NO_TABLE')
   const { setId, slotEpoch } = owner
-  const rules = new GreyRules(table.grey)
+  const rules = new CanaryRules(table.grey)
   const grey = rules.of(uid)
   const up = (view.set(setId)?.logics ?? []).filter(({ state }) => state === 'up')
   const fitting = up.filter(({ version }) => rules.fits(version, grey))

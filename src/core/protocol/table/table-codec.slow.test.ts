@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest'
 import { tableLevels } from './feature-level.ts'
 import { targetOwners } from './ring/ring.ts'
 import { ownersOf, runsOf } from './runs.ts'
-import type { GreyRule, RoutingTable, SetEntry, Tenant } from './table.ts'
+import type { CanaryRule, RoutingTable, SetEntry, Tenant } from './table.ts'
 import { contentHash, decodeTable, encodeTable, peekTable } from './table-codec.ts'
 
 const smallTable: RoutingTable = {
@@ -38,7 +38,7 @@ const tenant = (prefix: string, first: number, count: number, id = `t${first}`):
   return { id, prefix, first, count }
 }
 
-const rule = (change: Partial<GreyRule> = {}): GreyRule => {
+const rule = (change: Partial<CanaryRule> = {}): CanaryRule => {
   return { version: '0.2.0', percent: 5, uids: [], prefixes: [], ...change }
 }
 

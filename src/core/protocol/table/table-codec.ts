@@ -182,7 +182,7 @@ function layoutOf(pool: StringPool, level: number) {
   const address = pool.text(tableLimits.addressBytes)
   const version = pool.text(tableLimits.versionBytes)
   const name = pool.text(tableLimits.pinBytes)
-  const names = list(name, tableLimits.greyNames)
+  const names = list(name, tableLimits.canaryNames)
   const place = { nodeId: pool.text(tableLimits.nodeIdBytes), bootId: id48(), address }
   const state = oneOf(['up', 'down', 'draining'])
   const process = { id, ...place, state, version, weight: uint() }
@@ -216,7 +216,7 @@ function layoutOf(pool: StringPool, level: number) {
     pins: pool.part('pins', list(pin, tableLimits.pins)),
     arbiters: list(struct(replica), tableLimits.arbiters),
     moves: list(struct({ slot: uint(), to: id, epoch: uint() }), tableLimits.moves),
-    grey: list(rule, tableLimits.greyRules),
+    grey: list(rule, tableLimits.canaryRules),
     tenants: list(tenant, tableLimits.tenants),
     origin: optional(struct({ clusterId: text(12), backupAtMs: uint(), era: uint() })),
     settings: optional(struct({ version: uint(), values: settingsField }))

@@ -16,7 +16,7 @@ import { ancestorsMax } from './lineage.ts'
 import { ownersOf } from './runs.ts'
 import { declaredTenants, slotTotal } from './slot-of.ts'
 import type {
-  GreyRule,
+  CanaryRule,
   ProcessEntry,
   RejectedVersion,
   ReplicaEntry,
@@ -57,9 +57,9 @@ export const tableLimits = {
   /** The moves in the first section of an encoded table. See also `movesMax`. */
   moves: 1_024,
   /** Maximum number of canary rules. */
-  greyRules: 16,
+  canaryRules: 16,
   /** Users and prefixes of one rule, together. */
-  greyNames: 256,
+  canaryNames: 256,
   /** Handlers whose stable version is stored. */
   stableVersions: 4_096,
   rejectedVersions: 256,
@@ -129,7 +129,7 @@ export function tableFault(table: RoutingTable, valid?: RoutingTable): string | 
     drainedZonesFault(table) ??
     stableVersionsFault(table) ??
     rejectedVersionsFault(table) ??
-    greyFault(table)
+    canaryFault(table)
   )
 }
 
@@ -311,10 +311,10 @@ function movesFault(table: RoutingTable): string | undefined {
   return undefined
 }
 
-function greyFault({ grey }: RoutingTable): string | undefined {
-  if (grey.length > tableLimits.greyRules) return 'too many rules of canary releases'
+function canaryFault({ grey }: RoutingTable): string | undefined {
+  if (grey.length > tableLimits.canaryRules) return 'too many rules of canary releases'
   if (!ascending(grey, rule => rule.version)) return 'rules are not sorted by version'
-  return grey.every(validGreyRule) ? undefined : 'a rule of a canary release is malformed'
+  return grey.every(validCanaryRule) ? undefined : 'a rule of a canary release is malformed'
 }
 
 function stableVersionsFault({ stableVersions }: RoutingTable): string | undefined {
@@ -417,7 +417,7 @@ export function validName(name: string): boolean {
 }
 
 /** Whether each field of a rule is within its bounds. */
-export function validGreyRule({ version, percent, uids, prefixes }: GreyRule): boolean {
+export function validCanaryRule({ version, percent, uids, prefixes }: CanaryRule): boolean {
   const names = [...uids, ...prefixes]
   return (
     version !== '' &&
@@ -425,7 +425,7 @@ export function validGreyRule({ version, percent, uids, prefixes }: GreyRule): b
     percent >= 0 &&
     percent <= 100 &&
     Math.round(percent * 100) / 100 === percent &&
-    names.length <= tableLimits.greyNames &&
+    names.length <= tableLimits.canaryNames &&
     names.every(validName) &&
     ascending(uids, uid => uid) &&
     ascending(prefixes, prefix => prefix)

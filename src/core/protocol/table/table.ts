@@ -52,7 +52,7 @@ export interface RoutingTable {
    * Rules that select a version of the logic service for some users. Sorted by version, which is
    * unique.
    */
-  readonly grey: readonly GreyRule[]
+  readonly grey: readonly CanaryRule[]
   /** Sorted by id. */
   readonly sets: readonly SetEntry[]
   readonly arbiters: readonly ReplicaEntry[]
@@ -90,7 +90,7 @@ export interface RoutingTable {
 }
 
 /**
- * The version of a handler that serves the users whom no canary rule (`GreyRule`) selects. It is
+ * The version of a handler that serves the users whom no canary rule (`CanaryRule`) selects. It is
  * stored in the table so that all gateways agree on it, even after a restart.
  */
 export interface StableVersion {
@@ -296,7 +296,7 @@ export interface Pin {
 }
 
 /** Routes requests of some users, and only of these, to logic services of one version. */
-export interface GreyRule {
+export interface CanaryRule {
   /** As announced by the logic services. Compared exactly. */
   readonly version: string
   /**

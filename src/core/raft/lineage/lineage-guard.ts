@@ -25,11 +25,11 @@ import type { Log } from '#base/ports.ts'
 import { jointVote } from '../quorum.ts'
 import { isFromLeader, type Membership, type RaftMessage, type ReplicaId } from '../types.ts'
 import { commonIndex, isIdle, type LogLineage, relationOf } from './lineage.ts'
-import type { OwnLineage } from './own-lineage.ts'
+import type { LocalLineage } from './local-lineage.ts'
 
 export interface GuardPorts {
   readonly id: ReplicaId
-  readonly own: OwnLineage
+  readonly own: LocalLineage
   readonly log: Log
   /** The peers with diverged logs (rivals) that were known when the replica last stopped. */
   readonly rivals: readonly ReplicaId[]

@@ -33,12 +33,12 @@ class Group extends ReplicaGroup {
 function forked(newestEntries: number, olderEntries: number) {
   const group = new Group()
   group.write(['common'])
-  const startOlder = group.coldCopy()
-  startOlder(...all)
+  const startStale = group.coldCopy()
+  startStale(...all)
   group.write(Array(newestEntries).fill('newest'))
   const newestSum = group.sum(group.leader().id)
   const startNewest = group.coldCopy()
-  startOlder(1, 2)
+  startStale(1, 2)
   group.write(Array(olderEntries).fill('older'))
   group.pass(2_000)
   return { group, startNewest, newestSum, olderSum: group.sum(1) }
@@ -79,8 +79,8 @@ describe('replicas with two histories', () => {
     const startHalted = group.coldCopy()
     startHalted(...all)
     const learners = all.filter(id => id !== chosen)
-    const order = { learners, term: 0, index: refoundingIndex(20), keepsTail: true }
-    group.replica(chosen).refound({ ...order, data: Buffer.from('again') }, () => {})
+    const request = { learners, term: 0, index: refoundingIndex(20), keepsTail: true }
+    group.replica(chosen).refound({ ...request, data: Buffer.from('again') }, () => {})
     group.pass(1_500)
     group.replica(chosen).changeMembers({ voters: all, learners: [] })
     group.pass(500)
@@ -99,8 +99,8 @@ describe('a stale replica that has elected itself', () => {
   function stale(texts: readonly string[], trailingEntries = 1_000): Group {
     const group = new Group({ founders: [1], trim: { trailingEntries, trailingBytes: 1 << 20 } })
     group.write(['common'])
-    const startOlder = group.coldCopy()
-    startOlder(...all)
+    const startStale = group.coldCopy()
+    startStale(...all)
     for (const voters of [[1], all]) {
       group.replica(1).changeMembers({ voters, learners: all.slice(voters.length) })
       group.pass(1_000)
@@ -108,7 +108,7 @@ describe('a stale replica that has elected itself', () => {
     group.write(Array(20).fill('newest'))
     group.crash(1)
     group.cut(1)
-    startOlder(1)
+    startStale(1)
     expect(group.replica(1).leading()).toBe(true)
     for (const text of texts) group.propose(1, text, () => {})
     group.pass(2_000)

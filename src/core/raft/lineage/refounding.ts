@@ -19,9 +19,9 @@ export interface Refounding {
  * The write that makes a replica the only voter of its group. Its entries count as committed.
  * @param branch the data of the entry that begins the new branch.
  */
-export function refoundingWrite(order: Refounding, status: RaftStatus, branch: Buffer) {
-  const { learners, index, data } = order
-  const term = Math.max(status.term, order.term) + 1
+export function refoundingWrite(request: Refounding, status: RaftStatus, branch: Buffer) {
+  const { learners, index, data } = request
+  const term = Math.max(status.term, request.term) + 1
   const membership = { voters: [status.id], outgoing: [], learners }
   const entries: LogEntry[] = [
     { index: index + 1, term, kind: entryKinds.noop, data: branch },

@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import type { Membership } from '../types.ts'
 import { HeldRows } from './held-rows.ts'
-import type { GroupStore, GroupWrite } from './store.ts'
+import type { ReplicaStore, ReplicaWrite } from './store.ts'
 
 const keys = ['a', 'b', 'c']
 const membership: Membership = { voters: [1], outgoing: [], learners: [] }
@@ -18,7 +18,7 @@ class Harness {
   encodings = 0
   wakes = 0
   prepares = false
-  #writing: { readonly write: GroupWrite; readonly done: () => void } | undefined
+  #writing: { readonly write: ReplicaWrite; readonly done: () => void } | undefined
   readonly #live = new Map<string, string>()
   #held = this.#start()
 
@@ -27,7 +27,7 @@ class Harness {
   }
 
   #start(): HeldRows {
-    const store: Pick<GroupStore, 'getState' | 'write' | 'prepareRows'> = {
+    const store: Pick<ReplicaStore, 'getState' | 'write' | 'prepareRows'> = {
       prepareRows: (_, done) => {
         if (this.prepares) this.#writing = { write: { sync: false }, done }
         return this.prepares
@@ -38,7 +38,7 @@ class Harness {
         this.#writing = { write, done }
       }
     }
-    return new HeldRows(store as GroupStore, this.nowMs, this.storedApplied, () => this.wakes++)
+    return new HeldRows(store as ReplicaStore, this.nowMs, this.storedApplied, () => this.wakes++)
   }
 
   /** The decoded row; undefined deletes it. */
@@ -55,7 +55,7 @@ class Harness {
   }
 
   /** Starts a write if one is due. */
-  begin(changed?: Membership): GroupWrite | undefined {
+  begin(changed?: Membership): ReplicaWrite | undefined {
     const before = this.#writing
     const all = this.held.write(this.nowMs, this.applied, changed)
     const begun = before === undefined ? this.#writing?.write : undefined
@@ -76,7 +76,7 @@ class Harness {
     done?.()
   }
 
-  write(changed?: Membership): GroupWrite | undefined {
+  write(changed?: Membership): ReplicaWrite | undefined {
     const write = this.begin(changed)
     this.complete()
     return write
@@ -220,7 +220,7 @@ describe('rows that are held', () => {
     const harness = new Harness()
     harness.applied = 1
     for (let i = 0; i < 2_048; i++) harness.live(`${i}`, 'first')
-    let write: GroupWrite | undefined
+    let write: ReplicaWrite | undefined
     while (write === undefined) {
       const { encodings, wakes } = harness
       harness.live('2047', `${++harness.applied}`)

@@ -19,7 +19,7 @@ import { assert } from '#base/errors.ts'
 import type { Membership } from '../types.ts'
 import { ReadAhead } from './read-ahead.ts'
 import type { LiveRow, Rows } from './state-machine.ts'
-import type { GroupStore, RowRange } from './store.ts'
+import type { ReplicaStore, RowRange } from './store.ts'
 
 /** Immutable rows are written earlier if there are this many, so that each batch stays small. */
 const addedHeldMax = 128
@@ -64,7 +64,7 @@ interface Prepared {
 export class HeldRows implements Rows {
   /** The read-ahead cache. All store reads go through it. */
   readonly ahead: ReadAhead
-  readonly #store: GroupStore
+  readonly #store: ReplicaStore
   readonly #wake: () => void
   #added = new Map<string, Buffer>()
   #changed = new Map<string, Buffer | LiveRow | undefined>()
@@ -86,7 +86,7 @@ export class HeldRows implements Rows {
   #appliedMs: number
 
   /** @param wake asks the replica to call `write` soon. */
-  constructor(store: GroupStore, nowMs: number, applied: number, wake: () => void) {
+  constructor(store: ReplicaStore, nowMs: number, applied: number, wake: () => void) {
     this.#store = store
     this.ahead = new ReadAhead(store, wake)
     this.#wake = wake

@@ -1,12 +1,12 @@
 import type { Attempt, ReadPlan } from './state-machine.ts'
-import type { GroupStore } from './store.ts'
+import type { ReplicaStore } from './store.ts'
 
 /** Whether the rows of a plan are in memory. */
 export interface Readiness {
   readonly isReady: boolean
 }
 
-type Store = Pick<GroupStore, 'getState' | 'isAbsent' | 'readStates'>
+type Store = Pick<ReplicaStore, 'getState' | 'isAbsent' | 'readStates'>
 
 interface Waiting {
   readonly plan: ReadPlan

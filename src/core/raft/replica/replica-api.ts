@@ -5,7 +5,7 @@ import type { RaftConfig, RaftStatus, Refusal } from '../raft-api.ts'
 import type { Membership, MembershipTarget, RaftMessage, ReplicaId } from '../types.ts'
 import type { Readiness } from './read-ahead.ts'
 import type { ReadPlan, StateMachine } from './state-machine.ts'
-import type { GroupStore, RowPage, RowRange, SnapshotSource } from './store.ts'
+import type { ReplicaStore, RowPage, RowRange, SnapshotSource } from './store.ts'
 import type { TrimLimits } from './trim.ts'
 
 /**
@@ -17,7 +17,7 @@ export type ProposeOutcome = { readonly results: readonly unknown[] } | 'lost'
 export interface ReplicaOptions {
   readonly config: RaftConfig
   readonly tickMs: number
-  readonly store: GroupStore
+  readonly store: ReplicaStore
   readonly machine: StateMachine
   /** Members of a group that has never run here. */
   readonly bootstrap: Membership

@@ -28,7 +28,7 @@ import { Queue } from '#base/collections/queue.ts'
 import { assert } from '#base/errors.ts'
 import { Evacuation } from '../evacuation.ts'
 import { LineageGuard } from '../lineage/lineage-guard.ts'
-import { beginsBranch, branchEntry, OwnLineage } from '../lineage/own-lineage.ts'
+import { beginsBranch, branchEntry, LocalLineage } from '../lineage/local-lineage.ts'
 import { type Refounding, refoundingWrite } from '../lineage/refounding.ts'
 import { decodeMembership } from '../membership-codec.ts'
 import { handOverTarget } from '../operator-rules.ts'
@@ -62,13 +62,13 @@ import { SnapshotReceiver } from './snapshot-receiver.ts'
 import { defaultChunkBytes, SnapshotSender } from './snapshot-sender.ts'
 import { Starvation } from './starvation.ts'
 import type { ReadPlan, StateMachine } from './state-machine.ts'
-import type { GroupStore, RowPage, RowRange, SnapshotSource } from './store.ts'
+import type { ReplicaStore, RowPage, RowRange, SnapshotSource } from './store.ts'
 import { TickGrid } from './tick-grid.ts'
 import { LogTrimmer } from './trim.ts'
 import { Vouching } from './vouching.ts'
 
 interface PendingRefounding {
-  readonly order: Refounding
+  readonly request: Refounding
   readonly done: () => void
   step: 'applying' | 'storing' | 'replacing'
 }
@@ -85,13 +85,13 @@ export function createReplica(options: ReplicaOptions): ReplicaApi {
 class Replica implements ReplicaApi {
   readonly #options: ReplicaOptions
   #raft: Raft
-  readonly #store: GroupStore
+  readonly #store: ReplicaStore
   readonly #machine: StateMachine
   readonly #sender: SnapshotSender
   readonly #receiver: SnapshotReceiver
   readonly #trimmer: LogTrimmer
   readonly #vouching: Vouching
-  readonly #lineage: OwnLineage
+  readonly #lineage: LocalLineage
   readonly #askReadIndex = (token: number): boolean => this.#raft.readIndex(token) === undefined
   readonly #guard: LineageGuard
   readonly #gate: MessageGate
@@ -128,7 +128,7 @@ class Replica implements ReplicaApi {
     const { store, bootstrap, log, wake } = options
     const { hardState, applied, membership, quarantine } = store.recovered
     this.#options = options
-    this.#lineage = new OwnLineage(options.machine)
+    this.#lineage = new LocalLineage(options.machine)
     this.#guard = this.#createGuard()
     const { send } = this.#guard
     this.#gate = new MessageGate(send)
@@ -385,11 +385,11 @@ class Replica implements ReplicaApi {
     this.#raft = this.#createCore({ term, vote, commit: applied }, membership)
   }
 
-  refound(order: Refounding, done: () => void): boolean {
+  refound(request: Refounding, done: () => void): boolean {
     if (this.#refounding !== undefined || this.#receiver.finishing) return false
-    if (order.keepsTail) this.#raft.abandon()
+    if (request.keepsTail) this.#raft.abandon()
     else this.#raft.withdraw()
-    this.#refounding = { order, done, step: 'applying' }
+    this.#refounding = { request, done, step: 'applying' }
     this.#options.wake()
     return true
   }
@@ -399,10 +399,10 @@ class Replica implements ReplicaApi {
     if (refounding.step !== 'applying' || this.#applied < this.#raft.status().commit) return
     refounding.step = 'storing'
     this.#rows.whenStored(() => {
-      const { order, done } = refounding
+      const { request, done } = refounding
       const status = this.#raft.status()
-      const branch = branchEntry(this.#options.random.id48(), order.index)
-      const write = refoundingWrite(order, status, branch)
+      const branch = branchEntry(this.#options.random.id48(), request.index)
+      const write = refoundingWrite(request, status, branch)
       const { term, commit } = write.hardState
       refounding.step = 'replacing'
       this.#guard.reset()
@@ -410,7 +410,7 @@ class Replica implements ReplicaApi {
       this.#store.write({ ...write, standing: this.#vouching.healed() }, () => {
         this.#refounding = undefined
         this.#quarantined = false
-        this.#restartAt(order.index)
+        this.#restartAt(request.index)
         this.#onRoleChange({ role: 'follower', leader: 0, term })
         this.#vouching.reached(term, term, commit)
         this.#raft = this.#createCore(write.hardState, write.membership)

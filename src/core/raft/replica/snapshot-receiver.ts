@@ -3,11 +3,11 @@ import { RingsetError } from '#base/errors.ts'
 import type { Log } from '#base/ports.ts'
 import type { HardState, Membership, RaftMessage, ReplicaId, SnapshotMeta } from '../types.ts'
 import { streamsPerTerm } from './snapshot-sender.ts'
-import type { GroupStore } from './store.ts'
+import type { ReplicaStore } from './store.ts'
 
 interface ReceiverPorts {
   readonly id: ReplicaId
-  readonly store: GroupStore
+  readonly store: ReplicaStore
   readonly log: Log
   hardState(): HardState
   /**

@@ -2,11 +2,11 @@ import { crc32 } from '#base/crc32.ts'
 import type { Log } from '#base/ports.ts'
 import type { RaftMessage, ReplicaId } from '../types.ts'
 import { CatchUps } from './catch-up.ts'
-import type { GroupStore, SnapshotSource } from './store.ts'
+import type { ReplicaStore, SnapshotSource } from './store.ts'
 
 interface SenderPorts {
   readonly id: ReplicaId
-  readonly store: GroupStore
+  readonly store: ReplicaStore
   readonly log: Log
   chunkBytes(peer: ReplicaId): number
   term(): number

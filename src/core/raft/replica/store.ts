@@ -5,9 +5,9 @@ import type { HardState, LogEntry, Membership, SnapshotMeta, StandingRecord } fr
  * database and its synced writes. Reads of the log are synchronous and include all earlier writes,
  * durable or not. Reads of rows may lack the rows of a write until its `done` is called.
  */
-export interface GroupStore {
+export interface ReplicaStore {
   /** What the disk held when the store was opened. */
-  readonly recovered: RecoveredGroup
+  readonly recovered: RecoveredReplica
 
   // Log
   /** Oldest index still in the log; `lastIndex + 1` when it is empty. */
@@ -46,7 +46,7 @@ export interface GroupStore {
    * turn, once this write and all earlier ones are durable (`sync`) or at least in the database
    * (not `sync`). After a failure `done` is not called: the process stops.
    */
-  write(write: GroupWrite, done: () => void): void
+  write(write: ReplicaWrite, done: () => void): void
 
   /**
    * The group is abandoned, and no replica has more data than this one. Restores the damaged copy
@@ -106,7 +106,7 @@ export interface RowPage {
   readonly more: boolean
 }
 
-export interface RecoveredGroup {
+export interface RecoveredReplica {
   readonly hardState: HardState
   /** Index of the last entry whose effects are in the rows. */
   readonly applied: number
@@ -136,7 +136,7 @@ export interface RemainsEnd {
   readonly lastTerm: number
 }
 
-export interface GroupWrite {
+export interface ReplicaWrite {
   readonly hardState?: HardState | undefined
   /** Drop all entries from this index on before `entries` are added. */
   readonly truncateFrom?: number | undefined

@@ -34,11 +34,11 @@ import type {
   StandingRecord,
   Verdict
 } from '../types.ts'
-import type { GroupStore } from './store.ts'
+import type { ReplicaStore } from './store.ts'
 
 export interface VouchingPorts {
   readonly id: ReplicaId
-  readonly store: GroupStore
+  readonly store: ReplicaStore
   /** Voters of a group that has never run. */
   readonly founders: readonly ReplicaId[]
   /**

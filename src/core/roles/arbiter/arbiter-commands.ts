@@ -18,12 +18,12 @@ import { featureLevels } from '#protocol/table/feature-level.ts'
 import { stableChanges } from '#protocol/table/handlers/stable-changes.ts'
 import { tableLimits } from '#protocol/table/table-rules.ts'
 import { setMark } from '#protocol/witnesses/set-marks.ts'
-import { accessOrder, suspension } from './access/access-orders.ts'
+import { accessCommand, suspension } from './access/access-commands.ts'
 import { loggedRevocations } from './access/table-revocations.ts'
 import { leaseChange } from './maintenance/maintenance-lease.ts'
-import { orderField } from './orders.ts'
+import { routingCommandField } from './routing-commands.ts'
 import { settingsRevision } from './settings.ts'
-import { resumeOrder } from './witness/resumptions.ts'
+import { resumeCommand } from './witness/resumptions.ts'
 import { zoneChange } from './zones/zone-drains.ts'
 
 const { idBytes, nodeIdBytes, addressBytes, versionBytes, clientAddresses } = tableLimits
@@ -94,7 +94,7 @@ const layouts = {
   /** Ends a move. With `done` the target set owns the slot; otherwise the move is cancelled. */
   endMove: struct({ slot: uint(), epoch: uint(), done: bool() }),
   set: struct({ change: setChange }),
-  order: struct({ order: orderField }),
+  routing: struct({ request: routingCommandField }),
   /** Raises the feature level. A lower level is ignored. */
   level: struct({ level: uint() }),
   /** Recovers from quorum loss, starting from the newest known table; see recovery.ts. */
@@ -122,8 +122,8 @@ const layouts = {
   endMoves: struct({ moves: list(struct({ slot: uint(), epoch: uint() })), done: bool() }),
   /** Like `takeOver`, with the wall clock of the leader: see `withAncestorsReplaced`. */
   takeOverAt: struct({ atMs: uint() }),
-  resume: struct({ order: resumeOrder }),
-  access: struct({ order: accessOrder, atMs: uint() }),
+  resume: struct({ request: resumeCommand }),
+  access: struct({ request: accessCommand, atMs: uint() }),
   suspend: suspension,
   /** Logs the revocations of the preceding command, if that has succeeded. It has no result. */
   logRevocations: struct({ logged: loggedRevocations }),

@@ -37,7 +37,7 @@ import {
   storedRow
 } from '#raft/replica/row-format.ts'
 import type { Rows, StateMachine } from '#raft/replica/state-machine.ts'
-import { closedForTakeover, withAccessOrder, withSuspension } from './access/access-orders.ts'
+import { closedForTakeover, withAccessCommand, withSuspension } from './access/access-commands.ts'
 import { appendRevocations } from './access/table-revocations.ts'
 import { type KeyRefusal, withKey, withoutKey, withScopes } from './api-keys.ts'
 import {
@@ -47,11 +47,11 @@ import {
   type PlacedReplica
 } from './arbiter-commands.ts'
 import { applyLease } from './maintenance/maintenance-lease.ts'
-import { type MoveRefusal, withMove, withMoves, withMovesEnded } from './moves.ts'
-import { type OrderRefusal, withOrder } from './orders.ts'
+import { type MoveRefusal, withMove, withMoves, withMovesFinished } from './moves.ts'
 import { type AnnounceRefusal, bootIdOf, endpointOf, withAnnounced, withDown } from './processes.ts'
 import { recoveredTable } from './recovery.ts'
 import { arbiterGroupId, highestReplica, type PlaceRefusal, withPlaced } from './replicas.ts'
+import { type RoutingRefusal, withRoutingCommand } from './routing-commands.ts'
 import { applySet, restoreNotes, type SetRefusal } from './sets.ts'
 import { applySettings, type SettingsRefusal } from './settings.ts'
 import { withResumed } from './witness/resumptions.ts'
@@ -70,7 +70,7 @@ export type ArbiterResult =
   | PlaceRefusal
   | MoveRefusal
   | SetRefusal
-  | OrderRefusal
+  | RoutingRefusal
   | SettingsRefusal
   | KeyRefusal
 
@@ -214,10 +214,11 @@ function applyCommand(
   if (command.type === 'place') return applyPlace(table, command.router, rows)
   if (command.type === 'set') return applySet(table, command.change, epoch, rows)
   if (command.type === 'move') return withMove(table, command.slot, command.to, epoch)
-  if (command.type === 'endMove') return withMovesEnded(table, [command], command.done, epoch)
+  if (command.type === 'endMove') return withMovesFinished(table, [command], command.done, epoch)
   if (command.type === 'moves') return withMoves(table, command.slots, command.to, epoch)
-  if (command.type === 'endMoves') return withMovesEnded(table, command.moves, command.done, epoch)
-  if (command.type === 'order') return withOrder(table, command.order, epoch)
+  if (command.type === 'endMoves')
+    return withMovesFinished(table, command.moves, command.done, epoch)
+  if (command.type === 'routing') return withRoutingCommand(table, command.request, epoch)
   if (command.type === 'settings') return applySettings(table, command.revision, rows)
   if (command.type === 'addKey') return withKey(table, command.key)
   if (command.type === 'revokeKey') return withoutKey(table, command.hash)
@@ -230,8 +231,8 @@ function applyCommand(
     return withAncestorsReplaced(withTakeover(closedForTakeover(table, epoch), epoch), command.atMs)
   }
   if (command.type === 'replaced') return withReplacement(table, command.knownEpoch)
-  if (command.type === 'resume') return withResumed(table, command.order, epoch)
-  if (command.type === 'access') return withAccessOrder(table, command, epoch)
+  if (command.type === 'resume') return withResumed(table, command.request, epoch)
+  if (command.type === 'access') return withAccessCommand(table, command, epoch)
   if (command.type === 'suspend') return withSuspension(table, command)
   if (command.type === 'mark') {
     applyMark(table, command.setId, command.mark, rows)

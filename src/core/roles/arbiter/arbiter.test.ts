@@ -8,7 +8,7 @@ import {
   leading,
   peers
 } from '@ringset/test/support/arbiter-node.ts'
-import { FakeDisk, FakeGroup } from '@ringset/test/support/fake-replica.ts'
+import { FakeDisk, FakeRaftGroup } from '@ringset/test/support/fake-replica.ts'
 import { FakeRoleEnv } from '@ringset/test/support/fake-role-env.ts'
 import { describe, expect, it } from 'vitest'
 import { packet } from '#protocol/packets/packet.ts'
@@ -20,7 +20,7 @@ import { firstTable } from './first-table.ts'
 
 describe('arbiter: the first table', () => {
   it('is logged once, and reaches the process of every arbiter', () => {
-    const group = new FakeGroup()
+    const group = new FakeRaftGroup()
     const nodes = [1, 2, 3].map(id => new ArbiterNode(group, id))
     for (const node of nodes) node.run(100)
     expect(group.proposals()).toHaveLength(0)
@@ -34,7 +34,7 @@ describe('arbiter: the first table', () => {
   })
 
   it('is read from the disk first after a restart', () => {
-    const group = new FakeGroup()
+    const group = new FakeRaftGroup()
     const disk = new FakeDisk()
     const before = new ArbiterNode(group, 1, disk)
     group.lead(1)
@@ -52,7 +52,7 @@ describe('arbiter: the first table', () => {
   })
 
   it('gets a cluster id of its own when none is given', () => {
-    const group = new FakeGroup()
+    const group = new FakeRaftGroup()
     const keeper = createTableKeeper()
     const env = new FakeRoleEnv('arbiter/1')
     const arbiter = new Arbiter(env, {
@@ -76,13 +76,13 @@ describe('arbiter: the first table', () => {
 
   it('is checked at the start of the process, not when it begins to lead', () => {
     const plan = { ...bootstrap, slotCount: 100 }
-    expect(() => new ArbiterNode(new FakeGroup(), 1, undefined, plan)).toThrow(
+    expect(() => new ArbiterNode(new FakeRaftGroup(), 1, undefined, plan)).toThrow(
       expect.objectContaining({ code: 'CONFIG_INVALID' })
     )
   })
 
   it('is refused while the process holds a table of a group that lost its state', () => {
-    const group = new FakeGroup()
+    const group = new FakeRaftGroup()
     const node = new ArbiterNode(group, 1)
     const old = firstTable(bootstrap, peers)
     node.keeper.adopt(encodeTable({ ...old, epoch: 40 }))
@@ -178,7 +178,7 @@ describe('arbiter: announcements', () => {
   })
 
   it('are referred to the leader, or refused when there is none', () => {
-    const group = new FakeGroup()
+    const group = new FakeRaftGroup()
     const node = new ArbiterNode(group, 1)
     node.announce()
     expect(node.answers()).toEqual(['NO_LEADER'])

@@ -368,8 +368,8 @@ export class Arbiter implements Role {
     const index = refoundingIndex(Math.max(lastIndex, recovery.lastIndex))
     // Drop the uncommitted entries. Applying one could create an epoch that the lost majority has
     // already issued with other content.
-    const order = { learners: recovery.kept, term: recovery.term, index, keepsTail: false, data }
-    if (!this.#replica.refound(order, done)) {
+    const params = { learners: recovery.kept, term: recovery.term, index, keepsTail: false, data }
+    if (!this.#replica.refound(params, done)) {
       throw new RingsetError('CHANGE_PENDING', 'the arbiter is replacing its log')
     }
     this.#env.log.warn('arbiter.recovering', { epoch: newest.epoch, kept: recovery.kept.join(' ') })

@@ -5,7 +5,7 @@ import {
   kindOf,
   leading
 } from '@ringset/test/support/arbiter-node.ts'
-import { FakeGroup } from '@ringset/test/support/fake-replica.ts'
+import { FakeRaftGroup } from '@ringset/test/support/fake-replica.ts'
 import { describe, expect, it } from 'vitest'
 
 describe('arbiter: who is up', () => {
@@ -59,7 +59,7 @@ describe('arbiter: who is up', () => {
   })
 
   it('gives each process a full downAfterMs under a new leader', () => {
-    const group = new FakeGroup()
+    const group = new FakeRaftGroup()
     const nodes = [new ArbiterNode(group, 1), new ArbiterNode(group, 2)] as const
     group.lead(1)
     nodes[0].run(20)

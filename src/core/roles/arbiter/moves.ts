@@ -81,7 +81,7 @@ export type MoveId = Pick<SlotMove, 'slot' | 'epoch'>
  * on; otherwise they keep their owners. Moves that have already finished are skipped, and the
  * result is the same object if all have.
  */
-export function withMovesEnded(
+export function withMovesFinished(
   table: RoutingTable,
   ids: readonly MoveId[],
   done: boolean,

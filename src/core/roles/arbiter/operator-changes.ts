@@ -16,11 +16,11 @@ import {
   type SlotMove
 } from '#protocol/table/table.ts'
 import {
-  type AccessOrder,
+  type AccessCommand,
   type Suspension,
-  withAccessOrder,
+  withAccessCommand,
   withSuspension
-} from './access/access-orders.ts'
+} from './access/access-commands.ts'
 import { keyChanges, signOutChanges, suspensionChange } from './access/table-revocations.ts'
 import { withKey, withoutKey, withScopes } from './api-keys.ts'
 import type { PlacedReplica, SetChange } from './arbiter-commands.ts'
@@ -40,10 +40,10 @@ import {
   leaseHolder
 } from './maintenance/maintenance-lease.ts'
 import { listedMoves, withMoves } from './moves.ts'
-import { type Order, subjectOf, withOrder } from './orders.ts'
+import { type RoutingCommand, subjectOf, withRoutingCommand } from './routing-commands.ts'
 import { judgeSet } from './sets.ts'
 import { type SettingsRevision, settingsHistory, withSettings } from './settings.ts'
-import { type ResumeOrder, withResumed } from './witness/resumptions.ts'
+import { type ResumeCommand, withResumed } from './witness/resumptions.ts'
 import { withZoneChange, type ZoneChange } from './zones/zone-drains.ts'
 
 interface ChangePorts {
@@ -128,10 +128,10 @@ export class OperatorChanges {
   }
 
   /** Changes a pin, a canary rule or a tenant. */
-  order(order: Order, done: Done): void {
-    const command = { type: 'order', order } as const
-    const change = { subject: `order/${subjectOf(order)}`, command, caller: done }
-    this.#submit(change, table => withOrder(table, order, table.epoch + 1))
+  changeRouting(params: RoutingCommand, done: Done): void {
+    const command = { type: 'routing', request: params } as const
+    const change = { subject: `order/${subjectOf(params)}`, command, caller: done }
+    this.#submit(change, table => withRoutingCommand(table, params, table.epoch + 1))
   }
 
   /**
@@ -207,31 +207,31 @@ export class OperatorChanges {
    * Closes or opens slots, or signs many users out.
    * @param beforeMs the original time of a replayed sign-out.
    */
-  changeAccess(order: AccessOrder, done: Done, beforeMs = Number.POSITIVE_INFINITY): void {
+  changeAccess(params: AccessCommand, done: Done, beforeMs = Number.POSITIVE_INFINITY): void {
     const command = {
       type: 'access',
-      order,
+      request: params,
       atMs: Math.floor(Math.min(this.#ports.wallMs(), beforeMs))
     } as const
-    const accessChanges = (table: RoutingTable) => signOutChanges(table, order, command.atMs)
+    const accessChanges = (table: RoutingTable) => signOutChanges(table, params, command.atMs)
     const change = {
-      subject: `access/${JSON.stringify(order)}`,
+      subject: `access/${JSON.stringify(params)}`,
       command,
       accessChanges,
       caller: done
     }
-    this.#submit(change, table => withAccessOrder(table, command, table.epoch + 1))
+    this.#submit(change, table => withAccessCommand(table, command, table.epoch + 1))
   }
 
   /** Suspends or resumes a tenant. */
-  changeSuspension(order: Suspension, done: Done): void {
+  changeSuspension(params: Suspension, done: Done): void {
     const change = {
-      subject: `suspension/${order.tenant.prefix}`,
-      command: { type: 'suspend', ...order } as const,
-      accessChanges: () => [suspensionChange(order)],
+      subject: `suspension/${params.tenant.prefix}`,
+      command: { type: 'suspend', ...params } as const,
+      accessChanges: () => [suspensionChange(params)],
       caller: done
     }
-    this.#submit(change, table => withSuspension(table, order))
+    this.#submit(change, table => withSuspension(table, params))
   }
 
   /**
@@ -284,9 +284,13 @@ export class OperatorChanges {
   }
 
   /** Resumes sets with the histories that an operator has chosen. */
-  resume(order: ResumeOrder, done: Done): void {
-    const change = { subject: 'resume', command: { type: 'resume', order }, caller: done } as const
-    this.#submit(change, table => withResumed(table, order, table.epoch + 1))
+  resume(params: ResumeCommand, done: Done): void {
+    const change = {
+      subject: 'resume',
+      command: { type: 'resume', request: params },
+      caller: done
+    } as const
+    this.#submit(change, table => withResumed(table, params, table.epoch + 1))
   }
 
   /** Adds, drains or removes a set. */

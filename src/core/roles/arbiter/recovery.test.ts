@@ -1,6 +1,6 @@
 import { ArbiterLog } from '@ringset/test/support/arbiter-log.ts'
 import { ArbiterNode, bootstrap, leading, peers } from '@ringset/test/support/arbiter-node.ts'
-import { FakeGroup } from '@ringset/test/support/fake-replica.ts'
+import { FakeRaftGroup } from '@ringset/test/support/fake-replica.ts'
 import { describe, expect, it } from 'vitest'
 import { packet } from '#protocol/packets/packet.ts'
 import type { RoutingTable } from '#protocol/table/table.ts'
@@ -32,7 +32,7 @@ describe('the arbiters in the table', () => {
 
   it('announce a new address until the table has it', () => {
     const { node } = leading()
-    const follower = new ArbiterNode(new FakeGroup(), 2)
+    const follower = new ArbiterNode(new FakeRaftGroup(), 2)
     const arbiters = peers.with(1, { ...peers[1]!, address: 'former:7000' })
     follower.keeper.adopt(encodeTable({ ...first, arbiters }))
     follower.run(10)
@@ -48,7 +48,7 @@ describe('the arbiters in the table', () => {
   })
 
   it('ignore arbiters that it does not list, which in turn do nothing', () => {
-    const nodes = [1, 2].map(id => new ArbiterNode(new FakeGroup(), id))
+    const nodes = [1, 2].map(id => new ArbiterNode(new FakeRaftGroup(), id))
     for (const [i, node] of nodes.entries()) {
       node.keeper.adopt(encodeTable({ ...first, arbiters: [peers[0]!] }))
       const to = i + 1

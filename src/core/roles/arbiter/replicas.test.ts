@@ -1,5 +1,5 @@
 import { ArbiterNode, bootstrap, peers } from '@ringset/test/support/arbiter-node.ts'
-import { FakeGroup } from '@ringset/test/support/fake-replica.ts'
+import { FakeRaftGroup } from '@ringset/test/support/fake-replica.ts'
 import { describe, expect, it } from 'vitest'
 import type { ErrorCode } from '#base/error-codes/error-codes.ts'
 import type { PlacedReplica } from './arbiter-commands.ts'
@@ -65,7 +65,7 @@ describe('placing at the arbiters', () => {
   }
 
   it('is logged, shows in the next table, and is answered once', () => {
-    const group = new FakeGroup()
+    const group = new FakeRaftGroup()
     const node = new ArbiterNode(group, 1)
     expect(placed(node, place({}))).toEqual(['NO_LEADER'])
     group.lead(1)
@@ -80,7 +80,7 @@ describe('placing at the arbiters', () => {
   })
 
   it('remembers numbers after their replica has left, also at the next leader', () => {
-    const group = new FakeGroup()
+    const group = new FakeRaftGroup()
     const nodes = [new ArbiterNode(group, 1), new ArbiterNode(group, 2)]
     group.lead(1)
     nodes[0]!.run(200)
@@ -95,7 +95,7 @@ describe('placing at the arbiters', () => {
   })
 
   it('is refused when another request replaces it, or leadership ends', () => {
-    const group = new FakeGroup()
+    const group = new FakeRaftGroup()
     const node = new ArbiterNode(group, 1)
     group.lead(1)
     node.run(200)

@@ -135,11 +135,14 @@ describe('a set that drains', () => {
 
   it('is never the last that accepts slots, and has no pinned users', () => {
     const scene = new Scene()
-    scene.apply({ type: 'order', order: { type: 'pin', match: 'uid', value: 'ann', setId: 's1' } })
+    scene.apply({
+      type: 'routing',
+      request: { type: 'pin', match: 'uid', value: 'ann', setId: 's1' }
+    })
     expect(scene.change('drain', 's1')).toBe('pinnedSet')
     expect(scene.change('drain', 's9')).toBe('unknownSet')
     expect(scene.change('drain', 's2')).toBe('done')
-    scene.apply({ type: 'order', order: { type: 'unpin', match: 'uid', value: 'ann' } })
+    scene.apply({ type: 'routing', request: { type: 'unpin', match: 'uid', value: 'ann' } })
     expect(scene.change('drain', 's1')).toBe('lastSet')
   })
 })
@@ -220,7 +223,7 @@ describe('a set that is lost', () => {
     // Whether they live there or elsewhere.
     for (const uid of uidsIn(scene.table)) {
       const pin = { type: 'pin' as const, match: 'uid' as const, value: uid, setId: 's2' }
-      expect(scene.apply({ type: 'order', order: pin })).toEqual(['lostSet'])
+      expect(scene.apply({ type: 'routing', request: pin })).toEqual(['lostSet'])
     }
     expect(scene.change('add', 's2')).toBe('usedSet')
     expect(scene.change('add', 's2', { routers: routersOf('s2').slice(2) })).toBe('usedSet')
@@ -304,7 +307,10 @@ describe('a set that is lost', () => {
     ['pinnedSet', 's1', survivor(1)]
   ])('is refused as %s: %s, %j', (refusal, setId, with_) => {
     const scene = new Scene()
-    scene.apply({ type: 'order', order: { type: 'pin', match: 'uid', value: 'ann', setId: 's1' } })
+    scene.apply({
+      type: 'routing',
+      request: { type: 'pin', match: 'uid', value: 'ann', setId: 's1' }
+    })
     const { epoch } = scene.table
     expect(scene.change('lose', setId, with_)).toBe(refusal)
     expect(scene.table.epoch).toBe(epoch)

@@ -21,7 +21,7 @@ import { type PayloadOf, type RequestWith, requestsWith } from '#protocol/packet
 import { plainHeader } from '#protocol/packets/message-header.ts'
 import { answer, errorPayload, type Packet, packet } from '#protocol/packets/packet.ts'
 import type { Role, RoleEnv } from '#protocol/role.ts'
-import { isGroup, parseSession, positionOf, routingKeyOf } from '#protocol/session.ts'
+import { isGroup, memberIndexOf, parseSession, routingKeyOf } from '#protocol/session.ts'
 import type { WorkMeter } from '#protocol/work/work.ts'
 import { findReaders } from '../route/group-readers.ts'
 import { HistoryReads } from '../route/history-reads.ts'
@@ -361,6 +361,6 @@ export class Logic implements Role {
 function checkedKeyOf(session: string, uid: string): string {
   const routingKey = routingKeyOf(session)
   if (routingKey === undefined) throw new RingsetError('BAD_SESSION')
-  if (positionOf(session, uid) < 0 && !isGroup(session)) throw new RingsetError('FORBIDDEN')
+  if (memberIndexOf(session, uid) < 0 && !isGroup(session)) throw new RingsetError('FORBIDDEN')
   return routingKey
 }

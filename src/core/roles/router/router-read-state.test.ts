@@ -4,7 +4,7 @@ import { oneSetTable, twoSetTable, uidsOf } from '@ringset/test/support/router-t
 import { RouterWorld } from '@ringset/test/support/router-world.ts'
 import { describe, expect, it } from 'vitest'
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
-import type { Position, ReadState, Route } from '#protocol/packets/layouts.ts'
+import type { LogPosition, ReadState, Route } from '#protocol/packets/layouts.ts'
 import type { Packet } from '#protocol/packets/packet.ts'
 import { p2pSession } from '#protocol/session.ts'
 import { examinedMax } from './state/sessions/read-cursors.ts'
@@ -116,7 +116,7 @@ describe('a changed read state', () => {
     world.append(leader, 'bob', 'ann', 1)
     world.append(leader, 'cid', 'ann', 1)
     const { payload } = world.register(leader, 'ann', device(3, 'tab')) as Packet<'REGISTER_OK'>
-    const sync = (position: Position | undefined): PayloadOf<'SYNC_OK'> => {
+    const sync = (position: LogPosition | undefined): PayloadOf<'SYNC_OK'> => {
       const from = {
         uid: 'ann',
         share: 1,

@@ -5,7 +5,7 @@ import { actorOf, type EndpointId, isFrom, routerEndpoint } from '#protocol/endp
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
 import { type Packet, packet, priorities } from '#protocol/packets/packet.ts'
 import type { Role, RoleEnv } from '#protocol/role.ts'
-import type { SetFigures } from '#protocol/statistics/set-figures.ts'
+import type { SetStats } from '#protocol/statistics/set-stats.ts'
 import { decodeRaftMessage, encodeRaftMessage, mayOvertake } from '#raft/codec.ts'
 import type { ReplicaApi } from '#raft/replica/replica-api.ts'
 import type { RaftMessage } from '#raft/types.ts'
@@ -364,7 +364,7 @@ export class Router implements Role {
   }
 
   /** The input of the daily statistics. Its methods return the current values. */
-  figures(): SetFigures {
+  figures(): SetStats {
     const { machine, rows } = this.#parts
     return {
       counts: partition => machine.dailyCounts.of(rows, partition),

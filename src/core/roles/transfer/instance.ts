@@ -1,5 +1,5 @@
 import { RingsetError } from '#base/errors.ts'
-import { type LogMark, type Position, registrationsKept } from '#protocol/packets/layouts.ts'
+import { type LogMark, type LogPosition, registrationsKept } from '#protocol/packets/layouts.ts'
 import type { RoleEnv } from '#protocol/role.ts'
 import type { RouteClient } from '../route/route-client.ts'
 import type { ConnectionTable } from './connections/connection-table.ts'
@@ -50,7 +50,7 @@ export class Instance {
   }
 
   /** Records the log entry in which a route of this instance was registered. */
-  registered({ branch, index }: Position): void {
+  registered({ branch, index }: LogPosition): void {
     if (branch === undefined) return
     const known = this.#registrations.find(mark => mark.branch === branch)
     if (known !== undefined) known.index = Math.max(known.index, index)

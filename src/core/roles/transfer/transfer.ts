@@ -47,7 +47,7 @@ import { TokenLifetimes } from './connections/token-lifetimes.ts'
 import { Traces } from './connections/traces.ts'
 import { FanOut } from './delivery/fan-out.ts'
 import { PageRounds } from './delivery/page-rounds.ts'
-import { repeatAfterMs } from './delivery/push-repeats.ts'
+import { retransmitAfterMs } from './delivery/push-retransmits.ts'
 import { addressesOf } from './gateway-addresses.ts'
 import { GatewayList } from './gateway-list.ts'
 import { HandlerRequests, isForHandlers } from './handlers/handler-requests.ts'
@@ -512,19 +512,19 @@ export class Transfer implements TransferRole {
   }
 
   /** Dispatches a router's packet, unless it is for the connections of an earlier boot id. */
-  #onRouterPacket(from: EndpointId, order: ConnectionPacket): void {
-    if (!isFrom(from, 'router') || order.payload.transferBootId !== this.#instance.bootId) {
+  #onRouterPacket(from: EndpointId, command: ConnectionPacket): void {
+    if (!isFrom(from, 'router') || command.payload.transferBootId !== this.#instance.bootId) {
       this.#env.metrics.count('transfer_fenced_total')
-    } else if (order.kind === 'DELIVER') this.#deliver(from, order.payload)
-    else if (order.kind === 'EVICT') this.#evict(order.payload)
-    else if (order.kind === 'UNWATCH')
-      this.#requests.watches.remove(order.payload, this.#connections)
-    else this.#requests.notices.forward(order.payload, this.#connections)
+    } else if (command.kind === 'DELIVER') this.#deliver(from, command.payload)
+    else if (command.kind === 'EVICT') this.#evict(command.payload)
+    else if (command.kind === 'UNWATCH')
+      this.#requests.watches.remove(command.payload, this.#connections)
+    else this.#requests.notices.forward(command.payload, this.#connections)
   }
 
   #deliver(leader: EndpointId, { items, mark }: PayloadOf<'DELIVER'>): void {
     if (isRouterOf(leader, this.#options.setId)) this.#requests.pushes.mark = mark
-    const dueAtMs = this.#env.nowMs() + repeatAfterMs[0]
+    const dueAtMs = this.#env.nowMs() + retransmitAfterMs[0]
     for (const item of items) {
       const { connIds, page } = item
       if (isGroup(page.session)) {

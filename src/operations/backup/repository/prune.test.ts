@@ -6,7 +6,7 @@ import { expect, it, onTestFinished } from 'vitest'
 import { findBackup } from './fetch-backup.ts'
 import { openObjectStore } from './object-store.ts'
 import { keptOf, prune } from './prune.ts'
-import { backupName, type Position, Repository } from './repository.ts'
+import { type BackupPosition, backupName, Repository } from './repository.ts'
 
 it('keeps the newest backup of each period, also after one with a wrong time', () => {
   const days = Array.from({ length: 60 }, (_, i) => ({ atMs: Date.UTC(2026, 2, 4 - i) }))
@@ -46,7 +46,7 @@ it('orders and prunes by the position of the cluster, whatever the clock said', 
   onTestFinished(() => rmSync(to, { recursive: true }))
   const settings = backup.parse({ to, keepLast: 2, keepDaily: 0, keepWeekly: 0 })
   const repository = new Repository(openObjectStore(settings))
-  const add = async (year: number, position?: Position) => {
+  const add = async (year: number, position?: BackupPosition) => {
     const own = {
       atMs: Date.UTC(year, 0),
       clusterId: 'aa',

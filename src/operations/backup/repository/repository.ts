@@ -41,7 +41,7 @@ const positionSchema = z.object({
   ancestors: z.array(z.string()).optional()
 })
 
-export type Position = z.infer<typeof positionSchema>
+export type BackupPosition = z.infer<typeof positionSchema>
 export type BackupIndex = z.infer<typeof indexSchema>
 
 export interface StoredBackup {
@@ -50,7 +50,7 @@ export interface StoredBackup {
   readonly atMs: number
   readonly isComplete: boolean
   /** Undefined in backups of version 1.1.0, which are older than all others. */
-  readonly position: Position | undefined
+  readonly position: BackupPosition | undefined
   readonly objects: readonly string[]
 }
 
@@ -99,7 +99,7 @@ export class Repository {
     return newestFirst(found)
   }
 
-  writePosition(name: string, position: Position): Promise<void> {
+  writePosition(name: string, position: BackupPosition): Promise<void> {
     return this.#write(`backups/${name}/position`, Buffer.from(JSON.stringify(position)))
   }
 

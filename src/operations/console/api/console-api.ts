@@ -13,7 +13,7 @@ import type {
   SinkView
 } from '@ringset/server/services/control/service-views.ts'
 import type { DiskOutlook, Finding } from '@ringset/server/services/health/finding.ts'
-import type { Action, ApiAction, Fault, Issue } from './orders.ts'
+import type { Action, ApiAction, Fault, Issue } from './actions.ts'
 
 /** Every call has this header, so a browser sends none from another site without asking first. */
 export const consoleHeader = 'x-ringset-console'
@@ -76,7 +76,7 @@ export interface Member {
   readonly logics: readonly { readonly id: string; readonly state: string }[]
 }
 
-export interface Group {
+export interface RaftGroup {
   /** Empty for the arbiters. */
   readonly id: string
   readonly state: string
@@ -247,8 +247,8 @@ export interface Overview {
   readonly scaling?: string | undefined
   /** Absent if the page has named this epoch. */
   readonly ring?: Ring | undefined
-  readonly arbiters: Group
-  readonly sets: readonly Group[]
+  readonly arbiters: RaftGroup
+  readonly sets: readonly RaftGroup[]
   readonly nodes: readonly ClusterNode[]
   readonly disks: readonly DiskOutlook[]
   readonly usersOnline: number

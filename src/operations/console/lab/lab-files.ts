@@ -16,8 +16,8 @@ import type { DataFolder } from '@ringset/server/config/data-folder.ts'
 import { textOf } from '@ringset/server/config/text-of.ts'
 import { programArguments } from '../../launch/entry.ts'
 import { holderLives, tryLock } from '../../launch/launch-lock.ts'
+import type { LabCommand } from '../api/actions.ts'
 import type { LabState } from '../api/console-api.ts'
-import type { LabOrder } from '../api/orders.ts'
 
 export const idleLab: LabState = {
   traffic: 'off',
@@ -29,9 +29,9 @@ export const idleLab: LabState = {
   faults: {}
 }
 
-const ordersMax = 32
+const commandsMax = 32
 /** An order that no process has taken within this time is dropped. */
-const orderMs = 30_000
+const commandLifetimeMs = 30_000
 
 /**
  * The files through which all entry points of a local cluster reach the lab. It is a process of its
@@ -41,13 +41,13 @@ export class LabFiles {
   readonly #folder: DataFolder
   readonly #lock: string
   readonly #state: string
-  readonly #orders: string
+  readonly #commands: string
 
   constructor(folder: DataFolder) {
     this.#folder = folder
     this.#lock = join(folder.labFolder, 'lock')
     this.#state = join(folder.labFolder, 'state.json')
-    this.#orders = join(folder.labFolder, 'orders')
+    this.#commands = join(folder.labFolder, 'orders')
   }
 
   /** Without a process, it is the result of the last one. */
@@ -60,13 +60,13 @@ export class LabFiles {
    * Starts the process if there is none. Throws OVERLOADED.
    * @param delayMs before the lab may take the order.
    */
-  order(order: LabOrder, delayMs: number): void {
-    mkdirSync(this.#orders, { recursive: true, mode: 0o700 })
-    if (this.#waiting().length >= ordersMax) {
+  submit(command: LabCommand, delayMs: number): void {
+    mkdirSync(this.#commands, { recursive: true, mode: 0o700 })
+    if (this.#waiting().length >= commandsMax) {
       throw new RingsetError('OVERLOADED', 'the lab has not taken the earlier orders')
     }
     const name = `${Date.now() + delayMs}-${randomBytes(4).toString('hex')}`
-    this.#write(join(this.#orders, name), order)
+    this.#write(join(this.#commands, name), command)
     if (this.#isRunning()) return
     const output = openSync(join(this.#folder.labFolder, 'lab.log'), 'w', 0o600)
     const words = [...programArguments(), 'chaos', 'lab', '--data', this.#folder.root]
@@ -80,7 +80,7 @@ export class LabFiles {
 
   /** False if another process is the lab. */
   lock(): boolean {
-    mkdirSync(this.#orders, { recursive: true, mode: 0o700 })
+    mkdirSync(this.#commands, { recursive: true, mode: 0o700 })
     // The first try only removes the lock of a dead process.
     return tryLock(this.#lock) || tryLock(this.#lock)
   }
@@ -91,13 +91,13 @@ export class LabFiles {
     return this.#waiting().length > 0
   }
 
-  takeOrders(): LabOrder[] {
+  takeCommands(): LabCommand[] {
     const nowMs = Date.now()
     const due = this.#waiting().filter(name => Number.parseInt(name, 10) <= nowMs)
     return due.flatMap(name => {
-      const order = parseJson<LabOrder>(textOf(join(this.#orders, name)))
-      rmSync(join(this.#orders, name), { force: true })
-      return order && nowMs - Number.parseInt(name, 10) < orderMs ? order : []
+      const command = parseJson<LabCommand>(textOf(join(this.#commands, name)))
+      rmSync(join(this.#commands, name), { force: true })
+      return command && nowMs - Number.parseInt(name, 10) < commandLifetimeMs ? command : []
     })
   }
 
@@ -110,7 +110,7 @@ export class LabFiles {
   }
 
   #waiting(): string[] {
-    return readdirSync(this.#orders).sort()
+    return readdirSync(this.#commands).sort()
   }
 
   #isRunning(): boolean {

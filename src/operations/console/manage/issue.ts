@@ -6,8 +6,8 @@ import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
 import { withOverrides } from '@ringset/server/config/settings.ts'
 import { mailAddressOf } from '@ringset/server/services/foundation/accounts/link-mail.ts'
 import { KeyOperator } from '../../operators/key-operator.ts'
+import type { Issue } from '../api/actions.ts'
 import type { Issued } from '../api/console-api.ts'
-import type { Issue } from '../api/orders.ts'
 import type { Scene } from '../scene.ts'
 import { pendingText, replaceWebhook, webhookOf } from './settings-actions.ts'
 
@@ -49,7 +49,7 @@ async function createKey(
   { place, actor, uid }: Scene,
   { name, scopes, tenant, days }: Issue & { do: 'key' }
 ): Promise<Issued> {
-  const rights = {
+  const permissions = {
     name,
     scopes,
     tenant,
@@ -58,7 +58,7 @@ async function createKey(
   }
   const title = `Create the API key ${name} with the scopes ${scopes.join(', ')}`
   const { secret, pending } = await place.audited(actor, title, async () => {
-    const created = await place.withControl(control => new KeyOperator(control).create(rights))
+    const created = await place.withControl(control => new KeyOperator(control).create(permissions))
     const ownKeys = place.routes.records.collection(operatorRecords.ownKey)
     if (uid !== undefined) await ownKeys.put(uid, created.key.hash, 0)
     return created

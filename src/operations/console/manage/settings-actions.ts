@@ -10,7 +10,7 @@ import {
 import { refuseDeletion } from '@ringset/server/node/control/deleting-settings.ts'
 import { KeyOperator } from '../../operators/key-operator.ts'
 import { type SettingsChange, SettingsOperator } from '../../operators/settings-operator.ts'
-import type { SettingsAction } from '../api/orders.ts'
+import type { SettingsAction } from '../api/actions.ts'
 import type { Of, Preparation, Scene } from '../scene.ts'
 import { withoutSecrets } from '../without-secrets.ts'
 

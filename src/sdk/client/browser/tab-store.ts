@@ -1,6 +1,6 @@
 import { pause } from '@ringset/core/base/wait.ts'
 import { signInKey } from '../connection/sign-in.ts'
-import { readPrefix } from '../conversations/read-marks.ts'
+import { readPrefix } from '../conversations/read-cursor-updates.ts'
 import { unsentIdOf } from '../sending/unsent.ts'
 import { serverKey } from '../store/device-state.ts'
 import type { ClientStore, StoredValues } from '../store/store.ts'

@@ -32,7 +32,7 @@ import type { SavedState } from '../store/saved-state.ts'
 import type { StoredValues } from '../store/store.ts'
 import { KnownConversation } from './known-conversation.ts'
 import { Preferences } from './preferences.ts'
-import { ReadMarks, retryDelayMs } from './read-marks.ts'
+import { ReadCursorUpdates, retryDelayMs } from './read-cursor-updates.ts'
 import { endOfLifeMs, withoutContent } from './retention.ts'
 
 interface ConversationsOptions {
@@ -89,7 +89,7 @@ const newEntry = (session: string): KnownConversation => new KnownConversation(s
 export class Conversations {
   readonly preferences: Preferences
   readonly #options: ConversationsOptions
-  readonly #marks: ReadMarks
+  readonly #marks: ReadCursorUpdates
   readonly #entries = new Map<string, KnownConversation>()
   /** Entries that have their newest message, the one that has not changed for longest first. */
   readonly #entriesWithMessage = new Set<KnownConversation>()
@@ -120,7 +120,7 @@ export class Conversations {
         for (const entry of this.#entries.values()) if (entry.reported) this.#reportChanges(entry)
       }
     })
-    this.#marks = new ReadMarks({
+    this.#marks = new ReadCursorUpdates({
       ...options,
       memberCount: session => this.#entries.get(session)?.group?.memberCount ?? 0,
       read: (session, msgid) => call('READ', { uid: uid(), session, msgid }, {}),

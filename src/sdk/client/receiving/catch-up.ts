@@ -17,7 +17,7 @@
 import type { Random } from '@ringset/core/base/ports.ts'
 import { backoffMs } from '@ringset/core/base/retry/backoff.ts'
 import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
-import type { Cursor, Position } from '@ringset/core/protocol/packets/layouts.ts'
+import type { Cursor, LogPosition } from '@ringset/core/protocol/packets/layouts.ts'
 import { shareAfter, wholeShare } from '@ringset/core/protocol/share.ts'
 import { Heartbeat } from '../connection/heartbeat.ts'
 import type { Inbox } from './inbox.ts'
@@ -277,7 +277,7 @@ export class CatchUp {
     onStarted?.()
   }
 
-  #compareAll(position: Position): void {
+  #compareAll(position: LogPosition): void {
     this.#inbox.position.restart(position)
     this.#share = wholeShare
     this.#env.onChangesUnknown?.()

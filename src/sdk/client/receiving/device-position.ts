@@ -1,8 +1,8 @@
-import type { Cursor, Position } from '@ringset/core/protocol/packets/layouts.ts'
+import type { Cursor, LogPosition } from '@ringset/core/protocol/packets/layouts.ts'
 
 /** A position that can be stored when the device is done with these messages. */
 interface Candidate {
-  readonly position: Position
+  readonly position: LogPosition
   readonly openHeads: readonly Cursor[]
   /** Number of the first heads that the device is done with. */
   done: number
@@ -14,7 +14,7 @@ interface Candidate {
  */
 export class DevicePosition {
   /** Undefined before the first connection. */
-  current: Position | undefined
+  current: LogPosition | undefined
   /** See `startMs` of PING. Only an owner that stores it with the cursors may set it. */
   startMs: number | undefined
   /** The device knows the latest msgid of all its sessions at `current`. */
@@ -22,7 +22,7 @@ export class DevicePosition {
   #candidate: Candidate | undefined
 
   /** @param stored a result of `takeStorable` in an earlier run. */
-  constructor(stored?: Position) {
+  constructor(stored?: LogPosition) {
     this.current = stored
     this.#isComplete = stored !== undefined
   }
@@ -35,7 +35,7 @@ export class DevicePosition {
   /**
    * The changes before this position are unknown; undefined: the position is of another cluster.
    */
-  restart(position: Position | undefined): void {
+  restart(position: LogPosition | undefined): void {
     this.current = position
     this.#isComplete = false
     if (position === undefined) this.#candidate = undefined
@@ -46,14 +46,14 @@ export class DevicePosition {
   }
 
   /** @param openHeads returns the latest msgids of the sessions that are not confirmed. */
-  advance(position: Position, openHeads: () => readonly Cursor[]): void {
+  advance(position: LogPosition, openHeads: () => readonly Cursor[]): void {
     this.current = position
     // A newer candidate would replace the older one for ever on a device that is always busy.
     if (this.#isComplete) this.#candidate ??= { position, openHeads: openHeads(), done: 0 }
   }
 
   /** A position that is valid together with the present cursors, if there is a new one. */
-  takeStorable(isDone: (head: Cursor) => boolean): Position | undefined {
+  takeStorable(isDone: (head: Cursor) => boolean): LogPosition | undefined {
     const candidate = this.#candidate
     if (candidate === undefined) return undefined
     const { openHeads } = candidate

@@ -1,20 +1,20 @@
 import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
-import type { Position } from '@ringset/core/protocol/packets/layouts.ts'
+import type { LogPosition } from '@ringset/core/protocol/packets/layouts.ts'
 
 /** What a device keeps of its high-water mark. */
-export interface Mark {
-  readonly position: Position
+export interface StoredMark {
+  readonly position: LogPosition
   /** A time by the wall clock of the cluster. The device has no message that was stored later. */
   readonly atMs: number
 }
 
 /** A mark as text, for stores and for the positions of HTTP clients. */
-export function markText({ position: { slotEpoch, index, branch }, atMs }: Mark): string {
+export function markText({ position: { slotEpoch, index, branch }, atMs }: StoredMark): string {
   return [slotEpoch, index, branch ?? 0, atMs].map(value => value.toString(36)).join('/')
 }
 
 /** Parses a mark; undefined unless the text is a result of `markText`. */
-export function markOf(text = ''): Mark | undefined {
+export function markOf(text = ''): StoredMark | undefined {
   if (!/^([\da-z]{1,10}\/){3}[\da-z]{1,10}$/.test(text)) return undefined
   const [slotEpoch = 0, index = 0, branch, atMs = 0] = text.split('/').map(n => parseInt(n, 36))
   return { position: { slotEpoch, index, branch: branch || undefined }, atMs }
@@ -26,16 +26,16 @@ export function markOf(text = ''): Mark | undefined {
  * copies of its folders, and the device's cursors may name other messages now (ADR 246).
  */
 export class HighWaterMark {
-  #position: Position | undefined
+  #position: LogPosition | undefined
   #atMs = 0
 
-  constructor(stored?: Mark) {
+  constructor(stored?: StoredMark) {
     this.#position = stored?.position
     this.#atMs = stored?.atMs ?? 0
   }
 
   /** The mark; undefined before the first connection of a new device. */
-  get value(): Mark | undefined {
+  get value(): StoredMark | undefined {
     return this.#position && { position: this.#position, atMs: this.#atMs }
   }
 

@@ -16,7 +16,7 @@ import { Link, LinkedSet } from '@ringset/core/base/collections/linked-set.ts'
 import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
 import { platformBytes } from '@ringset/core/base/platform-bytes.ts'
 import { eraMessages, isNext, missedRange, nextEra } from '@ringset/core/protocol/eras.ts'
-import type { Cursor, Message, Page, Position } from '@ringset/core/protocol/packets/layouts.ts'
+import type { Cursor, LogPosition, Message, Page } from '@ringset/core/protocol/packets/layouts.ts'
 import { isSummary } from '@ringset/core/protocol/packets/message-header.ts'
 import { isGroup } from '@ringset/core/protocol/session.ts'
 import { isInShare } from '@ringset/core/protocol/share.ts'
@@ -139,7 +139,7 @@ export class Inbox {
     deliver: Deliver,
     cursors: Iterable<Cursor> = [],
     options: InboxOptions = defaultInboxOptions,
-    position?: Position
+    position?: LogPosition
   ) {
     this.position = new DevicePosition(position)
     this.#deliver = deliver
@@ -314,7 +314,7 @@ export class Inbox {
   }
 
   /** The device knows all changes up to this position, and has or will fetch their messages. */
-  advance(position: Position): void {
+  advance(position: LogPosition): void {
     this.position.advance(position, () =>
       [...this.#unconfirmedSessions].map(({ session, cursor, latest }) => {
         return { session, msgid: Math.max(cursor, latest) }
@@ -323,7 +323,7 @@ export class Inbox {
   }
 
   /** A new position for the store. It must be saved with the results of `takeChanged`, or later. */
-  takePosition(): Position | undefined {
+  takePosition(): LogPosition | undefined {
     return this.position.takeStorable(this.#isDone)
   }
 

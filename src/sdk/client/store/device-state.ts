@@ -1,16 +1,16 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { Cursor, Position } from '@ringset/core/protocol/packets/layouts.ts'
-import { type Mark, markOf } from '../receiving/high-water-mark.ts'
+import type { Cursor, LogPosition } from '@ringset/core/protocol/packets/layouts.ts'
+import { markOf, type StoredMark } from '../receiving/high-water-mark.ts'
 import type { StoredValues } from './store.ts'
 
 /** What a device has received. */
 export interface Progress {
   readonly cursors: readonly Cursor[]
   /** The cursors include all messages up to this position; undefined: none is known. */
-  readonly position: Position | undefined
+  readonly position: LogPosition | undefined
   /** The device has skipped the messages up to this time, also in sessions without a cursor. */
   readonly startMs?: number
-  readonly highWaterMark?: Mark | undefined
+  readonly highWaterMark?: StoredMark | undefined
 }
 
 /** The stored identity and progress of one device. */
@@ -41,12 +41,12 @@ export const startKey = 'startMs'
 export const positionKey = 'position'
 export const markKey = 'highWaterMark'
 
-export function positionText({ slotEpoch, index }: Position): string {
+export function positionText({ slotEpoch, index }: LogPosition): string {
   return `${slotEpoch}/${index}`
 }
 
 /** A device without a valid position only has to compare its cursors. */
-function positionOf(text = ''): Position | undefined {
+function positionOf(text = ''): LogPosition | undefined {
   const [, slotEpoch, index] = /^(\d{1,15})\/(\d{1,15})$/.exec(text) ?? []
   return index === undefined ? undefined : { slotEpoch: Number(slotEpoch), index: Number(index) }
 }

@@ -24,7 +24,7 @@ export const backup = z.strictObject({
   }),
   isOffMachine: yesOrNo(false, {
     about:
-      'States that the repository survives the loss of all machines, where ringset [cannot see that](../operate/promises.md#backups): on a separate volume, or because you copy it elsewhere.',
+      'States that the repository survives the loss of all machines, where ringset [cannot see that](../operate/guarantees.md#backups): on a separate volume, or because you copy it elsewhere.',
     tradeOff: '`ringset doctor` no longer warns, and cannot check your statement.'
   }),
   region: text('us-east-1', 64, {

@@ -5,7 +5,7 @@
 
 import { holdsPermissions } from '@ringset/core/protocol/revocations/record-permissions.ts'
 import { revocationRecords } from '@ringset/core/protocol/revocations/revocations.ts'
-import type { GroupStore, RowPage } from '@ringset/core/raft'
+import type { ReplicaStore, RowPage } from '@ringset/core/raft'
 import { ArbiterMachine, revocationRows, tableRow } from '@ringset/core/roles/arbiter'
 import { recordSeparator } from '@ringset/core/roles/router/state/records/records.ts'
 import { revocationLogRow } from '@ringset/core/roles/router/state/revocations/revocation-log.ts'
@@ -23,10 +23,10 @@ const routerKinds = ['group-home', 'group-info', 'record', revocationLogRow]
 export interface ReplicaRows {
   /** Empty for the arbiters. */
   readonly set: string
-  readonly store: GroupStore
+  readonly store: ReplicaStore
   readonly applied: number
-  readonly getRow: GroupStore['getState']
-  readonly readRows: GroupStore['readRange']
+  readonly getRow: ReplicaStore['getState']
+  readonly readRows: ReplicaStore['readRange']
 }
 
 /** @param set empty for the arbiters. */

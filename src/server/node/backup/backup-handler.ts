@@ -8,7 +8,7 @@ import { replaceFile } from '#config/whole-file.ts'
 import type { ControlCalls, ResponseOf } from '#services/control/control-source.ts'
 import type { NodeParts } from '../node-parts.ts'
 import type { NodeRoles } from '../roles.ts'
-import { type ExportedGroup, SnapshotExport } from './snapshot-export.ts'
+import { type ExportedRaftGroup, SnapshotExport } from './snapshot-export.ts'
 
 type BackupCalls = Pick<
   ControlCalls,
@@ -93,7 +93,7 @@ export class BackupHandler {
   }
 
   /** @param set empty for the arbiter group. */
-  #group(set: string, isLocal: boolean): ExportedGroup {
+  #group(set: string, isLocal: boolean): ExportedRaftGroup {
     const { arbiters, routers } = this.#roles
     const router = routers.find(({ setId }) => setId === set)
     const group = set === '' ? arbiters[0] : router

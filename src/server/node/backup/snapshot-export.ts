@@ -1,14 +1,14 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { GroupStore, ReplicaApi, SnapshotMeta, SnapshotSource } from '@ringset/core/raft'
+import type { ReplicaApi, ReplicaStore, SnapshotMeta, SnapshotSource } from '@ringset/core/raft'
 import type { OutputGate } from './output-gate.ts'
 import { withWholeLog } from './whole-log.ts'
 
-export interface ExportedGroup {
+export interface ExportedRaftGroup {
   readonly replica: ReplicaApi
   /** None for the arbiters, whose snapshot is the last one. */
   readonly gate: OutputGate | undefined
   /** The store of a router that is read for a recovery, whether it leads or not. */
-  readonly localStore?: GroupStore | undefined
+  readonly localStore?: ReplicaStore | undefined
   /** The replica has work to do. */
   wake(): void
 }
@@ -26,7 +26,7 @@ const interrupted = (why: string): RingsetError => new RingsetError('BACKUP_INTE
 
 /** The snapshot of one group for a backup, on its leader. All waits end when it is closed. */
 export class SnapshotExport {
-  readonly #group: ExportedGroup
+  readonly #group: ExportedRaftGroup
   readonly #onClosed: () => void
   readonly #idle = setTimeout(() => this.close(), snapshotIdleMs).unref()
   readonly #waiting = new Set<(error: RingsetError) => void>()
@@ -38,7 +38,7 @@ export class SnapshotExport {
   #reading = false
   #closed = false
 
-  constructor(group: ExportedGroup, onClosed: () => void) {
+  constructor(group: ExportedRaftGroup, onClosed: () => void) {
     this.#group = group
     this.#onClosed = onClosed
   }

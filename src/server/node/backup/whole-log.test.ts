@@ -1,5 +1,5 @@
 import { ByteWriter } from '@ringset/core/base/bytes.ts'
-import { entryKinds, type GroupStore, type SnapshotSource } from '@ringset/core/raft'
+import { entryKinds, type ReplicaStore, type SnapshotSource } from '@ringset/core/raft'
 import { beginEntry, finishEntry, writeCommand } from '@ringset/core/roles/router/state/commands.ts'
 import { expect, it } from 'vitest'
 import { ChunkWriter, readChunk } from '#storage/rows/snapshot-chunk.ts'
@@ -21,7 +21,7 @@ it.each([[['a']], [['a', 'z']], [['a', 'group/history', 'z']]])(
     }
     const source = withWholeLog(
       { meta: { index: 1 }, next } as SnapshotSource,
-      store as unknown as GroupStore
+      store as unknown as ReplicaStore
     )
     const rows: [string, Buffer][] = []
     while (unread.length > 0) source.next(64, ({ data }) => rows.push(...readChunk(data)))

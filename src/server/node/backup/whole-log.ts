@@ -1,6 +1,6 @@
 import {
   entryKinds,
-  type GroupStore,
+  type ReplicaStore,
   type Rows,
   type SnapshotSource,
   type StateMachine
@@ -28,7 +28,7 @@ export function detachedMachine(): RouterMachine {
  * know that its last entries were committed, although users have got acknowledgements for them.
  * @param source must have been opened in this turn, so that `store` still has the same rows.
  */
-export function withWholeLog(source: SnapshotSource, store: GroupStore): SnapshotSource {
+export function withWholeLog(source: SnapshotSource, store: ReplicaStore): SnapshotSource {
   const changed = applyTail(store, source.meta.index + 1, detachedMachine(), key =>
     store.getState(key)
   )
@@ -62,7 +62,7 @@ export function withWholeLog(source: SnapshotSource, store: GroupStore): Snapsho
 
 /** The rows that the entries from `first` on would change; undefined for a deleted one. */
 export function applyTail(
-  store: GroupStore,
+  store: ReplicaStore,
   first: number,
   machine: StateMachine,
   getRow: Rows['get']

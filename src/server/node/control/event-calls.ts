@@ -1,7 +1,7 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import {
+  type DeadLetter,
   eventLimits,
-  type SetAsideEvent,
   type SlotPosition
 } from '@ringset/core/protocol/packets/event-kinds.ts'
 import { slotTotal } from '@ringset/core/protocol/table/slot-of.ts'
@@ -60,14 +60,18 @@ export function eventCalls(
     },
     listRefusedEvents: async ({ sink }) => {
       checkSinkName(sink)
-      const { count, events } = await reader.actOnSetAside(sink, 'list', [])
+      const { count, events } = await reader.actOnDeadLetters(sink, 'list', [])
       return { count, events: events.map(refusedEvent) }
     },
     resolveRefusedEvents: async ({ sink, ids, discard }) => {
       checkSinkName(sink)
       if (ids.length > eventLimits.pageEvents) throw new RingsetError('USAGE', 'too many ids')
       const positions = [...new Set(ids)].map(positionOf)
-      const { count } = await reader.actOnSetAside(sink, discard ? 'discard' : 'resend', positions)
+      const { count } = await reader.actOnDeadLetters(
+        sink,
+        discard ? 'discard' : 'resend',
+        positions
+      )
       return { count }
     },
     testSink: async ({ sink }) => ({ answer: await exports.test(sink) }),
@@ -81,7 +85,7 @@ function checkSinkName(sink: string): void {
   if (sink.length > 63) throw new RingsetError('SINK_UNKNOWN')
 }
 
-function refusedEvent(event: SetAsideEvent) {
+function refusedEvent(event: DeadLetter) {
   const { atMs, fact } = event.item
   const user = 'uid' in fact ? fact.uid : ''
   const subject = 'session' in fact ? `${fact.session} #${fact.msgid}` : user

@@ -19,9 +19,9 @@ import { DrainHandler } from './drain-handler.ts'
 import { eraseReplica } from './erase-replica.ts'
 import { eventCalls } from './event-calls.ts'
 import { explainGateways } from './explain-gateways.ts'
-import { GroupOperator } from './group-operator.ts'
 import { KeptTables } from './kept-tables.ts'
 import type { NodeReport, Steering } from './node-report.ts'
+import { RaftGroupOperator } from './raft-group-operator.ts'
 import type { RouteHandler } from './route-handler.ts'
 import { measureSlots } from './slot-sizes.ts'
 import { TableHandler } from './table-handler.ts'
@@ -78,7 +78,7 @@ export function nodeControlSource(
     transferLeadership: async ({ set, to }) => operatorOf(parts, roles, set).handOver(to),
     changeReplica: async ({ set, replica, change }) =>
       operatorOf(parts, roles, set).change(changeOf(memberChanges, change), replica),
-    drainTransfer: async order => ({ changed: drains.drain(order) }),
+    drainTransfer: async command => ({ changed: drains.drain(command) }),
     undrainTransfer: async ({ transfer }) => drains.undrain(transfer),
     drainZone: async ({ zone, nodes }) => ({
       epoch: await changes.changeZone('drain', zone, nodes)
@@ -92,19 +92,19 @@ export function nodeControlSource(
       await changes.place(place)
       return {}
     },
-    recoverArbiters: async order => ({ epoch: await changes.recover(order) }),
-    resumeSets: async order => ({ epoch: await changes.resumeSets(order) }),
-    moveSlots: async order => ({ epoch: await changes.move(order) }),
+    recoverArbiters: async command => ({ epoch: await changes.recover(command) }),
+    resumeSets: async command => ({ epoch: await changes.resumeSets(command) }),
+    moveSlots: async command => ({ epoch: await changes.move(command) }),
     abortMoves: async ({ slots }) => ({ epoch: await changes.abort(slots) }),
-    changeSet: async order => ({ epoch: await changes.changeSet(order) }),
-    addPin: order => changes.pins.pin(order),
-    removePin: order => changes.pins.unpin(order),
-    changeTenant: order => changes.pins.changeTenant(order),
+    changeSet: async command => ({ epoch: await changes.changeSet(command) }),
+    addPin: command => changes.pins.pin(command),
+    removePin: command => changes.pins.unpin(command),
+    changeTenant: command => changes.pins.changeTenant(command),
     visitTenant: async request => {
       const { visitTenant } = await import('#services/team/visit-tenant.ts')
       return await visitTenant(await context(), request)
     },
-    setGrey: order => changes.pins.setGrey(order),
+    setGrey: command => changes.pins.setGrey(command),
     setStableVersions: request => changes.setStableVersions(request),
     undoGrey: request => changes.undoGrey(request),
     changeMaintenanceLease: request => changes.changeLease(request),
@@ -124,12 +124,16 @@ export function nodeControlSource(
 }
 
 /** @param set empty for the arbiter group. */
-function operatorOf({ clock, runner }: NodeParts, roles: NodeRoles, set: string): GroupOperator {
+function operatorOf(
+  { clock, runner }: NodeParts,
+  roles: NodeRoles,
+  set: string
+): RaftGroupOperator {
   const group = set === '' ? roles.arbiters[0] : roles.routers.find(({ setId }) => setId === set)
   if (group === undefined) {
     throw new RingsetError('UNSUPPORTED', 'this node has no replica of that group', { set })
   }
-  return new GroupOperator(group.replica, {
+  return new RaftGroupOperator(group.replica, {
     nowMs: clock.nowMs,
     pause: () => pause(pauseMs),
     wake: () => runner.wake(group.role)

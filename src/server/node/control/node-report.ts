@@ -4,12 +4,12 @@ import { peekTable } from '@ringset/core/protocol/table/table-codec.ts'
 import type { RaftStatus, ReplicaApi } from '@ringset/core/raft'
 import { clientPorts, entriesOf, relayAddresses } from '#config/node-ports.ts'
 import { homeZoneOf } from '#config/rules/zone-rules.ts'
-import type { NodeSight, NodeStatus } from '#services/control/control-source.ts'
+import type { NodeObservation, NodeStatus } from '#services/control/control-source.ts'
+import { emptyReport } from '../guarantees/guarantee-watch.ts'
 import { handlerStatus } from '../monitor/handler-metrics.ts'
 import type { History } from '../monitor/history.ts'
 import type { NodeParts } from '../node-parts.ts'
 import type { ProcessMeter } from '../observe/process-meter.ts'
-import { emptyReport } from '../promises/promise-watch.ts'
 import type { NodeRoles } from '../roles.ts'
 
 const noTable = { epoch: 0, contentHash: 0 }
@@ -198,7 +198,7 @@ export class NodeReport {
     }
   }
 
-  sight(): NodeSight {
+  sight(): NodeObservation {
     const { routers, arbiters } = this.#roles
     return {
       pid: process.pid,
@@ -206,14 +206,14 @@ export class NodeReport {
       epoch: this.#parts.keeper.view().epoch,
       rssBytes: process.memoryUsage.rss(),
       replicas: [
-        ...routers.map(({ setId, replica }) => sightOf(setId, replica)),
-        ...arbiters.map(({ replica }) => sightOf('', replica))
+        ...routers.map(({ setId, replica }) => observationOf(setId, replica)),
+        ...arbiters.map(({ replica }) => observationOf('', replica))
       ]
     }
   }
 }
 
-function sightOf(set: string, api: ReplicaApi): NodeSight['replicas'][number] {
+function observationOf(set: string, api: ReplicaApi): NodeObservation['replicas'][number] {
   const { id: replica, term, leader, commit, lastIndex } = api.status()
   return { set, replica, term, leader, commit, lastIndex }
 }

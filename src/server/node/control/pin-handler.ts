@@ -2,21 +2,24 @@ import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { checkUid } from '@ringset/core/protocol/session.ts'
 import { pinNames, pinnedSlots, slotsOfPin } from '@ringset/core/protocol/table/pins.ts'
-import type { GreyRule, RoutingTable } from '@ringset/core/protocol/table/table.ts'
+import type { CanaryRule, RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import {
   tableLimits,
-  validGreyRule,
+  validCanaryRule,
   validId,
   validPrefix
 } from '@ringset/core/protocol/table/table-rules.ts'
 import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
 import { placementAgainst, placementText } from '@ringset/core/protocol/table/tenants/placements.ts'
 import { tenantNamed, tenantRules, tenantUnknown } from '@ringset/core/protocol/table/tenants.ts'
-import type { Order, Pinned } from '@ringset/core/roles/arbiter'
+import type { Pinned, RoutingCommand } from '@ringset/core/roles/arbiter'
 import type { RequestOf, ResponseOf } from '#services/control/control-source.ts'
 
 /** Executes an order. Throws its error, with the text of `textOf` if there is one. */
-type Carry = (order: Order, textOf: (refusal: ErrorCode) => string | undefined) => Promise<void>
+type Carry = (
+  command: RoutingCommand,
+  textOf: (refusal: ErrorCode) => string | undefined
+) => Promise<void>
 
 /**
  * Executes an operator's changes of pins, tenants and grey releases at the arbiter of this node.
@@ -32,8 +35,8 @@ export class PinHandler {
 
   async pin(request: RequestOf<'addPin'>): Promise<ResponseOf<'addPin'>> {
     const pinned = pinnedOf(request)
-    const order: Order = { type: 'pin', ...pinned, setId: request.set }
-    return this.#change(order, table => !hasPin(table, pinned))
+    const command: RoutingCommand = { type: 'pin', ...pinned, setId: request.set }
+    return this.#change(command, table => !hasPin(table, pinned))
   }
 
   async unpin(request: RequestOf<'removePin'>): Promise<ResponseOf<'addPin'>> {
@@ -45,7 +48,7 @@ export class PinHandler {
   }
 
   async changeTenant(request: RequestOf<'changeTenant'>): Promise<ResponseOf<'changeTenant'>> {
-    const { epoch } = await this.#change(tenantOrderOf(request), () => true)
+    const { epoch } = await this.#change(tenantCommandOf(request), () => true)
     return { epoch }
   }
 
@@ -57,14 +60,14 @@ export class PinHandler {
   }: RequestOf<'setGrey'>): Promise<ResponseOf<'addPin'>> {
     for (const uid of uids) checkUid(uid)
     const sorted = (names: readonly string[]) => [...new Set(names)].sort()
-    const rule: GreyRule = {
+    const rule: CanaryRule = {
       version,
       percent: hundredths / 100,
       uids: sorted(uids),
       prefixes: sorted(prefixes)
     }
-    if (!validGreyRule(rule)) throw new RingsetError('USAGE', ruleText)
-    return this.#change({ type: 'grey', rule }, ({ grey }) => {
+    if (!validCanaryRule(rule)) throw new RingsetError('USAGE', ruleText)
+    return this.#change({ type: 'setCanary', rule }, ({ grey }) => {
       const known = grey.find(rule => rule.version === version)
       return JSON.stringify(inOrder(known)) !== JSON.stringify(inOrder(rule))
     })
@@ -72,26 +75,28 @@ export class PinHandler {
 
   /** @param version empty for all rules. */
   async undoGrey(version: string): Promise<ResponseOf<'addPin'>> {
-    return this.#change({ type: 'ungrey', version }, ({ grey }) =>
+    return this.#change({ type: 'removeCanary', version }, ({ grey }) =>
       grey.some(rule => version === '' || rule.version === version)
     )
   }
 
   /** @param changes whether the order changes the table. */
   async #change(
-    order: Order,
+    command: RoutingCommand,
     changes: (table: RoutingTable) => boolean
   ): Promise<ResponseOf<'addPin'>> {
     const { table } = this.#view()
     if (table === undefined) throw new RingsetError('NO_TABLE')
     const changed = changes(table)
-    await this.#carry(order, refusal => orderText(refusal, order, this.#view().table ?? table))
+    await this.#carry(command, refusal =>
+      commandRefusalText(refusal, command, this.#view().table ?? table)
+    )
     return { epoch: this.#view().epoch, changed }
   }
 }
 
-const { versionBytes, greyNames, greyRules } = tableLimits
-const ruleText = `a rule has a version of at most ${versionBytes} bytes, 0 to 100 percent, and at most ${greyNames} users and prefixes`
+const { versionBytes, canaryNames, canaryRules } = tableLimits
+const ruleText = `a rule has a version of at most ${versionBytes} bytes, 0 to 100 percent, and at most ${canaryNames} users and prefixes`
 
 /** The pin of a slot, for messages. */
 export function pinnedText(table: RoutingTable, slot: number, setId: string): string {
@@ -100,14 +105,18 @@ export function pinnedText(table: RoutingTable, slot: number, setId: string): st
   return `slot ${slot} is pinned to set ${pinnedSlots(table).get(slot)} by ${pinNames(table, slot)}`
 }
 
-function orderText(refusal: ErrorCode, order: Order, table: RoutingTable): string | undefined {
-  if (order.type === 'grey' && refusal === 'OVERLOADED') {
-    return `there are already ${greyRules} rules`
+function commandRefusalText(
+  refusal: ErrorCode,
+  command: RoutingCommand,
+  table: RoutingTable
+): string | undefined {
+  if (command.type === 'setCanary' && refusal === 'OVERLOADED') {
+    return `there are already ${canaryRules} rules`
   }
-  if (order.type !== 'pin') return undefined
-  const { setId } = order
-  const slots = slotsOfPin(table, order)
-  if (refusal === 'TENANT_UNKNOWN') return tenantUnknown(table, order.value).message
+  if (command.type !== 'pin') return undefined
+  const { setId } = command
+  const slots = slotsOfPin(table, command)
+  if (refusal === 'TENANT_UNKNOWN') return tenantUnknown(table, command.value).message
   if (refusal === 'SLOT_PINNED') {
     const pinned = pinnedSlots(table)
     const held = slots.find(
@@ -126,7 +135,7 @@ function orderText(refusal: ErrorCode, order: Order, table: RoutingTable): strin
   return undefined
 }
 
-function tenantOrderOf(request: RequestOf<'changeTenant'>): Order {
+function tenantCommandOf(request: RequestOf<'changeTenant'>): RoutingCommand {
   const { change, tenant, prefix, sets, isExclusive, changedEpoch } = request
   // A text above its limit could not be logged.
   const hasPrefix = validPrefix(prefix) || change === 'place' || change === 'remove'
@@ -153,6 +162,6 @@ function hasPin({ pins }: RoutingTable, { match, value }: Pinned): boolean {
   return pins.some(pin => pin.match === match && pin.value === value)
 }
 
-function inOrder(rule: GreyRule | undefined): unknown {
+function inOrder(rule: CanaryRule | undefined): unknown {
   return rule && [rule.version, rule.percent, rule.uids, rule.prefixes]
 }

@@ -34,7 +34,7 @@ const lookupMs = 2_000
 const changeMs = 4_000
 const epochPollMs = 50
 
-export type UserSight = PayloadOf<'LOOKUP_OK'>['users'][number]
+export type UserObservation = PayloadOf<'LOOKUP_OK'>['users'][number]
 
 /**
  * Lets the control interface and the entry points send requests to routers, like a logic service:
@@ -149,7 +149,7 @@ export class RouteHandler extends RouteRole {
   /**
    * The connections of a user, and whether the user is banned. Rejects with the code of the error.
    */
-  async lookup(uid: string, deadlineMs = lookupMs): Promise<UserSight> {
+  async lookup(uid: string, deadlineMs = lookupMs): Promise<UserObservation> {
     const answer = await this.#ask<'LOOKUP'>(deadlineMs, options =>
       this.route.request({ key: uid }, 'LOOKUP', { uids: [uid] }, options)
     )

@@ -11,8 +11,8 @@ import type { Setting, Settings } from '@ringset/core/protocol/table/table.ts'
 import { tableLimits, validSettings } from '@ringset/core/protocol/table/table-rules.ts'
 import { commentBytes, type SettingsRevision } from '@ringset/core/roles/arbiter'
 import { emptiedAllowLists } from '#config/allow-lists.ts'
-import { changedFields, idleChanges } from '#config/promises/configuration.ts'
-import { isDeployment } from '#config/promises/promises.ts'
+import { changedFields, idleChanges } from '#config/guarantees/configuration.ts'
+import { isDeployment } from '#config/guarantees/guarantees.ts'
 import type { ClusterConfig } from '#config/schema/schema.ts'
 import {
   checkSettable,

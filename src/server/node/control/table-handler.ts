@@ -13,7 +13,7 @@ import { decodeTable, encodeTable } from '@ringset/core/protocol/table/table-cod
 import { validStableVersion } from '@ringset/core/protocol/table/table-rules.ts'
 import { tenantNamed } from '@ringset/core/protocol/table/tenants.ts'
 import {
-  type AccessOrder,
+  type AccessCommand,
   type Arbiter,
   arbiterGroupId,
   leaseTextBytesMax,
@@ -44,9 +44,9 @@ export class TableHandler {
   constructor(parts: NodeParts, arbiter: Arbiter | undefined) {
     this.#parts = parts
     this.#arbiter = arbiter
-    this.pins = new PinHandler(parts.keeper.view.bind(parts.keeper), (order, textOf) => {
+    this.pins = new PinHandler(parts.keeper.view.bind(parts.keeper), (command, textOf) => {
       const { changes } = this.#leading()
-      return this.#changed(order, (order, done) => changes.order(order, done), textOf)
+      return this.#changed(command, (command, done) => changes.changeRouting(command, done), textOf)
     })
     this.settings = new SettingsHandler(parts, {
       read: () => {
@@ -130,9 +130,9 @@ export class TableHandler {
   }
 
   /** Returns the epoch of the first table of the recovered group. */
-  async recover({ table: json, ...order }: RequestOf<'recoverArbiters'>): Promise<number> {
+  async recover({ table: json, ...command }: RequestOf<'recoverArbiters'>): Promise<number> {
     const arbiter = this.#leading()
-    const recovery = { ...order, table: parseTable(json), kept: [...new Set(order.kept)] }
+    const recovery = { ...command, table: parseTable(json), kept: [...new Set(command.kept)] }
     const known = Math.max(recovery.table.epoch, this.#parts.keeper.view().epoch)
     await this.#changed(
       recovery,
@@ -183,22 +183,22 @@ export class TableHandler {
   }
 
   /** Returns the epoch of a table with the change. */
-  async changeSet(order: RequestOf<'changeSet'>): Promise<number> {
+  async changeSet(command: RequestOf<'changeSet'>): Promise<number> {
     const { changes } = this.#leading()
     const change: SetChange = {
-      step: changeOf(setChanges, order.change),
-      setId: order.set,
+      step: changeOf(setChanges, command.change),
+      setId: command.set,
       epoch: 0,
-      zone: order.zone,
-      weight: order.weightHundredths,
-      routers: order.routers.map(({ replica, node, address }) => {
+      zone: command.zone,
+      weight: command.weightHundredths,
+      routers: command.routers.map(({ replica, node, address }) => {
         return { replicaId: replica, nodeId: node, address }
       })
     }
     await this.#changed(
       change,
       (change, done) => changes.changeSet(change, done),
-      refusal => setText(refusal, order.set)
+      refusal => setText(refusal, command.set)
     )
     return this.#parts.keeper.view().epoch
   }
@@ -227,7 +227,7 @@ export class TableHandler {
     const { changes } = this.#leading()
     await this.#changed(
       sets.map(set => ({ ...set, slots: [...set.slots] })),
-      (order, done) => changes.resume(order, done),
+      (command, done) => changes.resume(command, done),
       () => undefined
     )
     return this.#parts.keeper.view().epoch
@@ -286,17 +286,17 @@ export class TableHandler {
       return await this.#changeSuspension(suspensionOf(request, this.#parts.keeper.view().table))
     }
     await this.#changed(
-      accessOrderOf(request),
-      (order, done) => changes.changeAccess(order, done, request.beforeMs),
+      accessCommandOf(request),
+      (command, done) => changes.changeAccess(command, done, request.beforeMs),
       refusal => (refusal === 'TENANT_UNKNOWN' ? `there is no tenant ${request.tenant}` : undefined)
     )
     return this.#parts.keeper.view().epoch
   }
 
-  async #changeSuspension(order: Suspension): Promise<number> {
+  async #changeSuspension(command: Suspension): Promise<number> {
     await this.#changed(
       this.#leading().changes,
-      (changes, done) => changes.changeSuspension(order, done),
+      (changes, done) => changes.changeSuspension(command, done),
       refusal => (refusal === 'FEATURE_DISABLED' ? 'the upgrade is not finalized' : undefined)
     )
     return this.#parts.keeper.view().epoch
@@ -364,7 +364,7 @@ export class TableHandler {
 }
 
 /** Throws USAGE. */
-function accessOrderOf(request: RequestOf<'changeAccess'>): AccessOrder {
+function accessCommandOf(request: RequestOf<'changeAccess'>): AccessCommand {
   const { change: type, sets, sinceMs, epoch = 0, voidsSignIns = true, tenant } = request
   const hasValidSets = sets.every(id => Buffer.byteLength(id) <= 64) && sets.length <= 256
   if (type === 'close' && hasValidSets) return { type, sets: [...sets], sinceMs }

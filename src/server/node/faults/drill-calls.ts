@@ -10,12 +10,12 @@ export function drillCalls(
 ): Pick<ControlSource, 'setFaults' | 'failProcess' | 'getDrillSettings'> {
   const handler = new FaultHandler(faults, log)
   return {
-    setFaults: async order => {
-      handler.set(order)
+    setFaults: async request => {
+      handler.set(request)
       return {}
     },
-    failProcess: async order => {
-      handler.failProcess(order, steering)
+    failProcess: async request => {
+      handler.failProcess(request, steering)
       return {}
     },
     getDrillSettings: async () => {

@@ -25,7 +25,7 @@ const cut = {
   lossShare: 0,
   bytesPerSecond: 0
 }
-const order = (change: Partial<RequestOf<'setFaults'>>): RequestOf<'setFaults'> => {
+const request = (change: Partial<RequestOf<'setFaults'>>): RequestOf<'setFaults'> => {
   return {
     links: [],
     leaseMs: 5_000,
@@ -36,7 +36,7 @@ const order = (change: Partial<RequestOf<'setFaults'>>): RequestOf<'setFaults'> 
     ...change
   }
 }
-const healed = order({ leaseMs: 0 })
+const healed = request({ leaseMs: 0 })
 const slow = { delayMs: 20, jitterMs: 0, failure: '' }
 
 describe('faults of the control interface', () => {
@@ -50,10 +50,10 @@ describe('faults of the control interface', () => {
     const told: [string, LogFacts | undefined][] = []
     const warn = (event: string, facts?: LogFacts) => void told.push([event, facts])
     const handler = new FaultHandler(faults, { ...silentLog, warn })
-    handler.set(order({ links: [cut] }))
-    handler.set(order({ links: [cut] }))
+    handler.set(request({ links: [cut] }))
+    handler.set(request({ links: [cut] }))
     expect(faults.links.size).toBe(1)
-    handler.set(order({ disk: slow, clockOffsetMs: -7 }))
+    handler.set(request({ disk: slow, clockOffsetMs: -7 }))
     expect([faults.links.size, faults.clockOffsetMs]).toEqual([0, -7])
     handler.set(healed)
     expect(faults.clockOffsetMs).toBe(0)
@@ -73,9 +73,9 @@ describe('faults of the control interface', () => {
     const handler = new FaultHandler(faults, silentLog)
     const read = (): number[] => [clock.nowMs(), clock.wallMs()]
     expect(read()).toEqual([3, 1_000])
-    handler.set(order({ clockOffsetMs: 250 }))
+    handler.set(request({ clockOffsetMs: 250 }))
     expect(read()).toEqual([3, 1_250])
-    handler.set(order({ clockOffsetMs: -400 }))
+    handler.set(request({ clockOffsetMs: -400 }))
     expect(read()).toEqual([3, 600])
     handler.set(healed)
     expect(read()).toEqual([3, 1_000])
@@ -84,7 +84,7 @@ describe('faults of the control interface', () => {
   it('end with their lease unless it is renewed', () => {
     const handler = new FaultHandler(faults, silentLog)
     const pressure = { stalledShare: 0.5, heldBytes: 2 ** 21 }
-    const all = order({ links: [cut], clockOffsetMs: 9, pressure, leaseMs: 1_000 })
+    const all = request({ links: [cut], clockOffsetMs: 9, pressure, leaseMs: 1_000 })
     handler.set(all)
     time.advance(900)
     handler.set(all)
@@ -117,7 +117,7 @@ describe('faults of the control interface', () => {
     [{ pressure: { stalledShare: 0, heldBytes: 2 ** 30 + 1 } }, {}]
   ])('are rejected without any effect when one is invalid: %j %j', (change, ofLink) => {
     const handler = new FaultHandler(faults, silentLog)
-    const given = order({ links: [{ ...cut, ...ofLink }], ...change })
+    const given = request({ links: [{ ...cut, ...ofLink }], ...change })
     expect(() => handler.set(given)).toThrow(expect.objectContaining({ code: 'USAGE' }))
     expect([faults.links.size, faults.clockOffsetMs]).toEqual([0, 0])
   })
@@ -125,7 +125,7 @@ describe('faults of the control interface', () => {
 
 describe('faults for deployments', () => {
   it('isolate one set until the lease ends', () => {
-    new FaultHandler(faults, silentLog).set(order({ isolatedGroups: ['s1'] }))
+    new FaultHandler(faults, silentLog).set(request({ isolatedGroups: ['s1'] }))
     expect(faults.isolates('router/s1/2', 'logic/l1')).toBe(true)
     expect(faults.isolates('arbiter/1', 'router/s1/2')).toBe(true)
     expect(faults.isolates('router/s10/2', 'arbiter/1')).toBe(false)

@@ -28,10 +28,10 @@ export class FaultHandler {
   }
 
   /** Throws FAULT_CONTROL_OFF, and USAGE for an invalid order, which then has no effect. */
-  set(order: RequestOf<'setFaults'>): void {
+  set(request: RequestOf<'setFaults'>): void {
     const faults = this.#faults
     if (faults === undefined) throw new RingsetError('FAULT_CONTROL_OFF')
-    const { links, leaseMs, disk, clockOffsetMs, pressure, isolatedGroups } = order
+    const { links, leaseMs, disk, clockOffsetMs, pressure, isolatedGroups } = request
     mustBe(
       isolatedGroups.every(group => group.length <= nameMax),
       'a name is too long'

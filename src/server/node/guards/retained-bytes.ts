@@ -1,4 +1,4 @@
-import { partitionsOf } from '@ringset/core/protocol/statistics/set-figures.ts'
+import { partitionsOf } from '@ringset/core/protocol/statistics/set-stats.ts'
 import type { SetEntry } from '@ringset/core/protocol/table/table.ts'
 import { archiveOf } from '#config/schema/events-schema.ts'
 import type { NodeParts } from '../node-parts.ts'

@@ -1,6 +1,6 @@
 import { FakeRoleEnv } from '@ringset/test/support/fake-role-env.ts'
 import { expect, it } from 'vitest'
-import { ProcessorMeter } from '../observe/processor-meter.ts'
+import { CpuMeter } from '../observe/cpu-meter.ts'
 import { type ResourceReading, ShortageGuard, shortagesOf } from './shortage-guard.ts'
 
 const healthy: ResourceReading = {
@@ -63,7 +63,7 @@ it.each([
     '/proc/self/cgroup': groups,
     [statistics]: `usage_usec 1\nnr_periods ${step * 100}\nnr_throttled ${step * 80}\n`
   })
-  const meter = new ProcessorMeter(path => files()[path])
+  const meter = new CpuMeter(path => files()[path])
   meter.shares(0)
   step = 2
   expect(meter.shares(10_000)).toEqual({ running: 0.1, waiting: 0.7, stolen: 0.4, throttled: 0.8 })

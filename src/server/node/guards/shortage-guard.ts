@@ -2,14 +2,14 @@ import type { Log } from '@ringset/core/base/ports.ts'
 import type { Congestion } from '@ringset/core/limits'
 import type { Shortage } from '#services/control/control-source.ts'
 import type { WriteTimes } from '#storage/disk-writer.ts'
-import type { ProcessorShares } from '../observe/processor-meter.ts'
+import type { CpuShares } from '../observe/cpu-meter.ts'
 
 /** Everything that tells whether a node has enough of its resources. */
 export interface ResourceReading {
   readonly writes: WriteTimes
   /** See `RecurringLag`. */
   readonly lagMs: number
-  readonly processor: ProcessorShares
+  readonly processor: CpuShares
   /** The congestion of the links to other nodes, by node id. */
   readonly congestions: ReadonlyMap<string, Congestion>
   /** The links that take a detour: node id → the id of the forwarding node. */
@@ -33,9 +33,7 @@ const slowBytesPerSecond = 2_500_000
 
 /** The resources that are short, each with its figure. */
 export function shortagesOf(reading: ResourceReading): Shortage[] {
-  return [diskShortage, processorShortage, linkShortages, brokenLinks].flatMap(find =>
-    find(reading)
-  )
+  return [diskShortage, cpuShortage, linkShortages, brokenLinks].flatMap(find => find(reading))
 }
 
 function diskShortage({ writes, lagMs }: ResourceReading): Shortage[] {
@@ -49,7 +47,7 @@ function diskShortage({ writes, lagMs }: ResourceReading): Shortage[] {
   return [{ resource: 'disk', peer: '', via: '', figure, text, isHung }]
 }
 
-function processorShortage({ processor, lagMs, uptimeMs }: ResourceReading): Shortage[] {
+function cpuShortage({ processor, lagMs, uptimeMs }: ResourceReading): Shortage[] {
   const { running, waiting, stolen, throttled } = processor
   const isShort = lagMs >= starvedLagMs || Math.max(waiting, stolen, throttled) >= starvedShare
   if (!isShort || uptimeMs < startMs) return []

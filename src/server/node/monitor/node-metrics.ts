@@ -43,7 +43,7 @@ export function nodeMetrics(
   addHost(out, parts)
   addShortages(out, parts)
   addForecast(out, parts)
-  if (roles !== undefined) addPromises(out, parts)
+  if (roles !== undefined) addGuarantees(out, parts)
   if (roles !== undefined) addRoles(out, roles, table)
   for (const { config: gateway, role } of roles?.transfers ?? []) {
     addHandlers(out, role.handlers, { set: gateway.set, id: gateway.id }, clock.nowMs())
@@ -107,7 +107,7 @@ function addForecast(out: Exposition, { forecast }: NodeParts): void {
   if (fullInMs !== undefined) out.gauge('disk_full_in_ms', fullInMs, { disk })
 }
 
-function addPromises(out: Exposition, { promises }: NodeParts): void {
+function addGuarantees(out: Exposition, { promises }: NodeParts): void {
   out.gauge('monitored_nodes', promises.monitoredNodes())
   const verdicts = promises.report().promises
   for (const promise of new Set(verdicts.map(verdict => verdict.promise))) {

@@ -2,7 +2,7 @@ import { RingsetError } from '@ringset/core/base/errors.ts'
 import { namesPage } from '@ringset/core/protocol/packets/user-data-kinds.ts'
 import { slotTotal } from '@ringset/core/protocol/table/slot-of.ts'
 import type { Call } from './method.ts'
-import { pageTokenOf, positionOf } from './page-token.ts'
+import { pageCursorOf, pageTokenOf } from './page-token.ts'
 
 /** Limits of one page. */
 const requestsMax = 256
@@ -23,7 +23,7 @@ export async function namePage(
   // A split during a page adds slots, which the next page reads.
   const endOf = (): number => first + (call.caller.tenant ? count : slotTotal(call.table().table!))
   const end = first + count
-  const position = /^(\w+) (\d+) (.*)$/s.exec(positionOf(call, pageToken) || `${of} ${first} `)
+  const position = /^(\w+) (\d+) (.*)$/s.exec(pageCursorOf(call, pageToken) || `${of} ${first} `)
   if (position?.[1] !== of) throw new RingsetError('BAD_REQUEST', 'pageToken is from another list')
   let slot = Number(position[2])
   let after = position[3]!

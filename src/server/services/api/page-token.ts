@@ -11,7 +11,7 @@ const keyOf = (secret: Buffer): Buffer =>
 
 /**
  * Encrypts a position in a list: it can name a conversation outside the caller's tenant.
- * @param list `positionOf` accepts the token only with the same value.
+ * @param list `pageCursorOf` accepts the token only with the same value.
  */
 export function pageTokenOf({ tokenKeys }: ApiPorts, position: string, list = ''): string {
   const nonce = randomBytes(nonceBytes)
@@ -23,7 +23,11 @@ export function pageTokenOf({ tokenKeys }: ApiPorts, position: string, list = ''
 }
 
 /** The position in a token; empty without a token. Throws BAD_REQUEST. */
-export function positionOf({ tokenKeys }: ApiPorts, token: string | undefined, list = ''): string {
+export function pageCursorOf(
+  { tokenKeys }: ApiPorts,
+  token: string | undefined,
+  list = ''
+): string {
   if (!token) return ''
   const bytes = Buffer.from(token, 'base64url')
   for (const secret of tokenKeys.value) {

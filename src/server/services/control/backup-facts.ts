@@ -1,6 +1,6 @@
 import { modeOf } from '@ringset/core/protocol/table/lineage.ts'
 import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
-import type { BackupFacts, BackupPlace } from '#config/promises/backups.ts'
+import type { BackupFacts, BackupPlace } from '#config/guarantees/backups.ts'
 import type { NodeStatus } from './control-source.ts'
 
 type Reporter = Pick<NodeStatus, 'backups' | 'metrics' | 'uptimeMs' | 'supervisor'>

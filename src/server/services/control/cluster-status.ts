@@ -19,14 +19,14 @@ import type {
   ReplicaStatus,
   RouterStatus
 } from './control-source.ts'
-import { handlerFigureViews, handlerViews } from './handler-views.ts'
-import { type StoppedGroup, stoppedGroups, stoppedText } from './histories.ts'
-import type { HandlerFigureView, HandlerView, RelayView, SinkView } from './service-views.ts'
+import { handlerStatsViews, handlerViews } from './handler-views.ts'
+import { type StoppedRaftGroup, stoppedRaftGroups, stoppedText } from './histories.ts'
+import type { HandlerStatsView, HandlerView, RelayView, SinkView } from './service-views.ts'
 
 /** A replica that lacks more entries is behind. Arbiters log few, and each is a routing table. */
 export const behindEntriesMax = { router: 1_000, arbiter: 20 } as const
 
-export interface GroupView {
+export interface RaftGroupView {
   /** Node id of the leader; null while there is none. */
   readonly leader: string | null
   readonly term: number
@@ -35,7 +35,7 @@ export interface GroupView {
   readonly joint: boolean
   readonly replicas: readonly ReplicaView[]
   /** Present if replicas have gone back in time, and the group does not continue by itself. */
-  readonly stopped?: { readonly cause: StoppedGroup['cause']; readonly text: string }
+  readonly stopped?: { readonly cause: StoppedRaftGroup['cause']; readonly text: string }
 }
 
 export interface ReplicaView {
@@ -126,7 +126,7 @@ export interface SetView {
   readonly leaving: number
   /** Messages that wait for delivery to other sets, by set. */
   readonly outboxes: readonly OutboxView[]
-  readonly router: GroupView
+  readonly router: RaftGroupView
   readonly transfers: readonly TransferView[]
   readonly logics: readonly LogicView[]
 }
@@ -196,7 +196,7 @@ export interface ClusterStatus {
   readonly level: number
   /** The name of that level for operators, such as `3.0`. */
   readonly clusterVersion: string
-  readonly arbiter: GroupView
+  readonly arbiter: RaftGroupView
   readonly sets: readonly SetView[]
   /** Slots that are moving between sets, ascending. */
   readonly moves: readonly MoveView[]
@@ -213,7 +213,7 @@ export interface ClusterStatus {
    * The figures of the handlers that are stored, run, or have had requests. Missing if there are
    * none.
    */
-  readonly handlerFigures?: readonly HandlerFigureView[]
+  readonly handlerFigures?: readonly HandlerStatsView[]
   /** Entry points of the nodes that respond. */
   readonly entries: readonly EntryView[]
   /** The address for users, if one is configured. */
@@ -228,9 +228,9 @@ export function clusterStatus(sample: ClusterSample): ClusterStatus {
   const zones = zonesOf(sample)
   const relays = relayViews(sample)
   const handlers = handlerViews(sample)
-  const handlerFigures = handlerFigureViews(sample)
+  const handlerFigures = handlerStatsViews(sample)
   const mode = modeOf(table ?? {})
-  const stopped = new Map(stoppedGroups(answered, table).map(group => [group.set, group]))
+  const stopped = new Map(stoppedRaftGroups(answered, table).map(group => [group.set, group]))
   const listed = table && withoutRetired(table, sample)
   const setIds = new Set<string>(table?.sets.map(set => set.id))
   for (const status of answered) {
@@ -399,7 +399,7 @@ function setView(
   answered: readonly NodeStatus[],
   table: RoutingTable | undefined,
   zones: ReadonlyMap<string, string>,
-  stopped: StoppedGroup | undefined
+  stopped: StoppedRaftGroup | undefined
 ): SetView {
   const entry = table?.sets.find(set => set.id === id)
   const ofSet = <T extends { set: string }>(
@@ -445,7 +445,7 @@ function setView(
 
 function stateOf(
   entry: SetEntry | undefined,
-  { leader, stopped }: GroupView,
+  { leader, stopped }: RaftGroupView,
   fence: SetFence | undefined,
   isResuming = false
 ): string {
@@ -511,8 +511,8 @@ type GroupMember = Placed<RouterStatus | ArbiterStatus>
 function groupView(
   members: readonly GroupMember[],
   known: readonly ReplicaEntry[],
-  stopped: StoppedGroup | undefined
-): GroupView {
+  stopped: StoppedRaftGroup | undefined
+): RaftGroupView {
   const leading = leaderOf(members)
   const raft = leading?.own.raft
   const matchOf = (own: ReplicaStatus): number => {

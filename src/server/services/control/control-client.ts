@@ -11,7 +11,7 @@ import {
   type CallName,
   type ControlCalls,
   forEachCall,
-  type NodeSight,
+  type NodeObservation,
   type NodeStatus
 } from './control-source.ts'
 import { NodeCredentials } from './control-tls.ts'
@@ -167,7 +167,7 @@ export class ControlClient {
   async watch(
     everyMs: number,
     signal: AbortSignal,
-    onSight: (sight: NodeSight) => void
+    onObservation: (sight: NodeObservation) => void
   ): Promise<void> {
     await this.#connected(this.#deadline(this.#timeoutMs))
     if (signal.aborted) return
@@ -178,7 +178,7 @@ export class ControlClient {
     signal.addEventListener('abort', cancel)
     try {
       await new Promise<void>((resolve, reject) => {
-        call.on('data', onSight)
+        call.on('data', onObservation)
         call.once('end', resolve)
         call.on('error', (error: ServiceError) => {
           if (signal.aborted) resolve()

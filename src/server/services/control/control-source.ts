@@ -29,7 +29,7 @@ export function forEachCall<T>(of: (name: CallName) => T): Record<CallName, T> {
 export type Shortage = NodeStatus['shortages'][number]
 export type NodeStatus = Plain<messages.StatusResponse>
 /** The state of a node, as `ControlClient.watch` reports it. */
-export type NodeSight = Plain<messages.WatchResponse>
+export type NodeObservation = Plain<messages.WatchResponse>
 export type ArbiterStatus = Plain<messages.ArbiterStatus>
 export type ArchiveHealth = Plain<messages.ArchiveHealth>
 export type ChosenGateway = Plain<messages.ChosenGateway>
@@ -62,7 +62,7 @@ export interface Members {
  */
 export interface ControlSource extends ControlCalls {
   /** Cheap, because it is called often. */
-  sight(): NodeSight
+  sight(): NodeObservation
 }
 
 /** Limit of `FailProcess`. The probes of the Helm chart restart a node after a longer pause. */

@@ -4,7 +4,7 @@ import { connect, createServer, type Socket } from 'node:net'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import type { Log } from '@ringset/core/base/ports.ts'
 import { constant } from '@ringset/net/reloaded.ts'
-import { sightWith, statusWith } from '@ringset/test/support/control-messages.ts'
+import { observationWith, statusWith } from '@ringset/test/support/control-messages.ts'
 import { credentialText, testCredential } from '@ringset/test/support/credentials.ts'
 import { startNetwork } from '@ringset/test/support/peer-network-harness.ts'
 import { afterEach, describe, expect, it, vi } from 'vitest'
@@ -50,7 +50,7 @@ async function started(
       return responses[name] ?? {}
     }),
     status: async () => statusWith({ nodeId: 'n1', epoch: 7, bootId: 2 ** 47 + 1 }),
-    sight: () => sightWith({}),
+    sight: () => observationWith({}),
     table: async ({ epoch = 9, newerThan, waitMs }: RequestOf<'table'>) => {
       if (newerThan !== undefined) calls.push(['table', newerThan, waitMs])
       return { epoch, json: JSON.stringify({ epoch }) }

@@ -2,11 +2,11 @@ import { Buckets } from '@ringset/core/base/collections/buckets.ts'
 import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
 import { InstanceChoice } from '@ringset/core/protocol/table/handlers/instance-choice.ts'
 import { isRejected } from '@ringset/core/protocol/table/handlers/rejected-versions.ts'
-import type { GreyRule, StableVersion } from '@ringset/core/protocol/table/table.ts'
+import type { CanaryRule, StableVersion } from '@ringset/core/protocol/table/table.ts'
 import { poolIdOf } from '@ringset/core/protocol/table/table-rules.ts'
 import type { ClusterSample } from './cluster-control.ts'
 import type { NodeStatus } from './control-source.ts'
-import type { HandlerFigureView, HandlerView } from './service-views.ts'
+import type { HandlerStatsView, HandlerView } from './service-views.ts'
 
 type Sample = Pick<ClusterSample, 'nodes' | 'table'>
 type Gateway = NodeStatus['transfers'][number]
@@ -77,7 +77,7 @@ interface Sums extends StableVersion {
  * The figures of each version of each handler that is stored, runs or had requests, in alphabetical
  * order.
  */
-export function handlerFigureViews(sample: Sample): HandlerFigureView[] {
+export function handlerStatsViews(sample: Sample): HandlerStatsView[] {
   const all = new Map<string, Sums>()
   const idOf = (one: StableVersion): string => `${one.name} ${one.tenant} ${one.version}`
   const sumsOf = ({ tenant, name, version }: StableVersion): Sums =>
@@ -91,12 +91,12 @@ export function handlerFigureViews(sample: Sample): HandlerFigureView[] {
       for (const name of use.names) sumsOf({ ...use, name }).instances.add(use.id)
       for (const name of use.usualNames) sumsOf({ ...use, name }).isUsual = true
     }
-    for (const figures of handlerFigures) {
-      const sums = sumsOf(figures)
-      sums.latencyMs.add(figures.latencies)
-      for (const [outcome, count] of Object.entries(figures.outcomes)) {
+    for (const stats of handlerFigures) {
+      const sums = sumsOf(stats)
+      sums.latencyMs.add(stats.latencies)
+      for (const [outcome, count] of Object.entries(stats.outcomes)) {
         sums.outcomes[outcome] = (sums.outcomes[outcome] ?? 0) + count
-        sums.perSecond += (1_000 * count) / Math.max(figures.forMs, 1_000)
+        sums.perSecond += (1_000 * count) / Math.max(stats.forMs, 1_000)
       }
     }
   }
@@ -156,7 +156,7 @@ function routeIn(
   pool: Use[],
   name: string,
   uid: string,
-  grey: readonly GreyRule[]
+  grey: readonly CanaryRule[]
 ): Omit<HandlerRoute, 'pausedForMs'> {
   const statesOf = (uses: Use[]) => uses.map(({ instance, state = 'up' }) => ({ instance, state }))
   const serving = pool.filter(isServing)

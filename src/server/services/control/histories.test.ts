@@ -1,6 +1,6 @@
 import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import { expect, it } from 'vitest'
-import { type Copy, messagesLacking, type NodeHistories, stoppedGroups } from './histories.ts'
+import { type Copy, messagesLacking, type NodeHistories, stoppedRaftGroups } from './histories.ts'
 
 const voters = [1, 2, 3, 4, 5]
 const table = { arbiters: voters.map(replicaId => ({ replicaId })), sets: [] }
@@ -16,7 +16,7 @@ function causeWith(lost: readonly number[], leader: number): string | undefined 
     const raft = { ...log, replica, role, peers, voters, outgoing: [], lineage }
     return { routers: [], arbiters: [{ raft }] } as unknown as NodeHistories
   })
-  return stoppedGroups(nodes, table as unknown as RoutingTable)[0]?.cause
+  return stoppedRaftGroups(nodes, table as unknown as RoutingTable)[0]?.cause
 }
 
 it.each([

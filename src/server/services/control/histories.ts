@@ -28,7 +28,7 @@ export interface Copy {
 }
 
 /** A group that does not continue by itself. */
-export interface StoppedGroup {
+export interface StoppedRaftGroup {
   /** Empty for the arbiters. */
   readonly set: string
   /**
@@ -48,11 +48,11 @@ export interface StoppedGroup {
  * @param givesUpSilent replicas that do not respond count as lost. Sets that are being retired
  * are then included too.
  */
-export function stoppedGroups(
+export function stoppedRaftGroups(
   nodes: readonly NodeHistories[],
   table: RoutingTable | undefined,
   givesUpSilent = false
-): StoppedGroup[] {
+): StoppedRaftGroup[] {
   if (table === undefined) return []
   const sets = table.sets.filter(({ state }) => givesUpSilent || state !== 'lost')
   return [{ id: '', state: '', routers: table.arbiters }, ...sets].flatMap(
@@ -61,11 +61,11 @@ export function stoppedGroups(
       const copies = copiesOf(nodes, set).filter(({ raft }) => listed.includes(raft.replica))
       const refoundedAt = Math.max(...copies.map(({ lineage }) => lineage.refoundedAt))
       const current = copies.filter(({ lineage }) => lineage.refoundedAt === refoundedAt)
-      const order = resumptionOf(table, set)
+      const request = resumptionOf(table, set)
       const isChosen =
-        order !== undefined &&
-        order.index > refoundedAt &&
-        copies.some(({ node }) => node.bootId === order.bootId)
+        request !== undefined &&
+        request.index > refoundedAt &&
+        copies.some(({ node }) => node.bootId === request.bootId)
       let cause = isChosen ? undefined : causeOf(copies, current, listed)
       if (givesUpSilent && isUnreachable(copies, routers)) cause ??= 'unreachable'
       if (state === 'lost') cause = 'unreachable'
@@ -105,7 +105,7 @@ function causeOf(
   copies: readonly Copy[],
   current: readonly Copy[],
   listed: readonly number[]
-): StoppedGroup['cause'] | undefined {
+): StoppedRaftGroup['cause'] | undefined {
   if (current.some(({ lineage }) => lineage.rivals.length > 0)) return 'diverged'
   const [leader] = current
     .filter(({ raft }) => raft.role === 'leader')
@@ -146,14 +146,14 @@ function lacksMajority(raft: ReplicaStatus, isLost: (replica: number) => boolean
 export function contains(a: Copy, b: Copy): boolean {
   if (a === b || relationOf(a.lineage, b.lineage) !== 'compatible') return false
   const common = commonIndex(a.lineage, b.lineage)
-  const order =
+  const request =
     Number(a.lineage.commit > common) - Number(b.lineage.commit > common) ||
     a.raft.lastTerm - b.raft.lastTerm ||
     a.raft.lastIndex - b.raft.lastIndex ||
     Number(a.raft.role === 'leader') - Number(b.raft.role === 'leader') ||
     a.raft.applied - b.raft.applied ||
     b.raft.replica - a.raft.replica
-  return order > 0
+  return request > 0
 }
 
 /** The number of messages that the set has accepted in the history of `other`, and `copy` lacks. */
@@ -172,14 +172,14 @@ export function messagesOf({ router }: Copy): number {
 }
 
 /** The nodes that have the history of a head. A copy from before the fork has several. */
-export function nodesWith({ copies }: StoppedGroup, head: Copy): string {
+export function nodesWith({ copies }: StoppedRaftGroup, head: Copy): string {
   return copies
     .flatMap(copy => (copy === head || contains(head, copy) ? copy.node.nodeId : []))
     .join(', ')
 }
 
 /** Says why a group has stopped, and which copy has what. */
-export function stoppedText(group: StoppedGroup): string {
+export function stoppedText(group: StoppedRaftGroup): string {
   const { set, cause, copies, heads } = group
   const name = set === '' ? 'the arbiters have stopped' : `set ${set} is fenced`
   if (cause === 'unreachable')

@@ -1,7 +1,7 @@
 import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import pRetry from 'p-retry'
-import type { GroupView } from './cluster-status.ts'
+import type { RaftGroupView } from './cluster-status.ts'
 
 interface LedGroup<V extends Led> {
   look(): Promise<V>
@@ -16,7 +16,7 @@ interface LedGroup<V extends Led> {
 }
 
 /** Node id of the leader, or null. */
-type Led = Pick<GroupView, 'leader'>
+type Led = Pick<RaftGroupView, 'leader'>
 
 const steadily = { retries: Number.POSITIVE_INFINITY, minTimeout: 100, factor: 1 } as const
 

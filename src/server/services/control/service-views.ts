@@ -41,7 +41,7 @@ export interface HandlerView {
 }
 
 /** One version of one handler, with the requests of all gateways in the last 20 to 30 s. */
-export interface HandlerFigureView {
+export interface HandlerStatsView {
   /** The name of the handler. Empty for all names that no instance has offered. */
   readonly name: string
   readonly tenant: string

@@ -1,14 +1,14 @@
 import { setMaxListeners } from 'node:events'
 import { silentLog } from '@ringset/core/base/ports.ts'
 import { constant } from '@ringset/net/reloaded.ts'
-import { sightWith } from '@ringset/test/support/control-messages.ts'
+import { observationWith } from '@ringset/test/support/control-messages.ts'
 import { credentialText, testCredential } from '@ringset/test/support/credentials.ts'
 import { speedLimitMs } from '@ringset/test/support/sample.ts'
 import { until } from '@ringset/test/support/until.ts'
 import { afterEach, describe, expect, it } from 'vitest'
 import { ControlClient } from './control-client.ts'
 import { startControlServer } from './control-server.ts'
-import type { ControlSource, NodeSight } from './control-source.ts'
+import type { ControlSource, NodeObservation } from './control-source.ts'
 
 const credential = await credentialText('admin', 'test')
 const closers: (() => unknown)[] = []
@@ -21,7 +21,7 @@ afterEach(async () => {
 async function watched() {
   let looks = 0
   const source = {
-    sight: () => sightWith({ pid: 7, epoch: ++looks, replicas: [{ set: 's1' }] })
+    sight: () => observationWith({ pid: 7, epoch: ++looks, replicas: [{ set: 's1' }] })
   } as unknown as ControlSource
   const own = constant(await testCredential('node', 'n1'))
   const options = { host: '127.0.0.1', port: 0, credential: own, source, log: silentLog }
@@ -41,7 +41,7 @@ describe('watching a node', () => {
   it('reports its state immediately and at an interval, until the watcher aborts', async () => {
     const { clientWith, looks } = await watched()
     const enough = new AbortController()
-    const seen: NodeSight[] = []
+    const seen: NodeObservation[] = []
     await clientWith().watch(10, enough.signal, sight => {
       if (seen.push(sight) === 3) enough.abort()
     })

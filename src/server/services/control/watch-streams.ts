@@ -1,6 +1,6 @@
 import type { ServerWritableStream } from '@grpc/grpc-js'
 import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { ControlSource, NodeSight } from './control-source.ts'
+import type { ControlSource, NodeObservation } from './control-source.ts'
 
 const leastEveryMs = 10
 const mostEveryMs = 60_000
@@ -19,7 +19,7 @@ export class WatchStreams {
   }
 
   /** Throws USAGE, OVERLOADED. */
-  open(call: ServerWritableStream<{ readonly everyMs: number }, NodeSight>): void {
+  open(call: ServerWritableStream<{ readonly everyMs: number }, NodeObservation>): void {
     const { everyMs } = call.request
     if (everyMs < leastEveryMs || everyMs > mostEveryMs) {
       throw new RingsetError('USAGE', `the interval is ${leastEveryMs} to ${mostEveryMs} ms`)

@@ -2,9 +2,9 @@ import { randomBytes } from 'node:crypto'
 import type { Clock, Metrics } from '@ringset/core/base/ports.ts'
 import { recordLimits } from '@ringset/core/protocol/packets/record-kinds.ts'
 import {
+  attachmentsKey,
   type FileRecord,
-  fileRecords,
-  messageFilesKey
+  fileRecords
 } from '@ringset/core/protocol/records/file-records.ts'
 import { parseSession } from '@ringset/core/protocol/session.ts'
 import type { Collection, Item } from '../foundation/records/collection.ts'
@@ -74,7 +74,7 @@ export class FileCatalog {
 
   /** Whether the message of an attached file is recalled or has expired, as far as is known. */
   async isReleased({ session, msgid }: FileRecord): Promise<boolean> {
-    const files = await this.#messages.get(ownerOf(session), messageFilesKey(session, msgid))
+    const files = await this.#messages.get(ownerOf(session), attachmentsKey(session, msgid))
     return files?.dueAtMs !== 0
   }
 
@@ -169,7 +169,7 @@ export class FileCatalog {
   async #sweep(session: string, before: number, signal: AbortSignal): Promise<void> {
     const { records, clock } = this.#options
     const owner = ownerOf(session)
-    const end = messageFilesKey(session, before)
+    const end = attachmentsKey(session, before)
     const range = { prefix: `${session}/`, limit: recordLimits.changes }
     let after: string | undefined
     do {

@@ -1,8 +1,8 @@
 import { isDrained } from '@ringset/core/protocol/table/zones.ts'
 import type { NodeSample } from '../control/cluster-control.ts'
-import type { GroupView, ReplicaView } from '../control/cluster-status.ts'
+import type { RaftGroupView, ReplicaView } from '../control/cluster-status.ts'
 import { type Case, type Check, type Facts, ofCluster, perNode, topic } from './check.ts'
-import { adviceFor } from './promise-checks.ts'
+import { adviceFor } from './guarantee-checks.ts'
 import { groupsOf, livingSets, workIn } from './zone-work.ts'
 
 /** A set is impaired from this number and this share of recent requests that were not served. */
@@ -57,7 +57,7 @@ function absenceOf({ id, controlAddress, status, error }: NodeSample, facts: Fac
 }
 
 /** All groups except lost and fenced ones, which have their own checks. */
-export const activeGroups = ({ status }: Facts) =>
+export const activeRaftGroups = ({ status }: Facts) =>
   groupsOf(status).filter(({ view }) => view.stopped === undefined)
 
 const reportOf = ({ reports }: Facts, id: string | null) => reports.find(it => it.nodeId === id)
@@ -76,7 +76,7 @@ const leaders = topic('leaders', {
     scope: 'observer',
     remedy: 'start a majority of its replicas, or repair the network between them',
     find: facts =>
-      activeGroups(facts).flatMap(({ name, set, view }) => {
+      activeRaftGroups(facts).flatMap(({ name, set, view }) => {
         if (view.leader !== null) return []
         const down = view.replicas.flatMap(({ role, node }) => (role === 'unreachable' ? node : []))
         const remedy =
@@ -91,7 +91,7 @@ const leaders = topic('leaders', {
     alertMinutes: 0,
     remedy: checkResources,
     find: facts =>
-      activeGroups(facts).flatMap(({ name, set, view }) => {
+      activeRaftGroups(facts).flatMap(({ name, set, view }) => {
         const rafts = view.replicas.flatMap(({ node }) => raftOf(facts, node, set))
         const count = Math.max(...rafts.map(({ recentElections = 0 }) => recentElections))
         const text = `${name}: ${count} elections in five minutes`
@@ -105,12 +105,12 @@ const perReplica =
   (
     judge: (
       replica: ReplicaView,
-      group: { set?: string; view: GroupView },
+      group: { set?: string; view: RaftGroupView },
       facts: Facts
     ) => string | false | undefined
   ) =>
   (facts: Facts): Case[] =>
-    activeGroups(facts).flatMap(group =>
+    activeRaftGroups(facts).flatMap(group =>
       group.view.replicas.flatMap(replica => {
         const subject = `${group.name}: replica ${replica.id} on ${replica.node}`
         const words = judge(replica, group, facts)

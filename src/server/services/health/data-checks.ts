@@ -35,7 +35,7 @@ export const dataChecks: Check[] = [
       alertMinutes: 0,
       remedy: 'put its newest data directories back, or run `ringset recover`',
       find: ({ status }) =>
-        fencedGroups(status).map(({ id, text, remedy }) => {
+        fencedRaftGroups(status).map(({ id, text, remedy }) => {
           return { subject: id || 'arbiters', text, remedy, sets: id ? [id] : [] }
         })
     }
@@ -177,7 +177,7 @@ export const dataChecks: Check[] = [
  * The groups that do not serve because replicas have gone back in time, each with a description and
  * its remedy. The `id` of the arbiters is empty.
  */
-export function fencedGroups({ arbiter, sets }: Pick<ClusterStatus, 'arbiter' | 'sets'>) {
+export function fencedRaftGroups({ arbiter, sets }: Pick<ClusterStatus, 'arbiter' | 'sets'>) {
   const arbiters = { id: '', state: '', router: arbiter, fence: undefined }
   return [arbiters, ...sets].flatMap(({ id, state, router, fence }) => {
     if (state === 'resuming') {

@@ -4,8 +4,8 @@ import { counted } from '@ringset/core/base/counted.ts'
 import type { HandlerOutcome } from '@ringset/core/protocol/handlers/handler-outcomes.ts'
 import { serviceOfHandler } from '@ringset/core/protocol/table/handlers/rejected-versions.ts'
 import type { ClusterSample } from '../control/cluster-control.ts'
-import { handlerFigureViews, handlerViews } from '../control/handler-views.ts'
-import type { HandlerFigureView } from '../control/service-views.ts'
+import { handlerStatsViews, handlerViews } from '../control/handler-views.ts'
+import type { HandlerStatsView } from '../control/service-views.ts'
 import { type CheckBody, type Facts, topic } from './check.ts'
 
 /** A handler is impaired from this number and this share of its recent requests. */
@@ -36,7 +36,7 @@ const downRemedy =
 const subjectOf = ({ name, tenant }: { name: string; tenant: string }): string =>
   name + (tenant && ` of ${tenant}`)
 
-const sum = (rows: readonly HandlerFigureView[], outcomes?: readonly string[]): number =>
+const sum = (rows: readonly HandlerStatsView[], outcomes?: readonly string[]): number =>
   rows
     .flatMap(row => Object.entries(row.outcomes))
     .reduce((total, [name, count]) => total + (outcomes?.includes(name) === false ? 0 : count), 0)
@@ -46,17 +46,17 @@ const sum = (rows: readonly HandlerFigureView[], outcomes?: readonly string[]): 
  * services that differ from their desired state. Those with errors come first.
  */
 export function handlerProblems(sample: ClusterSample): HandlerProblem[] {
-  const all = handlerFigureViews(sample).filter(({ name }) => name !== '')
-  const serviceOf = ({ name, tenant }: HandlerFigureView) => `${tenant} ${serviceOfHandler(name)}`
+  const all = handlerStatsViews(sample).filter(({ name }) => name !== '')
+  const serviceOf = ({ name, tenant }: HandlerStatsView) => `${tenant} ${serviceOfHandler(name)}`
   const running = new Set(all.filter(({ instances }) => instances > 0).map(serviceOf))
-  const bySubject = new Map<string, HandlerFigureView[]>()
+  const bySubject = new Map<string, HandlerStatsView[]>()
   for (const row of all) getOrInsert(bySubject, subjectOf(row), () => []).push(row)
   const withDownEndpoints = new Set(
     handlerViews(sample)
       .filter(({ state }) => state === 'down')
       .flatMap(({ names, tenant }) => names.map(name => subjectOf({ name, tenant })))
   )
-  const problemsOf = (subject: string, rows: HandlerFigureView[]): HandlerProblem[] => {
+  const problemsOf = (subject: string, rows: HandlerStatsView[]): HandlerProblem[] => {
     const unserved = sum(rows, ['unavailable'])
     if (rows.every(({ instances }) => instances === 0)) {
       // A service that runs has only dropped this name, unless its users still call it.
@@ -126,7 +126,7 @@ function serviceProblems({ nodes }: ClusterSample): (HandlerProblem & { tenant: 
 function impairment(
   kind: HandlerProblem['kind'],
   subject: string,
-  rows: readonly HandlerFigureView[],
+  rows: readonly HandlerStatsView[],
   outcomes: readonly HandlerOutcome[],
   what: string
 ): HandlerProblem[] {

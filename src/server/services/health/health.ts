@@ -14,8 +14,8 @@ import { availabilityChecks } from './availability-checks.ts'
 import type { Check, Facts } from './check.ts'
 import { dataChecks } from './data-checks.ts'
 import type { Finding, Impact } from './finding.ts'
+import { guaranteeChecks } from './guarantee-checks.ts'
 import { handlerChecks } from './handler-checks.ts'
-import { promiseChecks } from './promise-checks.ts'
 import { resourceChecks } from './resource-checks.ts'
 import { securityChecks } from './security-checks.ts'
 import { sinkChecks } from './sink-checks.ts'
@@ -34,7 +34,7 @@ export const clusterChecks: readonly Check[] = [
 /** All checks of a program with these features. */
 export function checksOf(features: readonly { readonly checks?: readonly Check[] }[]): Check[] {
   const added = features.flatMap(({ checks = [] }) => checks)
-  return [...clusterChecks, ...promiseChecks, ...handlerChecks, ...added]
+  return [...clusterChecks, ...guaranteeChecks, ...handlerChecks, ...added]
 }
 
 /** The headline: whether users are served. */

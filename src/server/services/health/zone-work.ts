@@ -3,8 +3,8 @@ import type { ClusterSample } from '../control/cluster-control.ts'
 import {
   type ClusterStatus,
   clusterStatus,
-  type GroupView,
   listedSets,
+  type RaftGroupView,
   type SetView
 } from '../control/cluster-status.ts'
 
@@ -14,7 +14,9 @@ export function livingSets(status: ClusterStatus): SetView[] {
 }
 
 /** The Raft groups that need a leader, with their names for messages. */
-export function groupsOf(status: ClusterStatus): { name: string; set?: string; view: GroupView }[] {
+export function groupsOf(
+  status: ClusterStatus
+): { name: string; set?: string; view: RaftGroupView }[] {
   const sets = livingSets(status).map(({ id, router }) => ({
     name: `set ${id}`,
     set: id,

@@ -1,9 +1,9 @@
 import { assert } from '@ringset/core/base/errors.ts'
 import type {
-  GroupWrite,
   HardState,
   LogEntry,
   Membership,
+  ReplicaWrite,
   SnapshotMeta,
   StandingRecord
 } from '@ringset/core/raft'
@@ -12,7 +12,7 @@ import { sameMeta } from '../rows/state-rows.ts'
 /**
  * One atomic write, applied to the live image immediately and to the durable one when it completes.
  */
-export type MemoryChange = (image: GroupImage) => void
+export type MemoryChange = (image: RaftGroupImage) => void
 
 interface MemoryInstall {
   readonly snapshotId: number
@@ -22,7 +22,7 @@ interface MemoryInstall {
 }
 
 /** The data of one group on a disk. */
-export class GroupImage {
+export class RaftGroupImage {
   hardState: HardState = { term: 0, vote: 0, commit: 0 }
   startIndex = 0
   startTerm = 0
@@ -38,8 +38,8 @@ export class GroupImage {
     return this.startIndex + this.entries.length
   }
 
-  copy(): GroupImage {
-    const copy = new GroupImage()
+  copy(): RaftGroupImage {
+    const copy = new RaftGroupImage()
     Object.assign(copy, this)
     copy.entries = [...this.entries]
     copy.rows = new Map(this.rows)
@@ -47,15 +47,15 @@ export class GroupImage {
     return copy
   }
 
-  wiped(reason: string): GroupImage {
-    const image = new GroupImage()
+  wiped(reason: string): RaftGroupImage {
+    const image = new RaftGroupImage()
     if (this.hardState.term === 0) return image
     image.hardState = { ...this.hardState, commit: 0 }
     image.quarantine = reason
     return image
   }
 
-  write(write: GroupWrite): void {
+  write(write: ReplicaWrite): void {
     if (write.truncateFrom !== undefined) this.#truncate(write.truncateFrom)
     if (write.skipTo !== undefined) {
       this.applied = this.startIndex = write.skipTo.index
@@ -159,6 +159,6 @@ export class GroupImage {
   }
 }
 
-export function emptyImage(): GroupImage {
-  return new GroupImage()
+export function emptyImage(): RaftGroupImage {
+  return new RaftGroupImage()
 }

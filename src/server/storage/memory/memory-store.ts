@@ -1,17 +1,17 @@
 import { assert } from '@ringset/core/base/errors.ts'
 import type {
-  GroupStore,
-  GroupWrite,
   HardState,
   LogEntry,
-  RecoveredGroup,
+  RecoveredReplica,
+  ReplicaStore,
+  ReplicaWrite,
   RowPage,
   RowRange,
   SnapshotMeta,
   SnapshotSource
 } from '@ringset/core/raft'
 import { ChunkWriter, readChunk } from '../rows/snapshot-chunk.ts'
-import { emptyImage, type GroupImage, type MemoryChange } from './memory-image.ts'
+import { emptyImage, type MemoryChange, type RaftGroupImage } from './memory-image.ts'
 
 /** An operation that completes later: a write, or a read of a snapshot. */
 interface Operation {
@@ -30,14 +30,14 @@ interface Operation {
  */
 export class MemoryDisk {
   /** The durable state. */
-  readonly #images: Map<string, GroupImage>
+  readonly #images: Map<string, RaftGroupImage>
   readonly #stores = new Map<string, MemoryGroupStore>()
   /** Completed writes that no later synced write has made durable. */
   #unsynced: Operation[] = []
   #queue: Operation[] = []
   #dead = false
 
-  constructor(images: Map<string, GroupImage> = new Map()) {
+  constructor(images: Map<string, RaftGroupImage> = new Map()) {
     this.#images = images
   }
 
@@ -55,11 +55,11 @@ export class MemoryDisk {
   }
 
   /** The state of a group that a crash now would leave. Read-only. */
-  durable(groupId: string): GroupImage | undefined {
+  durable(groupId: string): RaftGroupImage | undefined {
     return this.#images.get(groupId)
   }
 
-  group(groupId: string): GroupStore {
+  group(groupId: string): ReplicaStore {
     const known = this.#stores.get(groupId)
     if (known !== undefined) return known
     let image = this.#images.get(groupId)
@@ -143,16 +143,16 @@ export class MemoryDisk {
 
 type Queue = (change: MemoryChange | undefined, sync: boolean, done: () => void) => void
 
-/** The `GroupStore` of a `MemoryDisk`. */
-class MemoryGroupStore implements GroupStore {
-  readonly recovered: RecoveredGroup
+/** The `ReplicaStore` of a `MemoryDisk`. */
+class MemoryGroupStore implements ReplicaStore {
+  readonly recovered: RecoveredReplica
   /** The state including all queued writes. Its rows are not read. */
-  readonly #image: GroupImage
+  readonly #image: RaftGroupImage
   /** The state as of the last completed write. */
-  readonly #written: GroupImage
+  readonly #written: RaftGroupImage
   readonly #queue: Queue
 
-  constructor(image: GroupImage, queue: Queue) {
+  constructor(image: RaftGroupImage, queue: Queue) {
     this.#image = image
     this.#written = image.copy()
     this.#queue = queue
@@ -219,7 +219,7 @@ class MemoryGroupStore implements GroupStore {
     this.#queue(undefined, false, () => done(page))
   }
 
-  write(write: GroupWrite, done: () => void): void {
+  write(write: ReplicaWrite, done: () => void): void {
     this.#change(image => image.write(write), write.sync, done)
   }
 

@@ -99,7 +99,7 @@ async function checkTables({ tables }: LiveFiles, blocks: boolean): Promise<void
  * then shows that everything is lost, which quarantines all groups. Throws DATA_DAMAGED if the meta
  * file cannot show it, or if a group has no other replica to heal it.
  */
-export async function setAside(place: LevelPlace, cause: RingsetError): Promise<void> {
+export async function quarantineDatabase(place: LevelPlace, cause: RingsetError): Promise<void> {
   const { directory, metaPath, soleGroups, log } = place
   const meta = readMetaFile(metaPath)
   const refuse = (why: string): RingsetError => {

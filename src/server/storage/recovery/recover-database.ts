@@ -6,8 +6,8 @@ import { type MetaFound, type MetaState, readMetaFile } from '../meta-file.ts'
 import type { Identity } from '../rows/state-rows.ts'
 import {
   correct,
-  type FoundGroup,
-  findGroup,
+  type FoundRaftGroup,
+  findRaftGroup,
   type Loss,
   type RecoverOptions,
   randomId,
@@ -28,7 +28,7 @@ export interface Recovered {
   readonly metaVersion: number
   /** Sequence after which new batches continue; above everything that was ever durable. */
   readonly sequence: number
-  readonly groups: readonly FoundGroup[]
+  readonly groups: readonly FoundRaftGroup[]
 }
 
 const wholeLoss = { rowsLost: true, promisesLost: true }
@@ -47,8 +47,8 @@ export async function recoverDatabase(options: RecoverDatabaseOptions): Promise<
   checkOwner(node, stored.value)
   const supers = await findSupers(level)
   const names = new Set([...(await storedGroups(level)), ...(meta?.groups.keys() ?? [])])
-  const groups: FoundGroup[] = []
-  for (const name of names) groups.push(await findGroup(options, name, meta?.groups.get(name)))
+  const groups: FoundRaftGroup[] = []
+  for (const name of names) groups.push(await findRaftGroup(options, name, meta?.groups.get(name)))
 
   const loss = findLoss(metaFound, stored.value, supers, groups) ?? checksumMismatch(supers, groups)
   let quarantined = false
@@ -98,7 +98,7 @@ function findLoss(
   metaFound: MetaFound,
   stored: Identity | undefined,
   supers: FoundSupers,
-  groups: readonly FoundGroup[]
+  groups: readonly FoundRaftGroup[]
 ): Loss | undefined {
   const { newest, gap } = supers
   const anything = stored !== undefined || newest !== undefined || groups.some(it => it.stored)
@@ -128,7 +128,10 @@ function findLoss(
  * Returns nothing when a single group is damaged: the state checksum cannot match then, and the
  * verdict on that group already reports the damage.
  */
-function checksumMismatch(supers: FoundSupers, groups: readonly FoundGroup[]): Loss | undefined {
+function checksumMismatch(
+  supers: FoundSupers,
+  groups: readonly FoundRaftGroup[]
+): Loss | undefined {
   if (supers.newest === undefined || groups.some(group => group.damage !== undefined)) {
     return undefined
   }
@@ -138,7 +141,10 @@ function checksumMismatch(supers: FoundSupers, groups: readonly FoundGroup[]): L
   return { reason: 'the groups do not match the state checksum of the newest batch', ...wholeLoss }
 }
 
-function votesOf(meta: MetaState | undefined, groups: readonly FoundGroup[]): MetaState['groups'] {
+function votesOf(
+  meta: MetaState | undefined,
+  groups: readonly FoundRaftGroup[]
+): MetaState['groups'] {
   const votes: MetaState['groups'] = new Map()
   for (const { state } of groups) {
     const { term, vote } = state.hardState

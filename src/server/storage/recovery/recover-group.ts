@@ -2,20 +2,26 @@ import { randomBytes } from 'node:crypto'
 import { assert, RingsetError } from '@ringset/core/base/errors.ts'
 import type { HardState, Membership, StandingRecord } from '@ringset/core/raft'
 import { unpack } from 'msgpackr'
-import { GroupChecksum } from '../group-checksum.ts'
-import type { GroupState } from '../group-state.ts'
-import { GroupKeys, groupNameLimitBytes, type KeyRange, maxGeneration, maxIndex } from '../keys.ts'
+import {
+  groupNameLimitBytes,
+  type KeyRange,
+  maxGeneration,
+  maxIndex,
+  RaftGroupKeys
+} from '../keys.ts'
 import type { Level } from '../level.ts'
-import { GroupLog } from '../log/group-log.ts'
 import { decodeRecord, type LogRecord } from '../log/log-record.ts'
-import type { MetaGroup } from '../meta-file.ts'
+import { RaftGroupLog } from '../log/raft-group-log.ts'
+import type { RaftGroupMeta } from '../meta-file.ts'
+import { RaftGroupChecksum } from '../raft-group-checksum.ts'
+import type { RaftGroupState } from '../raft-group-state.ts'
 import type { Install, LogStart, Progress, Quarantine } from '../rows/state-rows.ts'
 import { unseal } from '../seal.ts'
 import { mustBeDamage } from '../storage-errors.ts'
 
 /** A stored group, with the damage that concerns only this group. */
-export interface FoundGroup {
-  readonly state: GroupState
+export interface FoundRaftGroup {
+  readonly state: RaftGroupState
   /** False: the group is known from the meta file only. */
   readonly stored: boolean
   readonly stateChecksum: number
@@ -55,13 +61,13 @@ export interface RecoverOptions {
 type Read<T> = { readonly value: T | undefined; readonly bad: boolean }
 
 /** Reads and checks one group: small rows, then the whole log, record by record. */
-export async function findGroup(
+export async function findRaftGroup(
   options: RecoverOptions,
   name: string,
-  meta: MetaGroup | undefined
-): Promise<FoundGroup> {
+  meta: RaftGroupMeta | undefined
+): Promise<FoundRaftGroup> {
   const { level } = options
-  const keys = new GroupKeys(name)
+  const keys = new RaftGroupKeys(name)
   const hardState = readRecord<HardState>(level, keys.hardState)
   const progress = readRecord<Progress>(level, keys.progress)
   const start = readRecord<LogStart>(level, keys.logStart)
@@ -82,7 +88,7 @@ export async function findGroup(
   const generation =
     progress.value?.generation ??
     (installing === undefined ? newest : await newestGeneration(level, keys, installing))
-  const state: GroupState = {
+  const state: RaftGroupState = {
     name,
     keys,
     log: found.log,
@@ -98,7 +104,7 @@ export async function findGroup(
     nextGeneration: Math.max(newest, generation, installing ?? 0) + 1
   }
   const verdict = judge(state, headBad, found.damage, meta?.rowsDamaged ?? false)
-  const stateChecksum = new GroupChecksum(name).of(state.hardState, state)
+  const stateChecksum = new RaftGroupChecksum(name).of(state.hardState, state)
   const below = keys.logRange(0, found.log.start.index + 1)
   const sweepable = (await level.keys({ ...below, fillCache: false }).all()).map(key =>
     keys.indexOfLogKey(key)
@@ -108,7 +114,7 @@ export async function findGroup(
 }
 
 function judge(
-  state: GroupState,
+  state: RaftGroupState,
   headBad: boolean,
   logDamage: string | undefined,
   rowsDamaged: boolean
@@ -133,14 +139,14 @@ function judge(
  * A group that is not in the database. Its term and vote may be known, because the meta file is
  * written first.
  */
-export function freshGroup(
+export function freshRaftGroup(
   options: RecoverOptions,
   name: string,
-  meta: MetaGroup | undefined
-): GroupState {
+  meta: RaftGroupMeta | undefined
+): RaftGroupState {
   const nameBytes = Buffer.byteLength(name, 'utf8')
   assert(nameBytes > 0 && nameBytes <= groupNameLimitBytes, 'a group has a short name', { name })
-  const keys = new GroupKeys(name)
+  const keys = new RaftGroupKeys(name)
   return {
     name,
     keys,
@@ -166,8 +172,8 @@ export function freshGroup(
  */
 export function correct(
   options: RecoverOptions,
-  found: FoundGroup,
-  meta: MetaGroup | undefined,
+  found: FoundRaftGroup,
+  meta: RaftGroupMeta | undefined,
   loss: Loss | undefined
 ): void {
   const { state } = found
@@ -181,7 +187,7 @@ export function correct(
   if (loss?.rowsLost || found.remains) {
     if (loss?.rowsLost) state.install = undefined
     if (found.remains || !holdsEverything(state)) {
-      setAside(state, found.sweepable)
+      keepAsRemains(state, found.sweepable)
       state.log = newLog(options, state.keys, state.name, emptyStart)
     }
     state.applied = 0
@@ -190,17 +196,20 @@ export function correct(
     commit = Math.min(Math.max(state.hardState.commit, state.applied), state.log.lastIndex())
   }
   state.hardState = { ...state.hardState, commit }
-  const stateChecksum = new GroupChecksum(state.name).of(state.hardState, state.remains ?? state)
+  const stateChecksum = new RaftGroupChecksum(state.name).of(
+    state.hardState,
+    state.remains ?? state
+  )
   found.corrected = stateChecksum !== found.stateChecksum || loss !== undefined
 }
 
 /** Whether the log has all entries that were ever applied. */
-function holdsEverything({ log, applied }: GroupState): boolean {
+function holdsEverything({ log, applied }: RaftGroupState): boolean {
   return log.start.index === 0 && log.lastIndex() > 0 && log.lastIndex() >= applied
 }
 
 /** Keeps log and rows as remains, with an applied index that matches both as far as possible. */
-function setAside(state: GroupState, sweepable: readonly number[]): void {
+function keepAsRemains(state: RaftGroupState, sweepable: readonly number[]): void {
   const { log, generation } = state
   const last = log.lastIndex()
   const applied = Math.max(state.applied, log.start.index)
@@ -221,14 +230,14 @@ export function randomId(): number {
  * The meta file is written before the database, so it may be newer. After the loss of the meta file
  * the database is newer.
  */
-function newerVote(stored: HardState, meta: MetaGroup): HardState {
+function newerVote(stored: HardState, meta: RaftGroupMeta): HardState {
   if (meta.term < stored.term) return stored
   if (meta.term === stored.term && stored.vote !== 0) return stored
   return { ...stored, term: meta.term, vote: meta.vote }
 }
 
 /** Key ranges without live data: dropped log records and unused generations. */
-export function garbageOf(state: GroupState): { log: KeyRange; rows: KeyRange[] } {
+export function garbageOf(state: RaftGroupState): { log: KeyRange; rows: KeyRange[] } {
   const { keys, log, generation, install, remains, nextGeneration } = state
   const rows: KeyRange[] = []
   const live = [generation]
@@ -250,11 +259,11 @@ const scanBytes = 1024 * 1024
 /** Reads the records from the start on, until one does not follow the previous one. */
 async function readLog(
   options: RecoverOptions,
-  keys: GroupKeys,
+  keys: RaftGroupKeys,
   name: string,
   start: LogStart,
   term: number
-): Promise<{ log: GroupLog; damage: string | undefined }> {
+): Promise<{ log: RaftGroupLog; damage: string | undefined }> {
   const log = newLog(options, keys, name, start)
   let damage: string | undefined
   const discard: number[] = []
@@ -288,8 +297,13 @@ async function readLog(
   return { log, damage }
 }
 
-function newLog(options: RecoverOptions, keys: GroupKeys, name: string, start: LogStart): GroupLog {
-  return new GroupLog(start, options.tailLimitBytes, first => {
+function newLog(
+  options: RecoverOptions,
+  keys: RaftGroupKeys,
+  name: string,
+  start: LogStart
+): RaftGroupLog {
+  return new RaftGroupLog(start, options.tailLimitBytes, first => {
     try {
       const record = loadRecord(options.level, keys, first)
       if (record !== undefined) return record
@@ -303,7 +317,7 @@ function newLog(options: RecoverOptions, keys: GroupKeys, name: string, start: L
 }
 
 function follows(
-  log: GroupLog,
+  log: RaftGroupLog,
   first: number,
   record: LogRecord | undefined,
   term: number
@@ -320,7 +334,7 @@ function follows(
   return record
 }
 
-function loadRecord(level: Level, keys: GroupKeys, first: number): LogRecord | undefined {
+function loadRecord(level: Level, keys: RaftGroupKeys, first: number): LogRecord | undefined {
   const value = readValue(level, keys.log(first))
   return Buffer.isBuffer(value) ? decodeRecord(value) : undefined
 }
@@ -352,7 +366,7 @@ function readValue(level: Level, key: Buffer): Buffer | 'damaged' | undefined {
 }
 
 /** The newest generation below `end` that has rows. */
-async function newestGeneration(level: Level, keys: GroupKeys, end: number): Promise<number> {
+async function newestGeneration(level: Level, keys: RaftGroupKeys, end: number): Promise<number> {
   const range = keys.rowRange(0, end)
   const [newest] = await level.keys({ ...range, reverse: true, limit: 1, fillCache: false }).all()
   return newest === undefined ? 0 : keys.generationOfRowKey(newest)

@@ -1,12 +1,12 @@
-import type { GroupState } from '../group-state.ts'
 import type { MetaFile } from '../meta-file.ts'
+import type { RaftGroupState } from '../raft-group-state.ts'
 import { sealRecord } from '../seal.ts'
 import type { WriteBatch } from '../write-batch.ts'
 import type { Install, Progress, Quarantine } from './state-rows.ts'
 
 /** The rows that exist once per group, and which of them the next batch must write. */
 export class SmallRows {
-  readonly #state: GroupState
+  readonly #state: RaftGroupState
   readonly #meta: MetaFile
   hardState: boolean
   progress: boolean
@@ -17,7 +17,7 @@ export class SmallRows {
   standing = false
 
   /** @param fresh the database has nothing of the group yet. */
-  constructor(state: GroupState, meta: MetaFile, fresh: boolean) {
+  constructor(state: RaftGroupState, meta: MetaFile, fresh: boolean) {
     this.#state = state
     this.#meta = meta
     this.hardState = this.progress = this.logStart = fresh

@@ -29,7 +29,7 @@ export class StoredRows {
     return checked(key, rowKey, this.#reads.get(rowKey))
   }
 
-  /** See `GroupStore.isAbsent`. */
+  /** See `ReplicaStore.isAbsent`. */
   isAbsent(key: string): boolean {
     return this.#reads.isAbsent(this.#rowKey(key))
   }

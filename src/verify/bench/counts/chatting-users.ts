@@ -5,7 +5,7 @@ import { waitUntil } from '@ringset/core/base/wait.ts'
 import { connect } from '@ringset/sdk/client'
 import type { BasicClient } from '@ringset/sdk/client/api.ts'
 import { gatewayAddresses } from '../../traffic/addresses.ts'
-import { Driver, lastingToken, signInAll } from '../../traffic/driver.ts'
+import { Driver, longLivedToken, signInAll } from '../../traffic/driver.ts'
 import type { BenchCluster } from '../bench-cluster.ts'
 
 export type ChatLoad = { readonly perSecond: number } | { readonly inFlight: number }
@@ -38,7 +38,7 @@ export class ChattingUsers {
       program === undefined ? { connect } : createRequire(resolve(program))('ringset/client')
     const addresses = [...gatewayAddresses(config).keys()]
     await signInAll(this.#uids.entries(), async ([i, uid]) => {
-      const token = lastingToken(secret, uid)
+      const token = longLivedToken(secret, uid)
       const client = await sdk.connect({ uid, token, addresses })
       this.#clients[i] = client
       client.on('message', message => {

@@ -7,7 +7,7 @@ import { gatewaySockets } from '@ringset/net/clients/gateway-sockets.ts'
 import { webSockets } from '@ringset/sdk/client/node/node-web-sockets.ts'
 import type { SendResult } from '@ringset/sdk/client/sending/outbox.ts'
 import { gatewayAddresses } from '../../traffic/addresses.ts'
-import { Driver, lastingToken, signInAll } from '../../traffic/driver.ts'
+import { Driver, longLivedToken, signInAll } from '../../traffic/driver.ts'
 import type { BenchCluster } from '../bench-cluster.ts'
 import { LatencyRecorder, type LatencySummary } from '../latency.ts'
 import { type ClientHost, LightClient } from '../light-client.ts'
@@ -96,7 +96,7 @@ export class OnlineUsers {
       random: this.#random,
       token: uid => {
         this.attempts++
-        return getOrInsert(tokens, uid, () => lastingToken(secret, uid))
+        return getOrInsert(tokens, uid, () => longLivedToken(secret, uid))
       },
       onMessage: body => this.#delivered(body.readUIntBE(0, idBytes)),
       onCaughtUp: client => {

@@ -100,7 +100,7 @@ function sharesProcesses(group: string, config: ClusterConfig): boolean {
 }
 
 /** Why a scenario cannot run on any existing cluster; undefined: it can. */
-export function lastingObstacle(scenario: Scenario): RingsetError | undefined {
+export function permanentBlocker(scenario: Scenario): RingsetError | undefined {
   const never = needThrowAway(scenario)
   return never.length === 0
     ? undefined
@@ -110,15 +110,12 @@ export function lastingObstacle(scenario: Scenario): RingsetError | undefined {
 /** Why a `fitted` scenario cannot run on this cluster; undefined: it can. */
 export function obstacle(scenario: Scenario, abilities: Abilities): RingsetError | undefined {
   const { config, hasProcesses } = abilities
-  const found = lastingObstacle(scenario) ?? (hasProcesses ? undefined : remoteObstacle(scenario))
-  return found ?? configObstacle(scenario, config) ?? nodeObstacle(scenario, abilities)
+  const found = permanentBlocker(scenario) ?? (hasProcesses ? undefined : remoteBlocker(scenario))
+  return found ?? configBlocker(scenario, config) ?? nodeBlocker(scenario, abilities)
 }
 
 /** Why the targets or the users of a `fitted` scenario do not fit a configuration. */
-export function configObstacle(
-  scenario: Scenario,
-  config: ClusterConfig
-): RingsetError | undefined {
+export function configBlocker(scenario: Scenario, config: ClusterConfig): RingsetError | undefined {
   try {
     selectionsOf(scenario.faults, namesOf(config))
   } catch (error) {
@@ -131,7 +128,7 @@ export function configObstacle(
   return limits.length > 0 ? unable(scenario, `higher limits: ${limits.join('; ')}`) : undefined
 }
 
-function remoteObstacle(scenario: Scenario): RingsetError | undefined {
+function remoteBlocker(scenario: Scenario): RingsetError | undefined {
   const fromLogs = (['sealedMs', 'slotsMoved'] as const).filter(name => name in scenario.expect)
   const local = [...needProcesses(scenario), ...fromLogs.map(name => `expect.${name}`)]
   if (local.length > 0) {
@@ -142,7 +139,7 @@ function remoteObstacle(scenario: Scenario): RingsetError | undefined {
   return long && unable(scenario, `a ${long.do} of at most ${mostSeconds} s`)
 }
 
-function nodeObstacle(
+function nodeBlocker(
   scenario: Scenario,
   { hasProcesses, nodes }: Abilities
 ): RingsetError | undefined {

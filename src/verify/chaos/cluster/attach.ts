@@ -15,7 +15,7 @@ import { createToken } from '@ringset/sdk/backend/create-token.ts'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import type { Scenario } from '../scenario.ts'
 import type { Arena, DrillCluster } from './arena.ts'
-import { consentText, damaging, fitted, lastingObstacle, obstacle } from './attach-rules.ts'
+import { consentText, damaging, fitted, obstacle, permanentBlocker } from './attach-rules.ts'
 import { LogKeeper } from './log-keeper.ts'
 import { abilitiesOf, type ClusterPlace, type Reached, reach } from './reach.ts'
 
@@ -48,7 +48,7 @@ export async function withRunningCluster<T>(
   work: (arena: Arena, scenario: Scenario) => Promise<T>
 ): Promise<T> {
   const { attach, reportDirectory } = options
-  refuse(lastingObstacle(options.scenario))
+  refuse(permanentBlocker(options.scenario))
   const reached = await reach(attach)
   try {
     const { cluster, processes } = reached
@@ -78,7 +78,7 @@ export async function withRunningCluster<T>(
 }
 
 /** For each scenario, why it cannot run on the cluster; undefined: it can. Changes nothing. */
-export async function obstaclesOn(
+export async function blockersOn(
   place: ClusterPlace,
   scenarios: readonly Scenario[]
 ): Promise<(string | undefined)[]> {

@@ -7,7 +7,7 @@ import type {
   RoleInput
 } from '@ringset/server/config/schema/schema.ts'
 import type { Scenario } from '../scenario.ts'
-import { configObstacle, fitted } from './attach-rules.ts'
+import { configBlocker, fitted } from './attach-rules.ts'
 import { plannedTenants } from './cluster-plan.ts'
 
 /**
@@ -16,7 +16,7 @@ import { plannedTenants } from './cluster-plan.ts'
  */
 export function fittedTo(config: ClusterConfig, written: Scenario): Scenario {
   const scenario = { ...fitted(written, config), sets: config.sets.length }
-  const reason = configObstacle(scenario, config)
+  const reason = configBlocker(scenario, config)
   if (reason !== undefined) throw reason
   return scenario
 }

@@ -55,12 +55,12 @@ describe.skipIf(process.platform !== 'linux')('the remains of a dead drill', () 
     return child
   }
 
-  const afterDeath = (name: string) =>
+  const afterCrash = (name: string) =>
     name.replace(`-${ownerStem(process.pid)}-`, `-${process.pid}-1-`)
-  const elsewhere = (name: string) => afterDeath(name).replace('chaos-', 'chaos-7')
+  const elsewhere = (name: string) => afterCrash(name).replace('chaos-', 'chaos-7')
 
   it('are removed: nodes that still write, and their folder', async () => {
-    const folder = folderNamed(afterDeath)
+    const folder = folderNamed(afterCrash)
     const nodes = await Promise.all([nodeIn(folder), nodeIn(folder), nodeIn(folder)])
     const ends = nodes.map(node => once(node, 'exit'))
     await sweepFolders()
@@ -69,7 +69,7 @@ describe.skipIf(process.platform !== 'linux')('the remains of a dead drill', () 
   })
 
   it('are unmounted before they are removed', async () => {
-    const folder = folderNamed(afterDeath)
+    const folder = folderNamed(afterCrash)
     await NodeDisks.create(folder, ['a'])
     await sweepFolders()
     expect(existsSync(folder)).toBe(false)
@@ -93,7 +93,7 @@ describe.skipIf(process.platform !== 'linux')('the remains of a dead drill', () 
     ['its drill sees other pids', elsewhere],
     [
       'the name belongs to another process',
-      (name: string) => afterDeath(name).replace('chaos', 'other')
+      (name: string) => afterCrash(name).replace('chaos', 'other')
     ]
   ])('stays as it is where %s', async (_why, change) => {
     const folder = folderNamed(change)
@@ -104,7 +104,7 @@ describe.skipIf(process.platform !== 'linux')('the remains of a dead drill', () 
   })
 
   it('do not include a file of that name', async () => {
-    const folder = folderNamed(afterDeath)
+    const folder = folderNamed(afterCrash)
     rmSync(folder, { recursive: true })
     writeFileSync(folder, '')
     await sweepFolders()
@@ -112,7 +112,7 @@ describe.skipIf(process.platform !== 'linux')('the remains of a dead drill', () 
   })
 
   it.skipIf(process.getuid?.() !== 0)('stay if they belong to another user', async () => {
-    const folder = folderNamed(afterDeath)
+    const folder = folderNamed(afterCrash)
     chownSync(folder, 1, 1)
     await sweepFolders()
     expect(existsSync(folder)).toBe(true)

@@ -2,7 +2,7 @@ import { threeNodes as config } from '@ringset/test/support/three-nodes.ts'
 import { describe, expect, it } from 'vitest'
 import type { ScenarioFault } from '../scenario.ts'
 import { parseScenario } from '../scenario-files.ts'
-import { linkDisturbances, nodeDisturbances, orderOf } from './disturbances.ts'
+import { faultRequestOf, linkDisturbances, nodeDisturbances } from './disturbances.ts'
 
 function fault(text: string): ScenarioFault {
   const head = 'name: a\nabout: it does something\nfaults:\n'
@@ -69,7 +69,7 @@ describe('the order to a node', () => {
     nodeDisturbances(action, given, ['n1']).get('n1')!
 
   it('is empty without faults', () => {
-    expect(orderOf([], 7)).toEqual({
+    expect(faultRequestOf([], 7)).toEqual({
       links: [],
       isolatedGroups: [],
       leaseMs: 7,
@@ -88,21 +88,25 @@ describe('the order to a node', () => {
       of('clockOffset', late),
       cut.get('n1')!
     ]
-    const { links, disk, clockOffsetMs } = orderOf(all, 7)
+    const { links, disk, clockOffsetMs } = faultRequestOf(all, 7)
     expect(disk).toEqual({ delayMs: 60, jitterMs: 10, failure: 'full' })
     expect([links.length, clockOffsetMs]).toEqual([1, -90])
-    expect(orderOf([of('syncError')], 7).disk).toEqual({ delayMs: 0, jitterMs: 0, failure: 'sync' })
+    expect(faultRequestOf([of('syncError')], 7).disk).toEqual({
+      delayMs: 0,
+      jitterMs: 0,
+      failure: 'sync'
+    })
   })
 
   it('contains the highest pressure of each kind', () => {
     const scarce = of('cpuPressure', fault('do: cpuPressure, target: node n1, stalledShare: 0.3'))
     const full = of('memoryPressure')
-    const { pressure } = orderOf([scarce, of('cpuPressure'), full, full], 7)
+    const { pressure } = faultRequestOf([scarce, of('cpuPressure'), full, full], 7)
     expect(pressure).toEqual({ stalledShare: 0.8, heldBytes: 2 ** 28 })
   })
 
   it('does not exceed the limits of the protocol', () => {
-    const { disk } = orderOf([of('stuckDisk'), of('slowDisk')], 7)
+    const { disk } = faultRequestOf([of('stuckDisk'), of('slowDisk')], 7)
     expect(disk).toEqual({ delayMs: 60_000, jitterMs: 5, failure: '' })
   })
 })

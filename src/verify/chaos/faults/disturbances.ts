@@ -133,7 +133,10 @@ export function isolation(group: string, { nodes }: ClusterConfig): Disturbances
  * Combines all faults of a node into one order. Delays and offsets are added; of several pressures,
  * the highest counts.
  */
-export function orderOf(all: readonly Disturbance[], leaseMs: number): RequestOf<'setFaults'> {
+export function faultRequestOf(
+  all: readonly Disturbance[],
+  leaseMs: number
+): RequestOf<'setFaults'> {
   const disks = all.flatMap(({ disk }) => disk ?? [])
   const pressures = all.flatMap(({ pressure }) => pressure ?? [])
   const failures = ['full', 'sync'].filter(name => disks.some(({ failure }) => failure === name))

@@ -1,5 +1,5 @@
 import type { Callable } from '@ringset/server/services/control/control-source.ts'
-import { type Disturbance, type Disturbances, orderOf } from './disturbances.ts'
+import { type Disturbance, type Disturbances, faultRequestOf } from './disturbances.ts'
 
 const leaseMs = 5_000
 const renewMs = 1_000
@@ -56,21 +56,21 @@ export class LeasedFaults {
 
   /** One order at a time, so that an older order never arrives after a newer one. */
   #tell(id: string): Promise<number> {
-    const order = (this.#orders.get(id) ?? Promise.resolve(0)).then(async () => {
+    const request = (this.#orders.get(id) ?? Promise.resolve(0)).then(async () => {
       const here: Disturbance[] = [...this.#active].flatMap(
         disturbances => disturbances.get(id) ?? []
       )
       // A node that is down or paused receives the order with the next renewal, or its lease ends.
       const told = await this.#node(id)
-        .calls.setFaults(orderOf(here, leaseMs))
+        .calls.setFaults(faultRequestOf(here, leaseMs))
         .then(
           () => performance.now(),
           () => 0
         )
-      if (this.#orders.get(id) === order) this.#orders.delete(id)
+      if (this.#orders.get(id) === request) this.#orders.delete(id)
       return told
     })
-    this.#orders.set(id, order)
-    return order
+    this.#orders.set(id, request)
+    return request
   }
 }

@@ -11,7 +11,7 @@ import { putBack } from './put-back.ts'
 function setUp(
   setIds: readonly string[] = ['s1', 's2'],
   pins: readonly object[] = [],
-  onOrder = () => {}
+  onRequest = () => {}
 ) {
   const owners: string[] = Array.from({ length: 16 }, (_, slot) => (slot < 8 ? 's1' : 's2'))
   let epoch = 1
@@ -33,14 +33,14 @@ function setUp(
     })),
     arbiters: []
   })
-  const orders: string[] = []
+  const commands: string[] = []
   const node = {
     table: async () => table(),
     calls: {
       moveSlots: async ({ slots, to }: { slots: number[]; to: string }) => {
         for (const slot of slots) owners[slot] = to
-        orders.push(to)
-        onOrder()
+        commands.push(to)
+        onRequest()
         return { epoch: ++epoch }
       }
     }
@@ -65,7 +65,7 @@ function setUp(
     over: new AbortController().signal
   })
   const back = () => putBack(control as never, changes)
-  return { owners, orders, actions, stop, back }
+  return { owners, commands, actions, stop, back }
 }
 
 describe('slots that a drill moves', () => {
@@ -75,12 +75,12 @@ describe('slots that a drill moves', () => {
   ).faults
 
   it('are moved back to their original sets', async () => {
-    const { owners, orders, actions, back } = setUp()
+    const { owners, commands, actions, back } = setUp()
     const before = [...owners]
     await back()
-    expect(orders).toEqual([])
-    const order = { fault: fault!, nodes: [], ledGroups: [] }
-    for (let time = 0; time < 2; time++) await actions.do(order)
+    expect(commands).toEqual([])
+    const request = { fault: fault!, nodes: [], ledGroups: [] }
+    for (let time = 0; time < 2; time++) await actions.do(request)
     expect(owners).not.toEqual(before)
     await back()
     expect(owners).toEqual(before)
@@ -88,28 +88,28 @@ describe('slots that a drill moves', () => {
 
   it('are not pinned ones, and do not go to a set that is being emptied', async () => {
     const pin = { match: 'tenant', value: 'acme', setId: 's1' }
-    const { owners, orders, actions } = setUp(['s1', 's2', 'old'], [pin])
+    const { owners, commands, actions } = setUp(['s1', 's2', 'old'], [pin])
     await actions.do({ fault: { ...fault!, slots: 16 }, nodes: [], ledGroups: [] })
     expect(owners).toEqual(['s2', ...Array(15).fill('s1')])
-    expect(orders).not.toContain('old')
+    expect(commands).not.toContain('old')
   })
 
   it('are no success if the load ends during the moves', async () => {
-    const { actions, stop, orders } = setUp(['s1', 's2'], [], () => {
-      if (orders.length === 3) stop.abort()
+    const { actions, stop, commands } = setUp(['s1', 's2'], [], () => {
+      if (commands.length === 3) stop.abort()
     })
-    const order = { fault: { ...fault!, atOnce: 1 }, nodes: [], ledGroups: [] }
-    expect(await actions.do(order)).toBeUndefined()
+    const request = { fault: { ...fault!, atOnce: 1 }, nodes: [], ledGroups: [] }
+    expect(await actions.do(request)).toBeUndefined()
   })
 
   it('stay if there is no other set or the load has ended', async () => {
-    const order = { fault: fault!, nodes: [], ledGroups: [] }
+    const request = { fault: fault!, nodes: [], ledGroups: [] }
     const alone = setUp(['s1'])
-    await expect(alone.actions.do(order)).rejects.toMatchObject({ code: 'DRILL_UNABLE' })
+    await expect(alone.actions.do(request)).rejects.toMatchObject({ code: 'DRILL_UNABLE' })
     const late = setUp()
     late.stop.abort()
-    expect(await late.actions.do(order)).toBeUndefined()
-    expect([...alone.orders, ...late.orders]).toEqual([])
+    expect(await late.actions.do(request)).toBeUndefined()
+    expect([...alone.commands, ...late.commands]).toEqual([])
   })
 })
 
@@ -173,22 +173,22 @@ describe('a gateway that a drill drains', () => {
       signal: new AbortController().signal,
       over: new AbortController().signal
     })
-    const order = { fault: { do: 'drain' } as never, nodes: ['n1'], ledGroups: [] }
-    return { told, actions, order, back: () => putBack(control as never, changes) }
+    const request = { fault: { do: 'drain' } as never, nodes: ['n1'], ledGroups: [] }
+    return { told, actions, order: request, back: () => putBack(control as never, changes) }
   }
 
   it('stays drained if an operator had drained it', async () => {
-    const { told, actions, order, back } = gatewayIn('draining')
-    await actions.do(order)
-    await actions.undo(order)
+    const { told, actions, order: request, back } = gatewayIn('draining')
+    await actions.do(request)
+    await actions.undo(request)
     await back()
     expect(told).toEqual([])
   })
 
   it('gets the order to accept clients until it does', async () => {
-    const { told, actions, order, back } = gatewayIn('up')
-    await actions.do(order)
-    await actions.undo(order)
+    const { told, actions, order: request, back } = gatewayIn('up')
+    await actions.do(request)
+    await actions.undo(request)
     expect(told).toHaveLength(1)
     await back()
     expect(told).toHaveLength(4)

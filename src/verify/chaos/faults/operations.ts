@@ -25,7 +25,7 @@ export type RollWork = (
 ) => Promise<void>
 
 /** An operation and its targets. */
-export interface OperationOrder {
+export interface OperationRequest {
   readonly fault: ScenarioFault
   readonly nodes: readonly string[]
   /** Groups whose leader runs on one of the nodes. */
@@ -72,7 +72,7 @@ export class OperatorActions {
    * Resolves with the result as text; undefined: the load ended before the operation did. Throws
    * the refusal of the cluster, and DRILL_UNABLE if there was nothing to do.
    */
-  async do({ fault, nodes, ledGroups }: OperationOrder): Promise<string | undefined> {
+  async do({ fault, nodes, ledGroups }: OperationRequest): Promise<string | undefined> {
     switch (fault.do) {
       case 'handOver':
         return this.#handOver(ledGroups)
@@ -94,7 +94,7 @@ export class OperatorActions {
   }
 
   /** Describes the work that has returned to a zone since its drain; undefined if there is none. */
-  async returnedWork({ fault, nodes }: OperationOrder): Promise<string | undefined> {
+  async returnedWork({ fault, nodes }: OperationRequest): Promise<string | undefined> {
     if (fault.do !== 'drainZone') return undefined
     const zone = this.#zoneOf(nodes)
     const operator = new ZoneOperator(this.#cluster.control)
@@ -109,7 +109,7 @@ export class OperatorActions {
   }
 
   /** Ends a drain. Other operations are not undone. */
-  async undo({ fault, nodes }: OperationOrder): Promise<void> {
+  async undo({ fault, nodes }: OperationRequest): Promise<void> {
     if (fault.do === 'drainZone') {
       await undrainZones(this.#cluster.control, this.#changes, this.#zoneOf(nodes))
     }

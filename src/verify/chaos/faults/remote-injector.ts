@@ -7,9 +7,9 @@ import type { ProcessAction, ScenarioFault } from '../scenario.ts'
 const restartMs = 330_000
 const pollMs = 100
 /** A paused process cannot confirm the pause. Its order is assumed to arrive within this time. */
-const orderMs = 50
+const requestDelayMs = 50
 
-interface Order {
+interface FaultRequest {
   readonly crash: boolean
   readonly atMs: number
   /** Rejects if the node has not accepted it. */
@@ -23,7 +23,7 @@ interface Order {
 export class RemoteInjector {
   readonly failStops = []
   readonly #cluster: Pick<DrillCluster, 'node'>
-  readonly #orders = new Map<string, Order>()
+  readonly #orders = new Map<string, FaultRequest>()
 
   constructor(cluster: Pick<DrillCluster, 'node'>) {
     this.#cluster = cluster
@@ -42,12 +42,12 @@ export class RemoteInjector {
     const atMs = performance.now()
     const all = Promise.all(
       nodes.map(id => {
-        const accepted = this.#order(id, crash, Math.ceil(fault.seconds * 1_000))
+        const accepted = this.#sendRequest(id, crash, Math.ceil(fault.seconds * 1_000))
         this.#orders.set(id, { crash, atMs, accepted })
         return accepted
       })
     )
-    await (crash ? all : within(orderMs, all))
+    await (crash ? all : within(requestDelayMs, all))
     return performance.now()
   }
 
@@ -63,7 +63,7 @@ export class RemoteInjector {
     return this.undo(this.disturbed)
   }
 
-  async #order(id: string, crash: boolean, forMs: number): Promise<void> {
+  async #sendRequest(id: string, crash: boolean, forMs: number): Promise<void> {
     try {
       await this.#cluster.node(id).calls.failProcess({ crash, forMs })
     } catch (error) {

@@ -1,6 +1,6 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { NodeSight } from '@ringset/server/services/control/control-source.ts'
-import { sightWith } from '@ringset/test/support/control-messages.ts'
+import type { NodeObservation } from '@ringset/server/services/control/control-source.ts'
+import { observationWith } from '@ringset/test/support/control-messages.ts'
 import { until } from '@ringset/test/support/until.ts'
 import { describe, expect, it } from 'vitest'
 import { HistoryRecorder } from '../../traffic/history-recorder.ts'
@@ -20,10 +20,10 @@ function setUp() {
       watch: async (
         _everyMs: number,
         _signal: AbortSignal,
-        onSight: (sight: NodeSight) => void
+        onObservation: (sight: NodeObservation) => void
       ) => {
         asked.push(id)
-        onSight(sightWith(nodes.get(id)!))
+        onObservation(observationWith(nodes.get(id)!))
         throw new RingsetError('CANCELLED')
       }
     })

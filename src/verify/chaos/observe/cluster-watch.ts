@@ -1,7 +1,7 @@
 import { setMaxListeners } from 'node:events'
 import { pause } from '@ringset/core/base/wait.ts'
 import type { NodeConfig } from '@ringset/server/config/schema/schema.ts'
-import type { NodeSight } from '@ringset/server/services/control/control-source.ts'
+import type { NodeObservation } from '@ringset/server/services/control/control-source.ts'
 import type { HistoryRecorder } from '../../traffic/history-recorder.ts'
 import type { DrillCluster } from '../cluster/arena.ts'
 import { CommitWaits } from './commit-waits.ts'
@@ -34,7 +34,7 @@ export interface EpochChange {
 }
 
 /** A process has a newer table. */
-export interface EpochSight extends EpochChange {
+export interface EpochObservation extends EpochChange {
   /** When the process had last responded before; `atMs` if it never had. */
   readonly beforeMs: number
 }
@@ -45,7 +45,7 @@ export interface NodeSights {
   /** Its boot id. */
   readonly pid: number
   /** Epochs in ascending order, each with the time when it was first seen. */
-  readonly epochs: EpochSight[]
+  readonly epochs: EpochObservation[]
   /** Resident memory, about once per second. */
   readonly memory: { readonly atMs: number; readonly rssBytes: number }[]
   /** Periods in which the process responded. */
@@ -140,7 +140,7 @@ export class ClusterWatch {
     }
   }
 
-  #saw(id: string, sight: NodeSight): void {
+  #saw(id: string, sight: NodeObservation): void {
     const { epoch, rssBytes, replicas } = sight
     const pid = sight.bootId ?? sight.pid
     const atMs = performance.now()
@@ -168,7 +168,7 @@ export class ClusterWatch {
   #sawFollowing(
     node: string,
     pid: number,
-    { set, term, leader }: NodeSight['replicas'][number]
+    { set, term, leader }: NodeObservation['replicas'][number]
   ): void {
     const group = groupOf(set)
     const key = `${group} ${node} ${pid}`
@@ -181,7 +181,7 @@ export class ClusterWatch {
     this.followings.push(change)
   }
 
-  #sawLeader(id: string, sight: NodeSight['replicas'][number]): void {
+  #sawLeader(id: string, sight: NodeObservation['replicas'][number]): void {
     const { set, replica, term, leader } = sight
     if (leader === 0) return
     const group = groupOf(set)

@@ -1,4 +1,4 @@
-import type { NodeSight } from '@ringset/server/services/control/control-source.ts'
+import type { NodeObservation } from '@ringset/server/services/control/control-source.ts'
 
 /** A period in which a leader had entries, and did not commit any. Times by `performance.now`. */
 export interface CommitWait {
@@ -9,7 +9,7 @@ export interface CommitWait {
   untilMs: number
 }
 
-type Progress = Pick<NodeSight['replicas'][number], 'term' | 'commit' | 'lastIndex'>
+type Progress = Pick<NodeObservation['replicas'][number], 'term' | 'commit' | 'lastIndex'>
 
 /** A slow disk or a busy machine can cause a shorter wait. */
 const leastMs = 1_000

@@ -1,6 +1,6 @@
 import type {
   ClusterStatus,
-  GroupView,
+  RaftGroupView,
   ReplicaView
 } from '@ringset/server/services/control/cluster-status.ts'
 import { describe, expect, it } from 'vitest'
@@ -9,10 +9,10 @@ import { commitsOf, incompleteReplicas } from './incomplete-replicas.ts'
 const replica = (id: number, change: Partial<ReplicaView> = {}): ReplicaView => {
   return { id, node: `n${id}`, role: 'follower', voter: true, match: 9, applied: 9, ...change }
 }
-const group = (...replicas: ReplicaView[]): GroupView => {
+const group = (...replicas: ReplicaView[]): RaftGroupView => {
   return { leader: 'n1', term: 1, commit: 9, joint: false, replicas }
 }
-const status = (router: GroupView, state = 'active', arbiter = group(replica(1))) => {
+const status = (router: RaftGroupView, state = 'active', arbiter = group(replica(1))) => {
   return { arbiter, sets: [{ id: 's1', state, router }] } as unknown as ClusterStatus
 }
 

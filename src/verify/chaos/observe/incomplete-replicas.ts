@@ -1,10 +1,13 @@
-import type { ClusterStatus, GroupView } from '@ringset/server/services/control/cluster-status.ts'
+import type {
+  ClusterStatus,
+  RaftGroupView
+} from '@ringset/server/services/control/cluster-status.ts'
 
 /** Group → position in its log. */
-export type Positions = ReadonlyMap<string, number>
+export type LogIndexes = ReadonlyMap<string, number>
 
 /** The commit position of each group that is not abandoned. */
-export function commitsOf(status: ClusterStatus): Positions {
+export function commitsOf(status: ClusterStatus): LogIndexes {
   return new Map(groupsOf(status).map(([name, { commit }]) => [name, commit]))
 }
 
@@ -12,7 +15,7 @@ export function commitsOf(status: ClusterStatus): Positions {
  * Describes the voters that are quarantined, unreachable, or have not applied the position
  * `wanted`.
  */
-export function incompleteReplicas(status: ClusterStatus, wanted: Positions): string[] {
+export function incompleteReplicas(status: ClusterStatus, wanted: LogIndexes): string[] {
   return groupsOf(status).flatMap(([name, { replicas }]) => {
     const position = wanted.get(name) ?? 0
     return replicas.flatMap(({ id, node, role, voter, applied }) => {
@@ -24,7 +27,10 @@ export function incompleteReplicas(status: ClusterStatus, wanted: Positions): st
   })
 }
 
-function groupsOf({ arbiter, sets }: ClusterStatus): [string, GroupView][] {
+function groupsOf({ arbiter, sets }: ClusterStatus): [string, RaftGroupView][] {
   const kept = sets.filter(({ state }) => state !== 'lost')
-  return [['arbiter', arbiter], ...kept.map(({ id, router }): [string, GroupView] => [id, router])]
+  return [
+    ['arbiter', arbiter],
+    ...kept.map(({ id, router }): [string, RaftGroupView] => [id, router])
+  ]
 }

@@ -16,7 +16,7 @@ export interface WrongOnline {
 }
 
 /** The location of a user according to a lookup. */
-export interface UserSight {
+export interface UserObservation {
   readonly uid: string
   readonly routes: readonly { readonly transferId: string; readonly transferBootId: number }[]
 }
@@ -59,7 +59,7 @@ export class PresenceLog {
     this.#vanishing = new Set(uids)
   }
 
-  answered(group: number, askedMs: number, users: readonly UserSight[]): void {
+  answered(group: number, askedMs: number, users: readonly UserObservation[]): void {
     const answeredMs = performance.now()
     const asked = this.#asked.get(group) ?? []
     asked.push(askedMs)
@@ -88,7 +88,7 @@ export class PresenceLog {
     return this.#gateways.get(uid)?.findLast(one => one.atMs <= atMs)?.names ?? ''
   }
 
-  #sawUser(uid: string, routes: UserSight['routes'], atMs: number): void {
+  #sawUser(uid: string, routes: UserObservation['routes'], atMs: number): void {
     const names = [...new Set(routes.map(({ transferId }) => transferId))].sort().join(', ')
     const changes = this.#gateways.get(uid) ?? []
     if (changes.at(-1)?.names === names) return

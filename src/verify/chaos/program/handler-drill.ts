@@ -6,7 +6,7 @@ import { parseJson } from '@ringset/core/base/parse-json.ts'
 import { silentLog } from '@ringset/core/base/ports.ts'
 import { pause, waitUntil } from '@ringset/core/base/wait.ts'
 import { compileTable } from '@ringset/core/protocol/table/compile-table.ts'
-import { GreyOperator } from '@ringset/operations/operators/grey-operator.ts'
+import { CanaryOperator } from '@ringset/operations/operators/canary-operator.ts'
 import { createClient } from '@ringset/sdk/client'
 import type { BasicClient } from '@ringset/sdk/client/api.ts'
 import { handlerProblems } from '@ringset/server/services/health/handler-checks.ts'
@@ -165,7 +165,7 @@ export class HandlerDrill {
     if (!arena.lasting || command !== undefined || this.#handler === undefined) return
     // The cluster would report that the handler is gone. An older one has not stored it.
     const entry = { tenant: '', name: this.#handler.name, version: '' }
-    await new GreyOperator(arena.cluster.control).setStable([entry]).catch(() => {})
+    await new CanaryOperator(arena.cluster.control).setStable([entry]).catch(() => {})
   }
 
   get #isReady(): boolean {

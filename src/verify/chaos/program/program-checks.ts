@@ -6,7 +6,7 @@ import { failureText } from '../failure-text.ts'
 import { examplesMax, type ReportCheck } from '../report/report-checks.ts'
 import type { ProgramExit } from './program-process.ts'
 
-interface Ending {
+interface ExitStatus {
   readonly exit: ProgramExit
   /** False: the drill had to send a signal. */
   readonly hasEnded: boolean
@@ -16,8 +16,8 @@ interface Ending {
   readonly firstFaultMs: number | undefined
 }
 
-export function exitCheck(ending: Ending): ReportCheck {
-  const { exit, hasEnded, lastErrors, uncaught, firstFaultMs } = ending
+export function exitCheck(exitStatus: ExitStatus): ReportCheck {
+  const { exit, hasEnded, lastErrors, uncaught, firstFaultMs } = exitStatus
   const name = 'program'
   const { status, atMs } = exit
   const how = typeof status === 'number' ? `exited with code ${status}` : `ended with ${status}`

@@ -11,7 +11,7 @@ export interface StoredMessage {
   readonly text: string
 }
 
-interface Order {
+interface SendCommand {
   readonly id: string
   readonly from: string
   readonly to: string
@@ -37,7 +37,7 @@ interface Problem {
 }
 
 /** The drill repeats every tenth acknowledged `send`, as an application does after its crash. */
-const ordersPerRepeat = 10
+const sendsPerRetry = 10
 const mistakesKept = 1_000
 const receiptsKept = 100
 
@@ -57,9 +57,9 @@ export class UserLines {
   readonly #burst: number
   readonly #history: HistoryRecorder | undefined
   /** The orders by id, in the sequence of their first `send` lines. */
-  readonly #orders = new Map<string, Order>()
+  readonly #orders = new Map<string, SendCommand>()
   /** User → the newest orders. */
-  readonly #current = new Map<string, Order[]>()
+  readonly #current = new Map<string, SendCommand[]>()
   /** See `pairOf` → the highest msgid received. */
   readonly #cursors = new Map<string, number>()
   readonly #mistakes: string[] = []
@@ -94,7 +94,8 @@ export class UserLines {
 
   /** Whether a longer wait cannot change the verdict. */
   get isSettled(): boolean {
-    const isOver = (order: Order): boolean => order.state === 'done' && !this.#isUnderWay(order)
+    const isOver = (command: SendCommand): boolean =>
+      command.state === 'done' && !this.#isUnderWay(command)
     return this.#hasRepeatedReceipt || [...this.#orders.values()].every(isOver)
   }
 
@@ -104,7 +105,8 @@ export class UserLines {
   restart(): void {
     this.#run++
     this.isReady = false
-    for (const order of this.#orders.values()) if (order.state === 'awaited') order.state = 'due'
+    for (const command of this.#orders.values())
+      if (command.state === 'awaited') command.state = 'due'
   }
 
   /** Writes the `send` lines that are due. */
@@ -118,11 +120,11 @@ export class UserLines {
         const to = others[Math.floor(this.#bursts++ / this.#uids.length) % others.length]!
         for (let i = 0; i < this.#burst; i++) this.#begin(from, to)
       }
-      for (const order of open.filter(({ state }) => state === 'due')) {
-        order.requests++
-        order.state = 'awaited'
-        this.#record(order, 'invoke', 'send')
-        this.#write(`send ${order.id} ${from} ${order.to}`)
+      for (const command of open.filter(({ state }) => state === 'due')) {
+        command.requests++
+        command.state = 'awaited'
+        this.#record(command, 'invoke', 'send')
+        this.#write(`send ${command.id} ${from} ${command.to}`)
       }
     }
   }
@@ -132,8 +134,8 @@ export class UserLines {
    * were skipped, and are not only late.
    */
   close(): void {
-    const behind = [...this.#orders.values()].filter(order => this.#isUnderWay(order))
-    const pairs = new Map(behind.map(order => [pairOf(order), order]))
+    const behind = [...this.#orders.values()].filter(command => this.#isUnderWay(command))
+    const pairs = new Map(behind.map(command => [pairOf(command), command]))
     for (const { from, to } of pairs.values()) this.#begin(from, to)
   }
 
@@ -188,10 +190,10 @@ export class UserLines {
 
   /** A failed check if the lines alone show a mistake, without the stored messages. */
   checkSoFar(): ReportCheck[] {
-    const duplicates = [...this.#orders.values()].flatMap(order => {
-      const msgids = [...new Set(order.msgids)]
-      const problem = msgids.length > 1 ? this.#sendingProblem(order, msgids) : undefined
-      return problem ? `${order.id} from ${order.from} to ${order.to} ${problem.text}` : []
+    const duplicates = [...this.#orders.values()].flatMap(command => {
+      const msgids = [...new Set(command.msgids)]
+      const problem = msgids.length > 1 ? this.#sendingProblem(command, msgids) : undefined
+      return problem ? `${command.id} from ${command.from} to ${command.to} ${problem.text}` : []
     })
     const count = duplicates.length + this.#mistakeCount
     if (count === 0) return []
@@ -209,26 +211,26 @@ export class UserLines {
     }
     /** See `pairOf` → the previous message. */
     const previous = new Map<string, { readonly id: string; readonly msgid: number }>()
-    for (const order of this.#orders.values()) {
-      const { id, from, to, failure } = order
+    for (const command of this.#orders.values()) {
+      const { id, from, to, failure } = command
       const msgids = msgidsOf.get(`${p2pSession(from, to)} ${id}`) ?? []
-      const before = previous.get(pairOf(order))
+      const before = previous.get(pairOf(command))
       const [msgid] = msgids
       // A message that has failed is sent again later, so it has no place in the order.
-      if (msgid !== undefined && failure === undefined) previous.set(pairOf(order), { id, msgid })
+      if (msgid !== undefined && failure === undefined) previous.set(pairOf(command), { id, msgid })
       const subject = `${id} from ${from} to ${to}`
       if (before !== undefined && msgid !== undefined && msgid < before.msgid) {
         yield {
           text: `${subject} is stored before ${before.id}, whose \`send\` line came first. Wait for the answer to a message before sending the next one to the same conversation`
         }
       }
-      const problem = this.#sendingProblem(order, msgids) ?? this.#receivingProblem(order)
+      const problem = this.#sendingProblem(command, msgids) ?? this.#receivingProblem(command)
       if (problem !== undefined) yield { ...problem, text: `${subject} ${problem.text}` }
     }
   }
 
-  #sendingProblem(order: Order, stored: readonly number[]): Problem | undefined {
-    const { id, msgids, receipts, failure, requests } = order
+  #sendingProblem(command: SendCommand, stored: readonly number[]): Problem | undefined {
+    const { id, msgids, receipts, failure, requests } = command
     if (stored.length > 1) {
       const cause = requests > 1 ? 'a repeated `send` line' : 'a retry'
       return {
@@ -237,7 +239,7 @@ export class UserLines {
     }
     if (msgids.length === 0) {
       const text =
-        order.state === 'awaited' || failure === undefined
+        command.state === 'awaited' || failure === undefined
           ? 'got neither `sent` nor `failed`. Is the output flushed?'
           : `still failed after the faults were repaired: ${failure}`
       return { text, isLate: true }
@@ -251,8 +253,8 @@ export class UserLines {
   }
 
   /** A run may repeat what an earlier one has received, because a kill may undo a confirmation. */
-  #receivingProblem(order: Order): Problem | undefined {
-    const { receipts, run } = order
+  #receivingProblem(command: SendCommand): Problem | undefined {
+    const { receipts, run } = command
     if (this.mode === 'send') return undefined
     if (new Set(receipts.map(receipt => receipt.run)).size < receipts.length) {
       return {
@@ -260,7 +262,7 @@ export class UserLines {
       }
     }
     if (receipts.length > 0) return undefined
-    if (this.#isUnderWay(order)) return { text: 'is stored, but was not received', isLate: true }
+    if (this.#isUnderWay(command)) return { text: 'is stored, but was not received', isLate: true }
     const cause = run < this.#run ? ', and the program was killed in between' : ''
     return {
       text: `is stored, but was not received, although later messages were${cause}. Confirm a position only after processing its events, and continue there after a restart`
@@ -268,14 +270,16 @@ export class UserLines {
   }
 
   /** Whether the program has received neither this message nor a later one of its sender. */
-  #isUnderWay(order: Order): boolean {
-    if (this.mode !== 'send receive' || order.receipts.length > 0) return false
-    return (this.#cursors.get(pairOf(order)) ?? 0) < (order.msgids[0] ?? Number.POSITIVE_INFINITY)
+  #isUnderWay(command: SendCommand): boolean {
+    if (this.mode !== 'send receive' || command.receipts.length > 0) return false
+    return (
+      (this.#cursors.get(pairOf(command)) ?? 0) < (command.msgids[0] ?? Number.POSITIVE_INFINITY)
+    )
   }
 
   #begin(from: string, to: string): void {
     const id = `m${this.#orders.size + 1}`
-    const order: Order = {
+    const command: SendCommand = {
       id,
       from,
       to,
@@ -285,51 +289,56 @@ export class UserLines {
       msgids: [],
       receipts: []
     }
-    this.#orders.set(id, order)
-    getOrInsert(this.#current, from, () => []).push(order)
+    this.#orders.set(id, command)
+    getOrInsert(this.#current, from, () => []).push(command)
   }
 
   #answer(word: 'sent' | 'failed', [id = '', ...rest]: string[], line: string): void {
     const msgid = msgidOf(rest[0])
-    const order = this.#orders.get(id)
+    const command = this.#orders.get(id)
     if (word === 'sent' && msgid === undefined) this.#mistake(line, 'is not `sent ID MSGID`')
-    else if (order?.state !== 'awaited') this.#mistake(line, 'answers no `send` line')
+    else if (command?.state !== 'awaited') this.#mistake(line, 'answers no `send` line')
     else if (word === 'failed') {
-      this.#record(order, 'info', 'send')
-      order.state = 'due'
+      this.#record(command, 'info', 'send')
+      command.state = 'due'
       // The message is in its place already if only its retry has failed.
-      if (order.msgids.length === 0) order.failure = rest.join(' ') || 'no reason'
+      if (command.msgids.length === 0) command.failure = rest.join(' ') || 'no reason'
     } else {
-      this.#record(order, 'ok', 'send', msgid)
-      const isFirst = order.msgids.push(msgid!) === 1
-      order.state = isFirst && Number(id.slice(1)) % ordersPerRepeat === 0 ? 'due' : 'done'
+      this.#record(command, 'ok', 'send', msgid)
+      const isFirst = command.msgids.push(msgid!) === 1
+      command.state = isFirst && Number(id.slice(1)) % sendsPerRetry === 0 ? 'due' : 'done'
       this.progress++
     }
   }
 
   #receive([id = '', number, uid]: string[], line: string): void {
-    const order = this.#orders.get(id)
+    const command = this.#orders.get(id)
     const msgid = msgidOf(number)
     if (msgid === undefined || uid === undefined) {
       this.#mistake(line, 'is not `received ID MSGID UID`')
-    } else if (order === undefined) this.#mistake(line, 'names a message that was not sent')
-    else if (uid === order.to) {
-      const cursor = this.#cursors.get(pairOf(order)) ?? 0
-      this.#hasRepeatedReceipt ||= order.receipts.at(-1)?.run === this.#run
-      if (order.receipts.length === 0) {
+    } else if (command === undefined) this.#mistake(line, 'names a message that was not sent')
+    else if (uid === command.to) {
+      const cursor = this.#cursors.get(pairOf(command)) ?? 0
+      this.#hasRepeatedReceipt ||= command.receipts.at(-1)?.run === this.#run
+      if (command.receipts.length === 0) {
         this.progress++
         if (msgid < cursor) this.#mistake(line, `follows msgid ${cursor} of the same sender`)
       }
-      if (order.receipts.length < receiptsKept) {
-        order.receipts.push({ msgid, run: this.#run })
-        this.#record(order, 'ok', 'receive', msgid)
+      if (command.receipts.length < receiptsKept) {
+        command.receipts.push({ msgid, run: this.#run })
+        this.#record(command, 'ok', 'receive', msgid)
       }
-      this.#cursors.set(pairOf(order), Math.max(cursor, msgid))
-    } else if (uid !== order.from) this.#mistake(line, `names a message to ${order.to}`)
+      this.#cursors.set(pairOf(command), Math.max(cursor, msgid))
+    } else if (uid !== command.from) this.#mistake(line, `names a message to ${command.to}`)
   }
 
   /** The checks of the history ignore these lines. */
-  #record({ id, from, to }: Order, type: LineType, f: 'send' | 'receive', msgid?: number): void {
+  #record(
+    { id, from, to }: SendCommand,
+    type: LineType,
+    f: 'send' | 'receive',
+    msgid?: number
+  ): void {
     const uid = f === 'send' ? from : to
     this.#history?.add(uid, type, `program.${f}`, p2pSession(from, to), { label: id, msgid })
   }
@@ -341,7 +350,7 @@ export class UserLines {
 }
 
 /** The sender and the recipient. */
-function pairOf({ from, to }: Order): string {
+function pairOf({ from, to }: SendCommand): string {
   return `${from} ${to}`
 }
 

@@ -4,7 +4,7 @@ import type { ChaosReport } from './report.ts'
 import { measuresOf, type SuiteMeasures, worstVerdict } from './suite-rows.ts'
 
 /** One measure of a scenario in two reports: the median over its runs. */
-export interface ComparedFigure {
+export interface ComparedMetric {
   readonly scenario: string
   /** `first-ack p99` and the like, in milliseconds. */
   readonly measure: string
@@ -18,7 +18,7 @@ export interface ComparedFigure {
 }
 
 export interface Comparison {
-  readonly figures: readonly ComparedFigure[]
+  readonly figures: readonly ComparedMetric[]
   readonly verdicts: readonly {
     readonly scenario: string
     readonly before: string
@@ -86,7 +86,7 @@ export function compareReports(
   return {
     figures: pairs
       .filter(pair => !hasSaturated([...pair.before, ...pair.after]))
-      .flatMap(pair => figuresOf(pair.scenario, pair.before, pair.after)),
+      .flatMap(pair => statsOf(pair.scenario, pair.before, pair.after)),
     verdicts: compared,
     onlyBefore: names(before).filter(name => !both.includes(name)),
     onlyAfter: names(after).filter(name => !both.includes(name)),
@@ -128,11 +128,11 @@ function hasSaturated(runs: readonly ChaosReport[]): boolean {
   return runs.some(({ conditions }) => conditions.saturated)
 }
 
-function figuresOf(
+function statsOf(
   scenario: string,
   before: readonly ChaosReport[],
   after: readonly ChaosReport[]
-): ComparedFigure[] {
+): ComparedMetric[] {
   const figures = (Object.keys(measureNames) as (keyof SuiteMeasures)[]).flatMap(field => {
     const old = timesOf(before, field)
     const now = timesOf(after, field)
@@ -167,7 +167,7 @@ function timesOf(runs: readonly ChaosReport[], field: keyof SuiteMeasures): Perc
   })
 }
 
-type Change = Omit<ComparedFigure, 'scenario' | 'measure'>
+type Change = Omit<ComparedMetric, 'scenario' | 'measure'>
 
 /**
  * @param old one time per run.

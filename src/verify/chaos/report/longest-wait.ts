@@ -1,7 +1,7 @@
 import type { MessageSample } from '../../traffic/message-sample.ts'
 import type { UsualWaits } from './checks/user-checks.ts'
 import type { FaultRecord } from './recovery.ts'
-import { type RunFacts, unexpectedDeaths } from './report-checks.ts'
+import { type RunFacts, unexpectedCrashes } from './report-checks.ts'
 
 /** The user who waited longest in a drill, and how many others waited. */
 export interface LongestWait {
@@ -84,7 +84,7 @@ export function longestWait(facts: RunFacts, usual: UsualWaits): LongestWait | u
     fault,
     otherFaults: faults.flatMap((other, i) => (i !== fault && overlaps(other) ? i : [])),
     // A death is noticed with a delay.
-    died: unexpectedDeaths(facts).findLast(({ atMs }) => atMs < fromMs + longMs)?.node ?? null,
+    died: unexpectedCrashes(facts).findLast(({ atMs }) => atMs < fromMs + longMs)?.node ?? null,
     usualMs: isUsual ? slowMs : null,
     users: longest.size,
     waitedOverSecond: [...longest.values()].filter(ms => ms > longMs).length

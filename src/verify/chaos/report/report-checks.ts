@@ -11,11 +11,11 @@ import type { FailStop } from '../faults/fault-injector.ts'
 import type { OperationOutcome } from '../faults/fault-schedule.ts'
 import type { EpochChange, LeaderChange, NodeSights } from '../observe/cluster-watch.ts'
 import type { CommitWait } from '../observe/commit-waits.ts'
+import { type CpuUsage, isSaturated } from '../observe/cpu-usage.ts'
 import type { FollowingChange } from '../observe/followings.ts'
 import type { LogGrowth } from '../observe/log-growth.ts'
 import type { WrongOnline } from '../observe/presence-log.ts'
-import type { ProcessDeath } from '../observe/process-deaths.ts'
-import { isSaturated, type ProcessorUse } from '../observe/processor-use.ts'
+import type { ProcessCrash } from '../observe/process-crashes.ts'
 import type { UsersBack } from '../observe/users-back.ts'
 import { isOperation, type Scenario } from '../scenario.ts'
 import { withCause } from './checks/delay-cause.ts'
@@ -65,7 +65,7 @@ export interface RunFacts {
   /** Faults that could not be injected or undone, and reasons why the cluster did not recover. */
   readonly failures: readonly string[]
   /** Undefined: the drill cannot observe the processes. */
-  readonly deaths?: readonly ProcessDeath[] | undefined
+  readonly deaths?: readonly ProcessCrash[] | undefined
   readonly wrongOnline: readonly WrongOnline[]
   readonly outages: readonly Outage[]
   readonly usersBack: readonly UsersBack[]
@@ -115,11 +115,11 @@ export interface RunFacts {
   /** Describes a value of the history that no check can read; then nothing of it was checked. */
   readonly invalid?: string
   /** From the first message until all faults were repaired. */
-  readonly processors: ProcessorUse | null
+  readonly processors: CpuUsage | null
   /** The CPU use from the repair of all faults until the end of the final reads. */
-  readonly processorsAtEnd?: ProcessorUse | null
+  readonly processorsAtEnd?: CpuUsage | null
   /** The CPU use in a part of the load. */
-  processorsDuring?(fromMs: number, untilMs: number): ProcessorUse | null
+  cpuUsageDuring?(fromMs: number, untilMs: number): CpuUsage | null
 }
 
 /** Whether the machine was saturated during the load or after it. */
@@ -344,7 +344,7 @@ function carriedOut({ faults, failures }: RunFacts): ReportCheck {
  * A process with a failed disk must stop. The drill itself kills all other processes that a fault
  * ends.
  */
-export function unexpectedDeaths({ faults, deaths = [] }: RunFacts): ProcessDeath[] {
+export function unexpectedCrashes({ faults, deaths = [] }: RunFacts): ProcessCrash[] {
   return deaths.filter(({ node, atMs }) => {
     return !faults.some(({ action, nodes, atMs: fromMs, undoneMs }) => {
       const fails = action === 'diskFull' || action === 'syncError'
@@ -354,7 +354,7 @@ export function unexpectedDeaths({ faults, deaths = [] }: RunFacts): ProcessDeat
 }
 
 function survived(facts: RunFacts): ReportCheck {
-  const own = unexpectedDeaths(facts)
+  const own = unexpectedCrashes(facts)
   const texts = own.map(({ node, atMs, cause }) => {
     const seconds = (atMs - facts.startMs) / 1_000
     return `${node} ${seconds < 0 ? 'before the load' : `at ${seconds.toFixed(1)} s`}: ${cause}`

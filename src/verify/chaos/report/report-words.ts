@@ -1,6 +1,6 @@
 import { counted, grouped } from '@ringset/core/base/counted.ts'
 import type { JudgeName } from '../../check/check.ts'
-import { isSaturated, useText } from '../observe/processor-use.ts'
+import { isSaturated, useText } from '../observe/cpu-usage.ts'
 import { isFailure } from './checks/verdicts.ts'
 import type { LongestWait } from './longest-wait.ts'
 import { duration } from './page/report-html.ts'

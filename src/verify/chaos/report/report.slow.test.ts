@@ -57,10 +57,10 @@ describe('a report', () => {
     ['fail', use(0.89, 0.63), use(0.7, 0.63)],
     ['fail', use(1, 0.7), use(0.3, 0.1)]
   ])('is %s for a late recovery, by the load during it', (verdict, processors, during) => {
-    const processorsDuring = (fromMs: number, untilMs: number) =>
+    const cpuUsageDuring = (fromMs: number, untilMs: number) =>
       fromMs === kill.atMs && untilMs < kill.atMs + 1_000 ? during : processors
     const samples = traffic(6_000, 6_600, 12_000)
-    expect(buildReport(facts({ samples, processors, processorsDuring })).verdict).toBe(verdict)
+    expect(buildReport(facts({ samples, processors, cpuUsageDuring })).verdict).toBe(verdict)
   })
 
   it.each([
@@ -235,9 +235,9 @@ describe('a report', () => {
     ['connected', { ...expecting({ connectedTimes: 5 }), ...returnOf('b') }],
     ['delivery', { samples: heartbeatsAlone(9_000, 9_015, 4_000) }]
   ])('judges %s by the CPU use during the late messages', (name, change) => {
-    const calm = buildReport(facts({ ...change, ...busy, processorsDuring: () => use(0.3, 0.1) }))
+    const calm = buildReport(facts({ ...change, ...busy, cpuUsageDuring: () => use(0.3, 0.1) }))
     expect(calm.time).toBe('fail')
-    const excused = buildReport(facts({ ...change, processorsDuring: () => busy.processors }))
+    const excused = buildReport(facts({ ...change, cpuUsageDuring: () => busy.processors }))
     expect(verdictText(excused)).toMatch(new RegExp(`during the late requests.* Too slow: ${name}`))
   })
 
@@ -257,10 +257,10 @@ describe('a report', () => {
       ...lookup
     }))
     const limits = expecting({ untouchedMs: 500, untouchedTimes: undefined })
-    const processorsDuring = () => busy.processors
-    expect(
-      buildReport(facts({ ...limits, ...busy, samples, lookups, processorsDuring })).time
-    ).toBe(time)
+    const cpuUsageDuring = () => busy.processors
+    expect(buildReport(facts({ ...limits, ...busy, samples, lookups, cpuUsageDuring })).time).toBe(
+      time
+    )
   })
 
   it('does not quote the CPU use of the load if the machine was saturated only after it', () => {

@@ -3,8 +3,8 @@ import { violationsOf } from '../../check/check.ts'
 import type { Journey } from '../../follow/journey.ts'
 import { needsEveryMsgid } from '../../traffic/history-recorder.ts'
 import type { OperationOutcome } from '../faults/fault-schedule.ts'
+import { type CpuUsage, machineText } from '../observe/cpu-usage.ts'
 import type { WrongOnline } from '../observe/presence-log.ts'
-import { machineText, type ProcessorUse } from '../observe/processor-use.ts'
 import type { UsersBack } from '../observe/users-back.ts'
 import { crc32OfScenario } from '../scenario.ts'
 import {
@@ -38,7 +38,7 @@ import {
   ownChecks,
   type ReportCheck,
   type RunFacts,
-  unexpectedDeaths
+  unexpectedCrashes
 } from './report-checks.ts'
 import { type SecondRow, secondRows } from './report-seconds.ts'
 import { type WorstMessage, worstMessages } from './report-worst.ts'
@@ -149,7 +149,7 @@ export interface ChaosReport extends Verdicts {
   /** `of` is the example of a check, or the number of one of the slowest messages. */
   readonly journeys: readonly (Journey & { readonly of: string })[]
   /** Shows how reliable the measured times are; null if the system does not report it. */
-  readonly processors: ProcessorUse | null
+  readonly processors: CpuUsage | null
   readonly durationSeconds: number
   readonly historyLines: number
 }
@@ -203,7 +203,7 @@ export function buildReport(facts: RunFacts): ChaosReport {
       const times = { from: second(atMs), to: second(repairedMs || endMs) }
       return { action, target, nodes, sets, ...times, inForce: inForceMs > 0 }
     }),
-    deaths: unexpectedDeaths(facts).map(({ node, atMs }) => ({ node, at: second(atMs) })),
+    deaths: unexpectedCrashes(facts).map(({ node, atMs }) => ({ node, at: second(atMs) })),
     recoveries: found,
     recoveryMs: recoveryTable(faults, found),
     wrongOnline: facts.wrongOnline,

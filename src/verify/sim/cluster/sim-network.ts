@@ -326,7 +326,7 @@ export class SimNetwork {
     } else if (received.kind === 'LINK_PING') {
       this.send(process, other.process, undefined, undefined, packet('LINK_PONG', {}, probeHeader))
     } else if (received.kind === 'LINK_PONG' && received.sequence === probeHeader.sequence) {
-      const lagMs = process.processor.lagMs() + other.process.processor.lagMs()
+      const lagMs = process.cpu.lagMs() + other.process.cpu.lagMs()
       side.window?.answered(side.sentBytes, process.nowMs(), lagMs)
     } else if (envelope.to !== undefined && envelope.from !== undefined) {
       process.packet(envelope.to, envelope.from, received)

@@ -68,7 +68,7 @@ export class SimPaths {
     if (!allowsDetours(table)) return
     side.selector ??= new PathSelector({
       nowMs: process.nowMs,
-      lagMs: () => Math.max(process.processor.lagMs(), other.process.processor.lagMs()),
+      lagMs: () => Math.max(process.cpu.lagMs(), other.process.cpu.lagMs()),
       candidates: () =>
         detourCandidates(process.keeper.view().table!, process.nodeId, other.process.nodeId, id => {
           const node = this.#network.node(id)

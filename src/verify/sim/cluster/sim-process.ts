@@ -13,9 +13,9 @@ import { TickPlan } from '@ringset/core/protocol/tick-plan.ts'
 import type { ReplicaApi } from '@ringset/core/raft'
 import type { MemoryDisk } from '@ringset/server/storage'
 import type { SimContext } from '../context.ts'
-import { LifeMarks, SimFailure } from '../invariants/invariants.ts'
+import { ProcessObservations, SimFailure } from '../invariants/invariants.ts'
+import { SimCpu } from './sim-cpu.ts'
 import { SimDrive } from './sim-drive.ts'
-import { SimProcessor } from './sim-processor.ts'
 
 export const announceMs = 500
 
@@ -29,7 +29,7 @@ export interface HostedReplica {
   readonly api: ReplicaApi
 }
 
-type Ending = 'killed' | 'powerLoss'
+type ExitKind = 'killed' | 'powerLoss'
 
 /** The parts of the world that a process calls. */
 export interface ProcessContext extends SimContext {
@@ -38,7 +38,7 @@ export interface ProcessContext extends SimContext {
   readonly tampering: { keeper?(keeper: TableKeeper, process: SimProcess): TableKeeper }
   readonly network: {
     started(process: SimProcess): void
-    stopped(process: SimProcess, kind: Ending): void
+    stopped(process: SimProcess, kind: ExitKind): void
     refresh(process: SimProcess): void
     homeOf(endpoint: EndpointId): SimProcess | undefined
     windowBytes(process: SimProcess, to: EndpointId): number
@@ -51,7 +51,7 @@ export interface ProcessContext extends SimContext {
       sent: Packet
     ): boolean
   }
-  readonly gates: { stopped(process: SimProcess, kind: Ending): void }
+  readonly gates: { stopped(process: SimProcess, kind: ExitKind): void }
   readonly replicaWatch: { logged(event: string, facts: object, process: SimProcess): void }
   readonly stepKiller: { table(view: TableView): void } | undefined
   note(what: string, process: SimProcess, detail: number): void
@@ -82,7 +82,7 @@ export class SimProcess<C extends ProcessContext = ProcessContext> {
   readonly #build: () => void
   readonly #random: Prng
   readonly drive: SimDrive
-  readonly processor: SimProcessor
+  readonly cpu: SimCpu
   #tableFile: Buffer | undefined
   /** True also while the process is paused. */
   alive = false
@@ -101,7 +101,7 @@ export class SimProcess<C extends ProcessContext = ProcessContext> {
   readonly gauges = new Map<string, Record<string, number>>()
   #ticks: TickPlan
   replicas: HostedReplica[] = []
-  marks = new LifeMarks()
+  marks = new ProcessObservations()
   /** Number of events so far. */
   turns = 0
   turnFactor = 1
@@ -134,7 +134,7 @@ export class SimProcess<C extends ProcessContext = ProcessContext> {
     this.wallSkewMs = (this.#random.float() * 2 - 1) * 200
     this.drive = new SimDrive(this, this.#random)
     const scheduler = new Prng(world.seed, `processor ${node.id}`)
-    this.processor = new SimProcessor(world.kernel, scheduler, () => this.#runBacklog())
+    this.cpu = new SimCpu(world.kernel, scheduler, () => this.#runBacklog())
     this.#ticks = new TickPlan(world.swarm.tickMs, announceMs)
     this.later = world.swarm.mixed && new Prng(world.seed, `version ${node.id}`).below(2) === 0
   }
@@ -169,8 +169,8 @@ export class SimProcess<C extends ProcessContext = ProcessContext> {
     this.leaving = false
     this.life++
     this.bootId = this.#random.id48()
-    this.marks = new LifeMarks()
-    this.processor.restarted()
+    this.marks = new ProcessObservations()
+    this.cpu.restarted()
     this.#ticks = new TickPlan(this.world.swarm.tickMs, announceMs)
     const keeper = createTableKeeper({
       work: this.world.tables,
@@ -194,7 +194,7 @@ export class SimProcess<C extends ProcessContext = ProcessContext> {
   }
 
   /** Ends the process without a shutdown. The peers notice it according to `kind`. */
-  crash(kind: Ending, keepUnsynced: number): void {
+  crash(kind: ExitKind, keepUnsynced: number): void {
     if (!this.alive) return
     this.world.note(kind, this, keepUnsynced)
     this.alive = false
@@ -214,7 +214,7 @@ export class SimProcess<C extends ProcessContext = ProcessContext> {
   }
 
   /** Ends the process permanently. */
-  retire(kind: Ending): void {
+  retire(kind: ExitKind): void {
     this.retired = true
     this.crash(kind, 0)
   }
@@ -269,7 +269,7 @@ export class SimProcess<C extends ProcessContext = ProcessContext> {
   /** Runs `event` as soon as the process runs. It is dropped if the process dies before. */
   enqueue(event: () => void): void {
     if (!this.alive) return
-    if (this.paused || !this.processor.admits()) this.#backlog.push(event)
+    if (this.paused || !this.cpu.admits()) this.#backlog.push(event)
     else event()
   }
 
@@ -330,10 +330,9 @@ export class SimProcess<C extends ProcessContext = ProcessContext> {
       send: (to, sent) => this.#send(self, to, sent),
       table: () => this.keeper.view(),
       flushIn: delayMs => this.after(delayMs, () => this.wake(self)),
-      processorWait: () => Math.max(this.world.swarm.processorWait, 1 - this.processor.share),
+      cpuWait: () => Math.max(this.world.swarm.cpuWait, 1 - this.cpu.share),
       windowBytes: to => this.windowBytes(to),
-      lagMs: peer =>
-        Math.max(this.processor.lagMs(), this.world.network.homeOf(peer)?.processor.lagMs() ?? 0)
+      lagMs: peer => Math.max(this.cpu.lagMs(), this.world.network.homeOf(peer)?.cpu.lagMs() ?? 0)
     }
   }
 

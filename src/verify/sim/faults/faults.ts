@@ -146,9 +146,9 @@ export class Fault {
       return
     }
     const starved = pick(this.#random, [[node], this.#world.nodes])
-    for (const { processor } of starved) processor.share = 0.1
+    for (const { cpu } of starved) cpu.share = 0.1
     this.#after(forMs, () => {
-      for (const { processor } of starved) processor.share = 1
+      for (const { cpu } of starved) cpu.share = 1
     })
   }
 

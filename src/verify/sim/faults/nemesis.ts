@@ -79,7 +79,7 @@ export class Nemesis {
     for (const node of nodes) {
       node.drive.factor = 1
       node.turnFactor = 1
-      node.processor.share = 1
+      node.cpu.share = 1
       node.drive.fails = undefined
       node.drive.free()
       node.resume()

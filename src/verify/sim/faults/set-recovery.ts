@@ -13,7 +13,7 @@ export function recoverSet(world: World, setId: string, survivorNodeId: string):
     if (set === undefined) return
     const { sets, runs, pins } = view.table!
     for (const { match, value } of pins.filter(pin => pin.setId === setId)) {
-      if (match !== 'prefix') changes.order({ type: 'unpin', match, value }, () => {})
+      if (match !== 'prefix') changes.changeRouting({ type: 'unpin', match, value }, () => {})
     }
     if (set.state !== 'lost') {
       changes.changeSet({ ...change, step: 'lose' }, () => {})

@@ -5,7 +5,7 @@ import { Arbiter } from '@ringset/core/roles/arbiter'
 import { Router } from '@ringset/core/roles/router'
 import type { SimProcess } from '../cluster/sim-process.ts'
 import { simTenant, simVersion } from '../cluster/sim-roles.ts'
-import type { Mark } from '../marks.ts'
+import type { CoveragePoint } from '../coverage-points.ts'
 import { pick } from '../swarm.ts'
 import { arbiterGroup, slotCount } from '../topology.ts'
 import type { World } from '../world.ts'
@@ -46,20 +46,24 @@ function pinSlot(world: World, random: Prng): void {
   atArbiter(world, ({ changes }) => {
     const none = (): void => {}
     if (ofTenant && choice < 3) {
-      changes.order({ type: 'pin', match: 'tenant', value: simTenant.id, setId }, refusal => {
-        if (refusal === undefined) world.marks.hit('tenant pinned')
-      })
+      changes.changeRouting(
+        { type: 'pin', match: 'tenant', value: simTenant.id, setId },
+        refusal => {
+          if (refusal === undefined) world.marks.hit('tenant pinned')
+        }
+      )
     } else if (ofTenant) {
-      changes.order({ type: 'unpin', match: 'tenant', value: simTenant.id }, none)
+      changes.changeRouting({ type: 'unpin', match: 'tenant', value: simTenant.id }, none)
     } else if (choice < 3) {
-      changes.order({ type: 'pin', match: 'uid', value: uid, setId }, refusal => {
+      changes.changeRouting({ type: 'pin', match: 'uid', value: uid, setId }, refusal => {
         if (refusal === undefined) world.marks.hit('slot pinned')
       })
-    } else if (choice === 3) changes.order({ type: 'unpin', match: 'uid', value: uid }, none)
+    } else if (choice === 3)
+      changes.changeRouting({ type: 'unpin', match: 'uid', value: uid }, none)
     else if (choice === 4) {
       const rule = { version: simVersion, percent, uids: [uid], prefixes: [] }
-      changes.order({ type: 'grey', rule }, none)
-    } else changes.order({ type: 'ungrey', version: '' }, none)
+      changes.changeRouting({ type: 'setCanary', rule }, none)
+    } else changes.changeRouting({ type: 'removeCanary', version: '' }, none)
   })
 }
 
@@ -77,7 +81,7 @@ export function changeSets(world: World, random: Prng): void {
   const change = { setId: spare, epoch: 0, zone: 'default', weight: 100, routers }
   atArbiter(world, (arbiter, view) => {
     const { changes } = arbiter
-    const step = (name: 'add' | 'drain' | 'remove', mark?: Mark): void =>
+    const step = (name: 'add' | 'drain' | 'remove', mark?: CoveragePoint): void =>
       changes.changeSet({ ...change, step: name }, refusal => {
         if (refusal === undefined && mark !== undefined) world.marks.hit(mark)
       })

@@ -1,6 +1,6 @@
 import type { Prng } from '@ringset/core/base/prng.ts'
-import type { TenantOrder } from '@ringset/core/roles/arbiter'
-import type { Mark } from '../marks.ts'
+import type { TenantCommand } from '@ringset/core/roles/arbiter'
+import type { CoveragePoint } from '../coverage-points.ts'
 import { pick } from '../swarm.ts'
 import { simRooms } from '../users/room-listener.ts'
 import { simSequences } from '../users/sim-backend.ts'
@@ -30,22 +30,25 @@ export function changeTenants(world: World, random: Prng): void {
   atArbiter(world, ({ changes }, view) => {
     const { table } = view
     if (table === undefined) return
-    const order = (given: TenantOrder, mark: Mark): void =>
-      changes.order(given, refusal => {
+    const request = (given: TenantCommand, mark: CoveragePoint): void =>
+      changes.changeRouting(given, refusal => {
         if (refusal === undefined) world.marks.hit(mark)
       })
     const split = table.splits?.[Math.floor(at * table.splits.length)]
     const tenant = table.tenants.find(other => other.prefix === split?.prefix)
     if (split === undefined || choice < 2) {
-      order(
+      request(
         { type: 'addTenant', id: `t${Buffer.from(prefix).toString('hex')}`, prefix },
         'tenant added'
       )
       if (choice !== 0) world.kernel.schedule(followUpMs, () => moveAway(world, names, prefix))
     } else if (tenant !== undefined && choice === 2) {
-      order({ type: 'removeTenant', id: tenant.id }, 'tenant removed')
+      request({ type: 'removeTenant', id: tenant.id }, 'tenant removed')
     } else if (tenant !== undefined && choice === 3) {
-      order({ type: 'placeTenant', tenant: tenant.id, sets: [setId], isExclusive }, 'tenant placed')
+      request(
+        { type: 'placeTenant', tenant: tenant.id, sets: [setId], isExclusive },
+        'tenant placed'
+      )
     } else {
       const placed = table.placements?.find(placement => placement.tenant === tenant?.id)
       for (const name of moved.filter(name => name.startsWith(split.prefix))) {

@@ -12,8 +12,8 @@ import {
 } from '@ringset/core/protocol/packets/group-layouts.ts'
 import type {
   Cursor,
+  LogPosition,
   Message,
-  Position,
   ReadState
 } from '@ringset/core/protocol/packets/layouts.ts'
 import {
@@ -92,7 +92,7 @@ export class GroupDevice implements ClientEnd {
   #sends = 0
   // On its disk:
   readonly #cursors = new Map<string, number>()
-  #position: Position | undefined
+  #position: LogPosition | undefined
   #connSeq = 0
   /** By group: a few recent messages to which it replies. All devices prefer the same ones. */
   readonly #roots = new Map<string, number[]>()

@@ -40,7 +40,7 @@ interface ReplicaMarks {
 }
 
 /** Observations of a process since its start. */
-export class LifeMarks {
+export class ProcessObservations {
   readonly replicas = new Map<string, ReplicaMarks>()
   epoch = 0
   ticks = 0
@@ -126,7 +126,7 @@ export class Invariants {
   }
 
   /** Term, commit index and applied index of a running process never decrease. */
-  status(group: string, replica: string, life: LifeMarks, status: RaftStatus): void {
+  status(group: string, replica: string, life: ProcessObservations, status: RaftStatus): void {
     const marks = life.of(group)
     const { term, commit, applied, lastIndex } = status
     // After a fork, a replica may discard an idle branch. `TimeTravel` checks what it has lost.
@@ -215,7 +215,7 @@ export class Invariants {
    * I-6: one epoch has one content, and the epoch of a process never decreases. A pinned slot must
    * not move elsewhere.
    */
-  table(process: string, life: LifeMarks, view: TableView): void {
+  table(process: string, life: ProcessObservations, view: TableView): void {
     const { epoch, contentHash } = view
     if (epoch <= life.epoch) {
       throw new SimFailure('epochs', `${process} adopts epoch ${epoch} after ${life.epoch}`)

@@ -2,13 +2,13 @@ import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
 import {
   decodeMembership,
   entryKinds,
-  type GroupStore,
   type LogEntry,
   type Membership,
   type MembershipTarget,
   type RaftStatus,
   type ReplicaApi,
-  type ReplicaId
+  type ReplicaId,
+  type ReplicaStore
 } from '@ringset/core/raft'
 import type { MemoryDisk } from '@ringset/server/storage'
 import type { ClusterContext } from '../cluster/sim-process.ts'
@@ -69,7 +69,7 @@ export class MemberWatch {
    * Entries are about to be written, before other replicas get them. A change is checked at the
    * replica that proposed it, because it is visible there first.
    */
-  written(entries: readonly LogEntry[], store: GroupStore, api: ReplicaApi, site: Site): void {
+  written(entries: readonly LogEntry[], store: ReplicaStore, api: ReplicaApi, site: Site): void {
     for (const entry of entries) {
       if (entry.kind !== entryKinds.config) continue
       const { proposed } = this.#of(site.group)
@@ -241,7 +241,7 @@ export function isMember({ voters, outgoing, learners }: Membership, id: Replica
   return voters.includes(id) || outgoing.includes(id) || learners.includes(id)
 }
 
-function unapplied(store: GroupStore, { applied }: RaftStatus): LogEntry[] {
+function unapplied(store: ReplicaStore, { applied }: RaftStatus): LogEntry[] {
   return store.entries(applied + 1, store.lastIndex() + 1, Number.MAX_SAFE_INTEGER)
 }
 

@@ -1,6 +1,6 @@
 import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
 import { crc32 } from '@ringset/core/base/crc32.ts'
-import type { GroupStore, RaftMessage, ReplicaApi, ReplicaId } from '@ringset/core/raft'
+import type { RaftMessage, ReplicaApi, ReplicaId, ReplicaStore } from '@ringset/core/raft'
 import type { ClusterContext, SimProcess } from '../cluster/sim-process.ts'
 import type { Site } from '../tampering.ts'
 import { SimFailure } from './invariants.ts'
@@ -14,7 +14,7 @@ interface ReplicaContext extends ClusterContext {
 
 type SnapshotAnswer = Extract<RaftMessage, { type: 'snapshotAnswer' }>
 
-interface GroupFacts {
+interface RaftGroupFacts {
   electedTerm: number
   /** The replica that was asked to lead. */
   successor: ReplicaId
@@ -26,7 +26,7 @@ const dataLosses = ['wipe', 'newDisk', 'oldDisk', 'logDamage']
 /** Observes all replicas: checks invariants of their logs and disks, and counts rare situations. */
 export class ReplicaWatch {
   readonly #world: ReplicaContext
-  readonly #groups = new Map<string, GroupFacts>()
+  readonly #groups = new Map<string, RaftGroupFacts>()
   /** Replica → last index on its disk before the disk lost data. */
   readonly #lost = new Map<string, number>()
   /** Processes that are receiving a snapshot. */
@@ -44,7 +44,7 @@ export class ReplicaWatch {
     this.#world = world
   }
 
-  #factsOf(group: string): GroupFacts {
+  #factsOf(group: string): RaftGroupFacts {
     return getOrInsert(this.#groups, group, () => ({ electedTerm: 0, successor: 0 }))
   }
 
@@ -135,7 +135,7 @@ export class ReplicaWatch {
    * Observes the writes of a store, which exists for one life of a replica.
    * @param api of the replica, once it exists.
    */
-  store(store: GroupStore, site: Site, api: () => ReplicaApi): void {
+  store(store: ReplicaStore, site: Site, api: () => ReplicaApi): void {
     const { marks, memberWatch } = this.#world
     const write = store.write.bind(store)
     const openSnapshot = store.openSnapshot.bind(store)

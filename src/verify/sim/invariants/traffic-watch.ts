@@ -2,7 +2,7 @@ import { errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
 import { type EndpointId, routerEndpoint } from '@ringset/core/protocol/endpoint.ts'
 import type { ReadState, Route } from '@ringset/core/protocol/packets/layouts.ts'
 import { noSlot, type Packet } from '@ringset/core/protocol/packets/packet.ts'
-import { parseSession, positionOf } from '@ringset/core/protocol/session.ts'
+import { memberIndexOf, parseSession } from '@ringset/core/protocol/session.ts'
 import type { ReplicaApi, StateMachine } from '@ringset/core/raft'
 import { PairParticipant } from '@ringset/core/roles/router/state/participants/pair-participant.ts'
 import { readStateOf } from '@ringset/core/roles/router/state/participants/participant.ts'
@@ -70,18 +70,18 @@ export class TrafficWatch {
   /** A session as the leader of its member's set has it; undefined: there is no leader. */
   readStateOf(session: string, uid: string): ReadState | undefined {
     const row = this.#rowOf(session, uid)
-    return row && readStateOf(new PairParticipant(row, positionOf(session, uid)))
+    return row && readStateOf(new PairParticipant(row, memberIndexOf(session, uid)))
   }
 
   /** Whether the receipts of the other member are shown to the user. */
   showsReceipts(session: string, uid: string): boolean {
     const row = this.#rowOf(session, uid)
-    return row !== undefined && isContact(row, positionOf(session, uid))
+    return row !== undefined && isContact(row, memberIndexOf(session, uid))
   }
 
   /** The newest message that the user has sent in a session, according to the user's set. */
   newestOf(session: string, uid: string): number {
-    return this.#rowOf(session, uid)?.state.members[positionOf(session, uid)]?.newest ?? 0
+    return this.#rowOf(session, uid)?.state.members[memberIndexOf(session, uid)]?.newest ?? 0
   }
 
   /** What the set of a user has applied; undefined while no leader owns the user's slot. */
@@ -97,7 +97,7 @@ export class TrafficWatch {
     const latest = new Map<string, number>()
     for (const session of sessions) {
       const row = this.#rowOf(session, uid)!
-      if ((row.localMembers & (1 << positionOf(session, uid))) !== 0)
+      if ((row.localMembers & (1 << memberIndexOf(session, uid))) !== 0)
         latest.set(session, row.latest)
     }
     return { slotEpoch: ownership.slotEpoch(rows, slot), latest }

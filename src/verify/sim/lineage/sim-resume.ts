@@ -7,10 +7,10 @@ import { Arbiter } from '@ringset/core/roles/arbiter'
 import { Router } from '@ringset/core/roles/router'
 import { SessionComparison } from '@ringset/operations/recovery/dropped-messages.ts'
 import {
-  arbiterOrderOf,
-  type GroupPlan,
+  arbiterCommandOf,
   planResume,
-  resumeOrderOf
+  type ResumePlan,
+  resumeCommandOf
 } from '@ringset/operations/recovery/resume-plan.ts'
 import { replicaStatus } from '@ringset/server/node/control/node-report.ts'
 import type { NodeHistories } from '@ringset/server/services/control/histories.ts'
@@ -48,7 +48,7 @@ export function reportsOf({ nodes }: World): NodeHistories[] {
 }
 
 /** The plan of `ringset recover`. Each decision that it needs is made at random. */
-export function decidedPlan(world: World, random: Prng): GroupPlan[] {
+export function decidedPlan(world: World, random: Prng): ResumePlan[] {
   const reports = reportsOf(world)
   const table = newestView(world).table!
   const plans = planResume(reports, table)
@@ -62,11 +62,11 @@ export function decidedPlan(world: World, random: Prng): GroupPlan[] {
 }
 
 /** Refounds the arbiters. `promoteArbiters` completes that. */
-export function resumeArbiters(world: World, plan: GroupPlan): void {
+export function resumeArbiters(world: World, plan: ResumePlan): void {
   const node = world.node(plan.chosen!.node.nodeId)
   const { endpoint } = node.replicas.find(({ group }) => group === arbiterGroup)!
-  const order = arbiterOrderOf(plan, newestView(world).table!)
-  node.role(endpoint, role => (role as Arbiter).recover(order, () => {}))
+  const request = arbiterCommandOf(plan, newestView(world).table!)
+  node.role(endpoint, role => (role as Arbiter).recover(request, () => {}))
   world.marks.hit('arbiters resumed')
 }
 
@@ -88,9 +88,9 @@ export function promoteArbiters(world: World): boolean {
  * @returns for each session whose home is resumed, the messages that must keep their msgids: those
  * of the chosen history, and those of other sets that the operator's export omits.
  */
-export function resumeSets(world: World, plans: readonly GroupPlan[]): Map<string, string[]> {
+export function resumeSets(world: World, plans: readonly ResumePlan[]): Map<string, string[]> {
   const view = newestView(world)
-  atArbiter(world, ({ changes }) => changes.resume(resumeOrderOf(plans, view.table!), () => {}))
+  atArbiter(world, ({ changes }) => changes.resume(resumeCommandOf(plans, view.table!), () => {}))
   const chosenOf = (set: string) => plans.find(({ group }) => group.set === set)?.chosen
   const sources = inRepairOrder(view.table!, set => chosenOf(set) !== undefined).map(set => {
     const chosen = chosenOf(set)

@@ -3,8 +3,8 @@ import { Prng } from '@ringset/core/base/prng.ts'
 import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
 import { isProduction } from '@ringset/core/protocol/table/lineage.ts'
 import {
-  type StoppedGroup,
-  stoppedGroups,
+  type StoppedRaftGroup,
+  stoppedRaftGroups,
   stoppedText
 } from '@ringset/server/services/control/histories.ts'
 import type { SimProcess } from '../cluster/sim-process.ts'
@@ -305,7 +305,7 @@ export class TimeTravel implements Rollback {
   }
 
   /** @param held the messages that replicas had before their histories met. */
-  #checkStopped(stopped: readonly StoppedGroup[], held: ReadonlySet<string>): void {
+  #checkStopped(stopped: readonly StoppedRaftGroup[], held: ReadonlySet<string>): void {
     const world = this.#world
     const view = newestView(world)
     const present = this.#messagesAt(world.nodes)
@@ -331,7 +331,7 @@ export class TimeTravel implements Rollback {
   #resume(): void {
     const world = this.#world
     const kept = new Map<string, string[]>()
-    for (let left = plansMax; left > 0 && this.#stoppedGroups().length > 0; left--) {
+    for (let left = plansMax; left > 0 && this.#stoppedRaftGroups().length > 0; left--) {
       const plans = decidedPlan(world, this.#random)
       if (plans[0]!.group.set === '') {
         resumeArbiters(world, plans[0]!)
@@ -372,15 +372,15 @@ export class TimeTravel implements Rollback {
   }
 
   #mustServe(when: string): void {
-    const [stopped] = this.#stoppedGroups()
+    const [stopped] = this.#stoppedRaftGroups()
     if (stopped !== undefined) throw new SimFailure('fence', `${when}, ${stoppedText(stopped)}`)
   }
 
   /** Waits until each group has a leader or has stopped. @returns the stopped ones. */
-  #settle(): StoppedGroup[] {
+  #settle(): StoppedRaftGroup[] {
     const world = this.#world
     const undecided = (): string | undefined => {
-      const stopped = this.#stoppedGroups().map(({ set }) => set || arbiterGroup)
+      const stopped = this.#stoppedRaftGroups().map(({ set }) => set || arbiterGroup)
       const group = this.#groups().find(
         id => !stopped.includes(id) && world.leadersOf(id).length !== 1
       )
@@ -389,7 +389,7 @@ export class TimeTravel implements Rollback {
     this.#until('liveness', undecided)
     world.kernel.runUntil(world.kernel.nowMs() + contactMs)
     this.#until('liveness', undecided)
-    return this.#stoppedGroups()
+    return this.#stoppedRaftGroups()
   }
 
   /** Waits until the cluster is idle, and compares all replicas and all copies. */
@@ -416,8 +416,8 @@ export class TimeTravel implements Rollback {
     return [arbiterGroup, ...(newestView(this.#world).table?.sets ?? []).map(({ id }) => id)]
   }
 
-  #stoppedGroups(): StoppedGroup[] {
-    return stoppedGroups(reportsOf(this.#world), newestView(this.#world).table)
+  #stoppedRaftGroups(): StoppedRaftGroup[] {
+    return stoppedRaftGroups(reportsOf(this.#world), newestView(this.#world).table)
   }
 
   /** The messages that the routers of these nodes have applied, each with its place. */

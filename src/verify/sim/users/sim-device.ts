@@ -4,7 +4,7 @@ import { Prng } from '@ringset/core/base/prng.ts'
 import type { DeviceClass } from '@ringset/core/protocol/device-class.ts'
 import { isBreak, isMissedRange, isNext } from '@ringset/core/protocol/eras.ts'
 import { firstKeyId } from '@ringset/core/protocol/message-key.ts'
-import type { Cursor, Message, Position } from '@ringset/core/protocol/packets/layouts.ts'
+import type { Cursor, LogPosition, Message } from '@ringset/core/protocol/packets/layouts.ts'
 import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
 import { expiryIn } from '@ringset/core/protocol/packets/retention-kinds.ts'
 import { ClientCore } from '@ringset/sdk/client/client-core.ts'
@@ -32,7 +32,7 @@ import { bodyOf } from '../message-body.ts'
 import { exponential, pick } from '../swarm.ts'
 import { DeviceReads } from './device-reads.ts'
 import { HeartbeatCheck } from './heartbeat-check.ts'
-import { LateRepeats } from './late-repeats.ts'
+import { LateRetries } from './late-retries.ts'
 import type { PresenceContext } from './presence-follower.ts'
 import { PresenceFollower } from './presence-follower.ts'
 import type { ReaderContext } from './read-follower.ts'
@@ -82,7 +82,7 @@ export class SimDevice implements ClientEnd {
   readsEveryMs = 0
   #core: ClientCore | undefined
   #link: ClientLink | undefined
-  readonly #repeats: LateRepeats
+  readonly #repeats: LateRetries
   readonly #reads: DeviceReads
   readonly reader: ReadFollower
   readonly presence: PresenceFollower
@@ -95,7 +95,7 @@ export class SimDevice implements ClientEnd {
   #life = 0
   // Cursors on its disk.
   #cursors = new Map<string, number>()
-  #position: Position | undefined
+  #position: LogPosition | undefined
   #idCeiling = 1
   #connSeq = 0
   readonly #sessions: readonly string[]
@@ -126,7 +126,7 @@ export class SimDevice implements ClientEnd {
     this.#sessions = sessions
     this.#random = new Prng(world.seed, `device ${this.name}`)
     this.#inboxOptions = inboxOptionsOf(world, this.name)
-    this.#repeats = new LateRepeats(world)
+    this.#repeats = new LateRetries(world)
     this.#reads = new DeviceReads(world, this.uid, this.name, sessions)
     this.reader = new ReadFollower(world, this.name, this.uid)
     this.presence = new PresenceFollower(world, this.name, this.uid, who.class !== 'desktop')

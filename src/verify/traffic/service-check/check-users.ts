@@ -18,7 +18,7 @@ import type {
 import { MeteredClient } from '@ringset/sdk/client/node/metered-client.ts'
 import { createWebClient } from '@ringset/sdk/client/node/web-client.ts'
 import { MemoryStore } from '@ringset/sdk/client/store/store.ts'
-import { closeAll, lastingToken } from '../driver.ts'
+import { closeAll, longLivedToken } from '../driver.ts'
 import { SentMessages } from './sent-messages.ts'
 
 /** A device of a user in the check. */
@@ -220,7 +220,7 @@ export class CheckUsers {
 
   #lastingOptions(uid: string): ClientOptions {
     const { addresses, secret } = this.#options
-    const token = lastingToken(secret, uid)
+    const token = longLivedToken(secret, uid)
     // Steps end these clients on purpose, which must not appear as a warning of the drill.
     return { uid: this.noted(uid), token, addresses, class: 'mobile', log: silentLog }
   }

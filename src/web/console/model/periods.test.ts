@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { type Figure, figureOf, type Period, weeksOf } from './periods.ts'
+import { type Metric, metricOf, type Period, weeksOf } from './periods.ts'
 
 it('combines days to weeks from Monday on, each figure by its meaning', () => {
   // From a Saturday to a Tuesday. The second week has no figures.
@@ -9,7 +9,7 @@ it('combines days to weeks from Monday on, each figure by its meaning', () => {
     return { date: `2027-03-${13 + i}`, ...counts, fileBytes: value }
   })
   const weeks = weeksOf(days as unknown as Period)
-  const line = (figure: Figure) => weeks.map(week => figureOf(week, figure))
+  const line = (figure: Metric) => weeks.map(week => metricOf(week, figure))
   expect(weeks.map(([first]) => first!.date)).toEqual(['2027-03-15', '2027-03-22', '2027-03-29'])
   expect(line('messages')).toEqual([105, null, 7])
   expect(line('dailyActiveUsers')).toEqual([15, null, 4])

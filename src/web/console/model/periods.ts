@@ -1,7 +1,7 @@
 import type { Statistics } from '@ringset/operations/console/api/console-api.ts'
 
 type Day = Statistics['days'][number]
-export type Figure = Exclude<keyof Day, 'date' | 'isPartial'>
+export type Metric = Exclude<keyof Day, 'date' | 'isPartial'>
 
 /** The days of one point in a chart, ascending. */
 export type Period = readonly Day[]
@@ -16,7 +16,7 @@ export function weeksOf(days: readonly Day[]): Period[] {
 const sum = (values: number[]): number => values.reduce((all, one) => all + one, 0)
 const last = (values: number[]): number => values.at(-1)!
 
-const combine: Record<Figure, (values: number[]) => number> = {
+const combine: Record<Metric, (values: number[]) => number> = {
   dailyActiveUsers: values => Math.round(sum(values) / values.length),
   weeklyActiveUsers: last,
   monthlyActiveUsers: last,
@@ -28,7 +28,7 @@ const combine: Record<Figure, (values: number[]) => number> = {
 }
 
 /** The figure of a whole period; null if none of its days has it. */
-export function figureOf(period: Period, figure: Figure): number | null {
+export function metricOf(period: Period, figure: Metric): number | null {
   const values = period.flatMap(day => day[figure] ?? [])
   return values.length === 0 ? null : combine[figure](values)
 }

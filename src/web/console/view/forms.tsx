@@ -1,6 +1,6 @@
 import { signal } from '@preact/signals'
+import type { Issue } from '@ringset/operations/console/api/actions.ts'
 import type { Issued } from '@ringset/operations/console/api/console-api.ts'
-import type { Issue } from '@ringset/operations/console/api/orders.ts'
 import type { ComponentChildren, JSX, VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import { mayAct, signOut } from '../model/cluster.ts'

@@ -6,7 +6,7 @@ import type {
 import { useState } from 'preact/hooks'
 import { colourOf } from '../model/cluster.ts'
 import { bytes, compact, counted, number } from '../model/format.ts'
-import { type Figure, figureOf, weeksOf } from '../model/periods.ts'
+import { type Metric, metricOf, weeksOf } from '../model/periods.ts'
 import { type Failure, read } from '../model/server.ts'
 import { Chart, type ChartProps } from './chart.tsx'
 import { Badge, Card, FailureNote, Loaded, Table, useRead } from './parts.tsx'
@@ -21,7 +21,7 @@ interface Panel extends Pick<ChartProps, 'format' | 'leastMax' | 'formatExactly'
   readonly title: string
   readonly note: string
   /** The label of each figure that has a line. */
-  readonly lines: Partial<Record<Figure, string>>
+  readonly lines: Partial<Record<Metric, string>>
 }
 
 function panelsOf({ activeUsersError }: Statistics, unit: 'day' | 'week'): Panel[] {
@@ -175,7 +175,7 @@ function Charts({ statistics }: { readonly statistics: Statistics }) {
               series={Object.entries(lines).map(([name, label], i) => ({
                 label,
                 colour: colourOf(`${i + 1}`),
-                values: points.map(point => figureOf(point, name as Figure))
+                values: points.map(point => metricOf(point, name as Metric))
               }))}
             />
           </Card>

@@ -1,10 +1,10 @@
+import type { Issue } from '@ringset/operations/console/api/actions.ts'
 import {
   apiAction,
   type ListedPerson,
   type Person,
   type Reads
 } from '@ringset/operations/console/api/console-api.ts'
-import type { Issue } from '@ringset/operations/console/api/orders.ts'
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
 import { inviteesMax, inviteesOf } from '../../chat/text/invitees.ts'

@@ -1,7 +1,7 @@
 import { getOrInsert } from '#base/collections/lookup.ts'
 import { emptyHash, extendHash, hashValue } from '#base/text-hash.ts'
-import { type GreyMatch, GreyRules } from '../grey-rules.ts'
-import type { GreyRule } from '../table.ts'
+import { type CanaryMatch, CanaryRules } from '../canary-rules.ts'
+import type { CanaryRule } from '../table.ts'
 
 /** The instance properties that the choice depends on. They are the same at all gateways. */
 export interface Candidate {
@@ -24,21 +24,21 @@ export class InstanceChoice<T extends Candidate> {
   readonly usualVersion: string
   /** The instances of each version, the oldest one first. */
   readonly #byVersion = new Map<string, { readonly instance: T; readonly salt: number }[]>()
-  readonly #rules: GreyRules
+  readonly #rules: CanaryRules
 
   /** Groups the instances by version. @param usualVersion the version of at least one of them. */
-  constructor(instances: readonly T[], grey: readonly GreyRule[], usualVersion: string) {
+  constructor(instances: readonly T[], canary: readonly CanaryRule[], usualVersion: string) {
     for (const instance of instances.toSorted(byAge)) {
       const salt = extendHash(emptyHash, `${instance.instanceId}/`)
       getOrInsert(this.#byVersion, instance.version, () => []).push({ instance, salt })
     }
     // A rule for the version of another service must not hide the rules for this one.
-    this.#rules = new GreyRules(grey.filter(({ version }) => this.#byVersion.has(version)))
+    this.#rules = new CanaryRules(canary.filter(({ version }) => this.#byVersion.has(version)))
     this.usualVersion = usualVersion
   }
 
   /** The rule that selects the user for one of these versions. */
-  ruleOf(uid: string): GreyMatch | undefined {
+  ruleOf(uid: string): CanaryMatch | undefined {
     return this.#rules.of(uid)
   }
 

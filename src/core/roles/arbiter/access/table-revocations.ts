@@ -13,7 +13,7 @@ import {
 import type { RoutingTable } from '#protocol/table/table.ts'
 import { decodeRow, encodeRow } from '#raft/replica/row-format.ts'
 import type { Rows } from '#raft/replica/state-machine.ts'
-import type { AccessOrder, Suspension } from './access-orders.ts'
+import type { AccessCommand, Suspension } from './access-commands.ts'
 
 /** JSON-encoded revocation records, and the leader's wall clock when it proposed them. */
 export const loggedRevocations = struct({
@@ -76,11 +76,11 @@ export function keyChanges(
 
 export function signOutChanges(
   table: RoutingTable,
-  order: AccessOrder,
+  request: AccessCommand,
   beforeMs: number
 ): AccessChange[] {
-  if (order.type !== 'signOut') return []
-  const name = table.tenants.find(({ id }) => id === order.tenant)?.prefix ?? ''
+  if (request.type !== 'signOut') return []
+  const name = table.tenants.find(({ id }) => id === request.tenant)?.prefix ?? ''
   return [{ kind: 'cutoff', name, subject: `${beforeMs}`, ...revoked }]
 }
 

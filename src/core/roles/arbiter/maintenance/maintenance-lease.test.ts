@@ -1,10 +1,10 @@
 import { ArbiterNode } from '@ringset/test/support/arbiter-node.ts'
-import { FakeGroup } from '@ringset/test/support/fake-replica.ts'
+import { FakeRaftGroup } from '@ringset/test/support/fake-replica.ts'
 import { expect, it } from 'vitest'
 import { maintenanceLeaseMs } from '#protocol/table/table-rules.ts'
 
 function arbiters() {
-  const group = new FakeGroup()
+  const group = new FakeRaftGroup()
   const [first, second] = [new ArbiterNode(group, 1), new ArbiterNode(group, 2)]
   group.lead(1)
   first.run(100)

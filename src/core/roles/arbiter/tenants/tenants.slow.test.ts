@@ -7,8 +7,8 @@ import type { RoutingTable } from '#protocol/table/table.ts'
 import { decodeTable, encodeTable } from '#protocol/table/table-codec.ts'
 import { tableFault } from '#protocol/table/table-rules.ts'
 import { separateAdditions } from '#protocol/table/tenants/additions.ts'
-import { withMove, withMovesEnded } from '../moves.ts'
-import { type Order, withOrder } from '../orders.ts'
+import { withMove, withMovesFinished } from '../moves.ts'
+import { type RoutingCommand, withRoutingCommand } from '../routing-commands.ts'
 import { judgeSet } from '../sets.ts'
 
 const runs = [
@@ -21,17 +21,17 @@ const first: RoutingTable = {
 }
 
 /** The table after some orders, or the first refusal. */
-function changed(table: RoutingTable, ...orders: Order[]): RoutingTable | string {
-  return orders.reduce<RoutingTable | string>((before, order) => {
+function changed(table: RoutingTable, ...commands: RoutingCommand[]): RoutingTable | string {
+  return commands.reduce<RoutingTable | string>((before, request) => {
     if (typeof before === 'string') return before
-    const next = withOrder(before, order, before.epoch + 1)
+    const next = withRoutingCommand(before, request, before.epoch + 1)
     return typeof next === 'string' ? next : { ...next, epoch: before.epoch + 1 }
   }, table)
 }
 
-const add = (prefix: string): Order => ({ type: 'addTenant', id: `t${prefix}`, prefix })
-const remove = (prefix: string): Order => ({ type: 'removeTenant', id: `t${prefix}` })
-const place = (prefix: string, sets: string[], isExclusive = false): Order => ({
+const add = (prefix: string): RoutingCommand => ({ type: 'addTenant', id: `t${prefix}`, prefix })
+const remove = (prefix: string): RoutingCommand => ({ type: 'removeTenant', id: `t${prefix}` })
+const place = (prefix: string, sets: string[], isExclusive = false): RoutingCommand => ({
   type: 'placeTenant',
   tenant: `t${prefix}`,
   sets,
@@ -48,7 +48,14 @@ describe('the changes of tenants', () => {
     fc.record({ name: prefix, to: setId, ends: fc.boolean() }),
     fc
       .tuple(prefix, setId)
-      .map(([one, to]): Order => ({ type: 'pin', match: 'tenant', value: `t${one}`, setId: to }))
+      .map(
+        ([one, to]): RoutingCommand => ({
+          type: 'pin',
+          match: 'tenant',
+          value: `t${one}`,
+          setId: to
+        })
+      )
   )
   const names = ['a1', 'ab1', 'abc1', 'b1', 'c1', 'z1']
 
@@ -57,7 +64,10 @@ describe('the changes of tenants', () => {
     const epoch = table.epoch + 1
     const next = withMove(table, slot, move.to, epoch)
     if (typeof next === 'string') return next
-    return { ...(move.ends ? withMovesEnded(next, [{ slot, epoch }], true, epoch) : next), epoch }
+    return {
+      ...(move.ends ? withMovesFinished(next, [{ slot, epoch }], true, epoch) : next),
+      epoch
+    }
   }
 
   it('give valid tables, in which a split has changed no owner and no ownership epoch', () => {
@@ -86,7 +96,7 @@ describe('the changes of tenants', () => {
     )
   })
 
-  it.each<[string, Order[]]>([
+  it.each<[string, RoutingCommand[]]>([
     ['overlappingTenant', [add('cd')]],
     ['overlappingTenant', [add('ab'), add('a')]],
     ['overlappingTenant', [add('ab'), remove('ab'), add('a')]],
@@ -98,9 +108,9 @@ describe('the changes of tenants', () => {
       'pinned',
       [add('a'), place('a', ['s3'], true), { type: 'pin', match: 'uid', value: 'zoe', setId: 's3' }]
     ]
-  ])('are refused as %s', (refusal, orders) => {
-    expect(changed(first, ...orders.slice(0, -1))).toBeTypeOf('object')
-    expect(changed(first, ...orders)).toBe(refusal)
+  ])('are refused as %s', (refusal, commands) => {
+    expect(changed(first, ...commands.slice(0, -1))).toBeTypeOf('object')
+    expect(changed(first, ...commands)).toBe(refusal)
   })
 
   it('need slot numbers', () => {

@@ -7,8 +7,8 @@ import type { RoutingTable } from '#protocol/table/table.ts'
  * The sets that an operator resumes together. `slots` return to a set from another one of them,
  * because only its chosen history has their data.
  */
-export const resumeOrder = list(struct({ ...chosenHistory, slots: list(uint()) }))
-export type ResumeOrder = ValueOf<typeof resumeOrder>
+export const resumeCommand = list(struct({ ...chosenHistory, slots: list(uint()) }))
+export type ResumeCommand = ValueOf<typeof resumeCommand>
 
 /**
  * Resumes these sets from the chosen histories. All their slots get a new ownership epoch and a new
@@ -17,10 +17,12 @@ export type ResumeOrder = ValueOf<typeof resumeOrder>
  */
 export function withResumed(
   table: RoutingTable,
-  order: ResumeOrder,
+  request: ResumeCommand,
   epoch: number
 ): RoutingTable | 'unknownSet' | 'lostSet' | 'unknownReplica' | 'malformed' {
-  const fresh = order.filter(({ setId, index }) => index > (resumptionOf(table, setId)?.index ?? 0))
+  const fresh = request.filter(
+    ({ setId, index }) => index > (resumptionOf(table, setId)?.index ?? 0)
+  )
   if (fresh.length === 0) return table
   const resumed = new Set(fresh.map(({ setId }) => setId))
   if (resumed.size < fresh.length) return 'malformed'

@@ -26,10 +26,10 @@ import { Witness } from './fence/witness.ts'
 import { GroupRequests } from './groups/group-requests.ts'
 import { LeftGroups } from './groups/left-groups.ts'
 import { OnlineUsers } from './groups/online-users.ts'
-import { RosterUpkeep } from './groups/roster-upkeep.ts'
+import { RosterMaintenance } from './groups/roster-maintenance.ts'
 import { InitialOwnership } from './initial-ownership.ts'
 import { EventSource } from './journal/event-source.ts'
-import { JournalUpkeep } from './journal/journal-upkeep.ts'
+import { JournalMaintenance } from './journal/journal-maintenance.ts'
 import { type BalanceOptions, LeaderBalancer } from './leader-balancer.ts'
 import { Leases } from './leases.ts'
 import { Notifier } from './notifications/notifier.ts'
@@ -154,7 +154,7 @@ export function createLeaderParts(ports: LeaderPorts) {
     groups,
     online,
     activeUsers,
-    rosters: new RosterUpkeep(shared, groups),
+    rosters: new RosterMaintenance(shared, groups),
     ...indexes,
     reads: new Reads({ ...shared, ...indexes, activeUsers, receipts, storage }),
     // Messages are sent before the notices that refer to them.
@@ -172,7 +172,7 @@ export function createLeaderParts(ports: LeaderPorts) {
     rooms: new RoomHome(shared, tenantQuota),
     notifier,
     events: new EventSource(shared),
-    journalUpkeep: new JournalUpkeep(shared, journalLimits),
+    journalMaintenance: new JournalMaintenance(shared, journalLimits),
     // Ends calls that have timed out before the following parts retry them.
     calls: parts.calls,
     ...createChannels(shared, plans, fencing),

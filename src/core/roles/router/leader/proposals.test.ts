@@ -103,15 +103,15 @@ describe('the commands of a turn', () => {
   })
 
   it.each([
-    { processorWait: 0, entries: [1, 2, 3, 4, 5], flushesIn: [] },
-    { processorWait: 0.1, entries: [1, 2, 3, 4, 5], flushesIn: [] },
-    { processorWait: 0.35, entries: [1, 1, 2, 2, 3], flushesIn: [2, 2] },
-    { processorWait: 0.5, entries: [1, 1, 1, 1, 2], flushesIn: [6] },
-    { processorWait: 1, entries: [1, 1, 1, 1, 2], flushesIn: [6] },
-    { processorWait: 1, voters: [1], entries: [1, 2, 3, 4, 5], flushesIn: [] }
-  ])('wait for more as far as processors are scarce: $processorWait, $voters', expected => {
+    { cpuWait: 0, entries: [1, 2, 3, 4, 5], flushesIn: [] },
+    { cpuWait: 0.1, entries: [1, 2, 3, 4, 5], flushesIn: [] },
+    { cpuWait: 0.35, entries: [1, 1, 2, 2, 3], flushesIn: [2, 2] },
+    { cpuWait: 0.5, entries: [1, 1, 1, 1, 2], flushesIn: [6] },
+    { cpuWait: 1, entries: [1, 1, 1, 1, 2], flushesIn: [6] },
+    { cpuWait: 1, voters: [1], entries: [1, 2, 3, 4, 5], flushesIn: [] }
+  ])('wait for more as far as processors are scarce: $cpuWait, $voters', expected => {
     const { env, proposals, logged, propose } = harness([], 99, [], expected.voters)
-    env.waitShare = expected.processorWait
+    env.waitShare = expected.cpuWait
     const entriesAt = (nowMs: number): number => {
       env.now = nowMs
       propose(1)

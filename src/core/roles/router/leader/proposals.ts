@@ -33,7 +33,7 @@ import type { RowWork } from '../state/rows/row-work.ts'
 /** A timer is not worth its cost for a shorter wait. */
 const shortestWaitMs = 0.5
 /**
- * The value of `processorWait` (the share of time spent waiting for a CPU) from which an entry
+ * The value of `cpuWait` (the share of time spent waiting for a CPU) from which an entry
  * waits the full `gatherMs`.
  */
 const scarceShare = 0.5
@@ -230,7 +230,7 @@ export class Proposals {
     const { env, limits, replica } = this.#options
     const nowMs = env.nowMs()
     if (this.#open.commands.length >= this.#recentPeak(nowMs)) return false
-    const scarcity = Math.min(1, env.processorWait() / scarceShare)
+    const scarcity = Math.min(1, env.cpuWait() / scarceShare)
     const waitMs = this.#proposedAtMs + limits.gatherMs * scarcity ** 2 - nowMs
     if (waitMs < shortestWaitMs || replica.status().membership.voters.length === 1) return false
     if (nowMs >= this.#wakesAtMs) {

@@ -2,7 +2,7 @@ import { route } from '@ringset/test/support/router-entries.ts'
 import { twoSetTable, uidsOf } from '@ringset/test/support/router-table.ts'
 import { RouterWorld } from '@ringset/test/support/router-world.ts'
 import { describe, expect, it } from 'vitest'
-import type { Position } from '#protocol/packets/layouts.ts'
+import type { LogPosition } from '#protocol/packets/layouts.ts'
 import type { Packet } from '#protocol/packets/packet.ts'
 import { p2pSession, parseSession } from '#protocol/session.ts'
 import { compileTable } from '#protocol/table/compile-table.ts'
@@ -32,7 +32,7 @@ describe('a moving slot', () => {
     const [ann] = uidsOf(before, 's1', 1) as [string]
     const world = new RouterWorld(before, ['s1', 's2'])
     let connSeq = 0
-    const connect = (to: string, highWaterMark?: Position) => {
+    const connect = (to: string, highWaterMark?: LogPosition) => {
       const request = { uid: ann, route: route({ connSeq: ++connSeq }), issuedAtMs: 2 ** 48 }
       const answer = world.ask(to, 'REGISTER', { ...request, highWaterMark }, world.routedBy(ann))
       return (answer as Packet<'REGISTER_OK'>).payload

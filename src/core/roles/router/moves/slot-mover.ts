@@ -11,7 +11,8 @@
  * 2. The old set *seals* the slot, which freezes its data (`SlotSource`).
  * 3. The new set copies the rest, and reports `imported` to the arbiters (`ArbiterReports`).
  * 4. The arbiters change the owner in the table. The new set logs `take`, the old one `leave`.
- * 5. The new set fetches messages that it missed, and the old set deletes its rows (`EndedMoves`).
+ * 5. The new set fetches messages that it missed, and the old set deletes its rows
+ * (`FinishedMoves`).
  *
  * This file is the reconciliation loop on both sides: it compares the table with each slot's state
  * in the set's log (`Ownership`), and starts whichever step is due.
@@ -35,7 +36,7 @@ import type { GapPuller } from '../leader/channels/gap-puller.ts'
 import type { CommandOf } from '../state/commands.ts'
 import { ArbiterReports } from './arbiter-reports.ts'
 import { BackgroundWork } from './background-work.ts'
-import { EndedMoves } from './batches/ended-moves.ts'
+import { FinishedMoves } from './batches/finished-moves.ts'
 import { IncomingBatches } from './batches/incoming-batches.ts'
 import { batchRead } from './batches/slot-batch.ts'
 import { EmptySetDetector } from './empty-set-detector.ts'
@@ -73,7 +74,7 @@ export class SlotMover {
   readonly #puller: GapPuller
   readonly #reports: ArbiterReports
   #incoming: IncomingBatches
-  #ended: EndedMoves
+  #ended: FinishedMoves
   #emptySet: EmptySetDetector
   /** Slots whose final step (`take`, `leave` …) is proposed but not yet applied. */
   readonly #stepping = new Set<number>()
@@ -97,7 +98,7 @@ export class SlotMover {
     const { env, calls } = ports.parts
     this.#reports = new ArbiterReports(env, arbiters, () => calls.nextSequence())
     this.#incoming = new IncomingBatches(this.#ports, ports.arbiterReachable)
-    this.#ended = new EndedMoves(this.#ports, puller)
+    this.#ended = new FinishedMoves(this.#ports, puller)
     this.#emptySet = this.#newDetector()
   }
 
@@ -123,7 +124,7 @@ export class SlotMover {
   /** Restarts cleaning and settling, because a split changes which slot a session belongs to. */
   onSplit(): void {
     this.#ended.stop()
-    this.#ended = new EndedMoves(this.#ports, this.#puller)
+    this.#ended = new FinishedMoves(this.#ports, this.#puller)
     this.#comparesAtMs = 0
   }
 

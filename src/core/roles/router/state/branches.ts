@@ -1,8 +1,8 @@
 import { id48, list, struct, uint, type ValueOf } from '#base/fields.ts'
-import type { LogMark, Position } from '#protocol/packets/layouts.ts'
+import type { LogMark, LogPosition } from '#protocol/packets/layouts.ts'
 import { branchesKept } from '#raft/lineage/lineage.ts'
 import { type Row, type RowCatalog, storedAs } from './rows/row-kind.ts'
-import { GroupTable, type RowReader, SlotTable } from './rows/row-table.ts'
+import { type RowReader, SetWideTable, SlotTable } from './rows/row-table.ts'
 
 /** A slot remembers this many of its former sets, and this many branches of each. */
 const formerKept = { logs: 3, branches: 16 }
@@ -20,7 +20,7 @@ interface BranchesRow extends Row {
  * Devices, witnesses and events name an entry by its branch and its index. Unlike the lineage that
  * replicas compare, this list also covers the entries that were written before version 3.0.0.
  */
-export class Branches extends GroupTable<BranchesRow> {
+export class Branches extends SetWideTable<BranchesRow> {
   constructor(catalog: RowCatalog) {
     super(catalog, {
       name: 'branches',
@@ -149,7 +149,7 @@ export class FormerLogs extends SlotTable<FormerLogsRow> {
   }
 
   /** Whether a former set of the slot has different entries at the mark's position. */
-  refutes(rows: RowReader, slot: number, { slotEpoch, branch, index }: Position): boolean {
+  refutes(rows: RowReader, slot: number, { slotEpoch, branch, index }: LogPosition): boolean {
     const { logs } = this.ofSlot(rows, slot, `${slot}`)
     const log = logs.find(one => one.slotEpoch === slotEpoch)
     if (log === undefined) return false

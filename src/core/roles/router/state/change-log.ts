@@ -5,7 +5,7 @@ import { hardLimits } from '#protocol/packets/layouts.ts'
 import { escapeUid } from '#protocol/session.ts'
 import type { Rows } from '#raft/replica/state-machine.ts'
 import { type Row, type RowCache, type RowCatalog, storedAs } from './rows/row-kind.ts'
-import { GroupTable, noRows, type RowReader } from './rows/row-table.ts'
+import { noRows, type RowReader, SetWideTable } from './rows/row-table.ts'
 
 /** The size of a block and the number of kept changes are both part of the storage format. */
 export const changesPerBlock = 64
@@ -41,8 +41,8 @@ interface BlockRow extends Row {
  * a ring of blocks, so one row covers many messages and no row is deleted.
  */
 export class ChangeLog implements RowCache {
-  readonly #count: GroupTable<CountRow>
-  readonly #blocks: GroupTable<BlockRow>
+  readonly #count: SetWideTable<CountRow>
+  readonly #blocks: SetWideTable<BlockRow>
   /** The changes of the entry that is being applied, by session. */
   readonly #adding = new SmallMap<string, SessionChange>()
 
@@ -50,13 +50,13 @@ export class ChangeLog implements RowCache {
     // This cache is added before its tables, so that they are flushed after `flush` has changed
     // them.
     catalog.addCache(this)
-    this.#count = new GroupTable<CountRow>(catalog, {
+    this.#count = new SetWideTable<CountRow>(catalog, {
       name: 'change-count',
       version: 1,
       blank: key => ({ key, dirty: false, count: 0 }),
       ...storedAs(struct({ count: uint() }))
     })
-    this.#blocks = new GroupTable<BlockRow>(catalog, {
+    this.#blocks = new SetWideTable<BlockRow>(catalog, {
       name: 'change-block',
       version: 1,
       extraBytes: row => 90 * row.changes.length + row.textBytes,

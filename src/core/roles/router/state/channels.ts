@@ -7,7 +7,7 @@ import { decodeRow, encodeRow, rowContent } from '#raft/replica/row-format.ts'
 import type { Rows } from '#raft/replica/state-machine.ts'
 import { groupPrefix } from './rows/row-keys.ts'
 import { type Row, type RowCache, type RowCatalog, storedAs } from './rows/row-kind.ts'
-import { GroupTable, type RowReader } from './rows/row-table.ts'
+import { type RowReader, SetWideTable } from './rows/row-table.ts'
 
 /**
  * The sending side of a channel. Positions count 1, 2, 3 …; an item refers to a message, which
@@ -53,17 +53,17 @@ const blockRows = {
  * blocks are deleted from the front.
  */
 export class Channels implements RowCache {
-  readonly #outboxes: GroupTable<OutboxRow>
-  readonly #inboxes: GroupTable<InboxRow>
+  readonly #outboxes: SetWideTable<OutboxRow>
+  readonly #inboxes: SetWideTable<InboxRow>
   /** Source set → the `channelEpoch` to which the position in its inbox belongs. */
-  readonly #inboxEpochs: GroupTable<Row & { epoch: number }>
-  readonly #targets: GroupTable<NamesRow>
+  readonly #inboxEpochs: SetWideTable<Row & { epoch: number }>
+  readonly #targets: SetWideTable<NamesRow>
   /** Items that the current entry adds, per target set. */
   readonly #adding = new SmallMap<string, { targetSet: string; items: OutboxItem[] }>()
 
   constructor(catalog: RowCatalog) {
     catalog.addGroupRows(blockRows, this)
-    this.#outboxes = new GroupTable<OutboxRow>(catalog, {
+    this.#outboxes = new SetWideTable<OutboxRow>(catalog, {
       name: 'outbox',
       version: 1,
       blank: key => ({
@@ -76,19 +76,19 @@ export class Channels implements RowCache {
       }),
       ...storedAs(struct({ last: uint(), acked: uint(), firstBlock: uint() }))
     })
-    this.#inboxes = new GroupTable<InboxRow>(catalog, {
+    this.#inboxes = new SetWideTable<InboxRow>(catalog, {
       name: 'inbox',
       version: 1,
       blank: key => ({ key, dirty: false, applied: 0 }),
       ...storedAs(struct({ applied: uint() }))
     })
-    this.#inboxEpochs = new GroupTable<Row & { epoch: number }>(catalog, {
+    this.#inboxEpochs = new SetWideTable<Row & { epoch: number }>(catalog, {
       name: 'inbox-epoch',
       version: 1,
       blank: key => ({ key, dirty: false, epoch: 0 }),
       ...storedAs(struct({ epoch: uint() }))
     })
-    this.#targets = new GroupTable<NamesRow>(catalog, {
+    this.#targets = new SetWideTable<NamesRow>(catalog, {
       name: 'targets',
       version: 1,
       blank: key => ({ key, dirty: false, names: [] }),

@@ -17,8 +17,8 @@ import { dropCommands } from './fence/drop-commands.ts'
 import { fenceCommands } from './fence/fence-commands.ts'
 import { legacyMergeCommands } from './fence/legacy-merge.ts'
 import { resumeCommands } from './fence/resume-commands.ts'
+import { deadLetterCommands } from './journal/dead-letter-commands.ts'
 import { journalCommands } from './journal/journal-commands.ts'
-import { setAsideCommands } from './journal/set-aside-commands.ts'
 import { splitList, tenantSlots } from './ownership.ts'
 import { recordCommands } from './records/record-commands.ts'
 import { archiveCommands } from './retention/archive-commands.ts'
@@ -42,7 +42,7 @@ export const commands = {
   ...recordCommands,
   ...roomCommands,
   ...journalCommands,
-  ...setAsideCommands,
+  ...deadLetterCommands,
   ...slotCommands,
   ...divisionCommands,
   ...fenceCommands,

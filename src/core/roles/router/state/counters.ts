@@ -1,6 +1,6 @@
 import { struct, uint } from '#base/fields.ts'
 import { type Row, type RowCatalog, storedAs } from './rows/row-kind.ts'
-import { GroupTable, type RowReader } from './rows/row-table.ts'
+import { type RowReader, SetWideTable } from './rows/row-table.ts'
 
 /** Size of the group's data, for operators. */
 export interface Counters extends Row {
@@ -9,7 +9,7 @@ export interface Counters extends Row {
   sessions: number
 }
 
-export class CountersTable extends GroupTable<Counters> {
+export class CountersTable extends SetWideTable<Counters> {
   constructor(catalog: RowCatalog) {
     super(catalog, {
       name: 'counters',

@@ -1,5 +1,5 @@
 import { probePrefix } from '#protocol/records/directory-records.ts'
-import { type PartitionConnections, partitionOf } from '#protocol/statistics/set-figures.ts'
+import { type PartitionConnections, partitionOf } from '#protocol/statistics/set-stats.ts'
 import type { SlotSpace } from '#protocol/table/slot-of.ts'
 import type { Connection } from './connection.ts'
 

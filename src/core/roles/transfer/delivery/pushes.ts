@@ -14,7 +14,8 @@ const messageOverheadBytes = 48
  * in order, into PUSH packets of bounded size. A page that goes alone to many connections is one
  * packet object for all of them, so that `ClientListener` can reuse its encoding.
  *
- * A push to a slow connection may be dropped. `PushRepeats` and the device's heartbeat repair that.
+ * A push to a slow connection may be dropped. `PushRetransmits` and the device's heartbeat repair
+ * that.
  */
 export class Pushes {
   /**

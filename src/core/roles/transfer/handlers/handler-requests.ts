@@ -20,8 +20,8 @@ import type { Connection } from '../connections/connection.ts'
 import { WorkQueue } from '../requests/work-queue.ts'
 import { defaultHandlerSettings, type TransferOptions } from '../transfer-options.ts'
 import { CrashGuard } from './crash-guard.ts'
-import { HandlerFigures } from './handler-figures.ts'
 import type { HandlerInstance, SentRequest } from './handler-instance.ts'
+import { HandlerStats } from './handler-stats.ts'
 import { Instances } from './instances.ts'
 import type { Pool } from './pool.ts'
 
@@ -110,7 +110,7 @@ type Result = PayloadOf<'REQUEST_OK'> | RingsetError
  */
 export class HandlerRequests implements Ticking {
   readonly instances: Instances
-  readonly figures = new HandlerFigures()
+  readonly figures = new HandlerStats()
   readonly #env: RoleEnv
   readonly #links: ClientLinks
   readonly #options: TransferOptions
@@ -526,7 +526,7 @@ export class HandlerRequests implements Ticking {
       if (hasFailed) instance.failures++
     }
     const hasRun = instance !== undefined && (!isError || hasFailed)
-    this.#addToFigures(pending, outcomeOf(result), hasRun ? durationMs : undefined)
+    this.#addToStats(pending, outcomeOf(result), hasRun ? durationMs : undefined)
     const reason = isError ? undefined : result.reason || undefined
     this.#options.recordRequest?.({
       type: 'request.handler',
@@ -543,7 +543,7 @@ export class HandlerRequests implements Ticking {
   }
 
   /** Users can send any name, so all names that no instance has offered share one series. */
-  #addToFigures(pending: Pending, outcome: HandlerOutcome, latencyMs: number | undefined): void {
+  #addToStats(pending: Pending, outcome: HandlerOutcome, latencyMs: number | undefined): void {
     const { name } = pending
     const nowMs = this.#env.nowMs()
     const { stored } = this.instances.stable

@@ -1,6 +1,6 @@
 import { handlerLimits } from '#protocol/handlers/handler-kinds.ts'
 import { InstanceChoice } from '#protocol/table/handlers/instance-choice.ts'
-import type { GreyRule } from '#protocol/table/table.ts'
+import type { CanaryRule } from '#protocol/table/table.ts'
 import { type HandlerInstance, instanceStates } from './handler-instance.ts'
 
 /** A gateway waits at most this long for the instances that return to it one by one. */
@@ -14,7 +14,7 @@ export interface PoolMembers {
   /** The instances that drain or are down. They get no new requests, but may have results. */
   readonly withdrawn: readonly HandlerInstance[]
   /** The rules for the versions of `serving`. */
-  readonly grey: readonly GreyRule[]
+  readonly grey: readonly CanaryRule[]
   /** The version for the users whom no rule selects; empty if no instance serves. */
   readonly version: string
 }

@@ -42,7 +42,7 @@ import { RecentPushes } from '../connections/recent-pushes.ts'
 import type { FanOut } from '../delivery/fan-out.ts'
 import { Interests } from '../delivery/interests.ts'
 import { Notices } from '../delivery/notices.ts'
-import { PushRepeats, repeatAfterMs } from '../delivery/push-repeats.ts'
+import { PushRetransmits, retransmitAfterMs } from '../delivery/push-retransmits.ts'
 import { Pushes } from '../delivery/pushes.ts'
 import { Receipts } from '../delivery/receipts.ts'
 import { Signals } from '../delivery/signals.ts'
@@ -100,7 +100,7 @@ export class ClientRequests {
   readonly interests: Interests
   readonly notices: Notices
   readonly pushes: Pushes
-  readonly repeats: PushRepeats
+  readonly repeats: PushRetransmits
   readonly watches: Watches
   readonly #env: RoleEnv
   readonly #links: ClientLinks
@@ -131,7 +131,7 @@ export class ClientRequests {
     this.#caller = caller
     this.pushes = new Pushes(links, env.metrics, options.limits.pushBytes)
     this.#receipts = new Receipts(env, route, options.setId)
-    this.repeats = new PushRepeats(env, caller, this.pushes, fanOut, this.#receipts, options)
+    this.repeats = new PushRetransmits(env, caller, this.pushes, fanOut, this.#receipts, options)
     this.interests = new Interests(env)
     this.notices = new Notices(links, env.metrics)
     this.#options = options
@@ -182,7 +182,7 @@ export class ClientRequests {
   }
 
   #acked(connection: Connection, { cursors }: PayloadOf<'PUSH_ACK'>): void {
-    const dueAtMs = connection.heardAtMs + repeatAfterMs[0]
+    const dueAtMs = connection.heardAtMs + retransmitAfterMs[0]
     for (const { session, msgid } of cursors) {
       const isReceipt = connection.acked(session, msgid, dueAtMs)
       if (isReceipt && !isGroup(session)) this.#receipts.add(connection.uid, session, msgid)

@@ -3,11 +3,11 @@ import { FakeRoleEnv } from '@ringset/test/support/fake-role-env.ts'
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { compileTable } from '#protocol/table/compile-table.ts'
-import type { GreyRule, ProcessEntry } from '#protocol/table/table.ts'
+import type { CanaryRule, ProcessEntry } from '#protocol/table/table.ts'
 import { LogicPicker } from './logic-picker.ts'
 
 const users = Array.from({ length: 2_000 }, (_, i) => `user-${i}`)
-const rule = (version: string, change: Partial<GreyRule> = {}): GreyRule => {
+const rule = (version: string, change: Partial<CanaryRule> = {}): CanaryRule => {
   return { version, percent: 0, uids: [], prefixes: [], ...change }
 }
 
@@ -25,7 +25,7 @@ class Harness {
 
   view = imTable(1)
 
-  set(versions: Readonly<Record<string, string>>, grey: readonly GreyRule[], down = ''): void {
+  set(versions: Readonly<Record<string, string>>, grey: readonly CanaryRule[], down = ''): void {
     const { table } = imTable(++this.#epoch)
     const [plain] = table!.sets[0]!.logics
     const logics = Object.entries(versions).map(([id, version], i): ProcessEntry => {

@@ -1,8 +1,8 @@
 import { crc32OfString } from '#base/crc32.ts'
 import type { Clock } from '#base/ports.ts'
 import { type EndpointId, logicEndpoint } from '#protocol/endpoint.ts'
-import { GreyRules } from '#protocol/table/grey-rules.ts'
-import type { GreyRule } from '#protocol/table/table.ts'
+import { CanaryRules } from '#protocol/table/canary-rules.ts'
+import type { CanaryRule } from '#protocol/table/table.ts'
 import type { TableView } from '#protocol/table/table-view.ts'
 import { isDrained } from '#protocol/table/zones.ts'
 
@@ -21,7 +21,7 @@ interface Candidate {
 }
 
 const unknownBefore = { down: false, suspectUntilMs: 0 }
-const noRules: readonly GreyRule[] = []
+const noRules: readonly CanaryRule[] = []
 
 /**
  * Reasons to avoid a logic. The version that a rule requires weighs more than avoiding a logic
@@ -41,7 +41,7 @@ export class LogicPicker {
   readonly #nodeId: string
   #candidates: Candidate[] = []
   #ruled = noRules
-  #rules = new GreyRules(noRules)
+  #rules = new CanaryRules(noRules)
 
   constructor(env: PickerEnv, setId: string, nodeId: string) {
     this.#env = env
@@ -52,10 +52,10 @@ export class LogicPicker {
 
   onTable(): void {
     const view = this.#env.table()
-    const { grey = noRules } = view.table ?? {}
-    if (grey !== this.#ruled) {
-      this.#ruled = grey
-      this.#rules = new GreyRules(grey)
+    const { grey: canary = noRules } = view.table ?? {}
+    if (canary !== this.#ruled) {
+      this.#ruled = canary
+      this.#rules = new CanaryRules(canary)
     }
     const known = new Map(this.#candidates.map(candidate => [candidate.endpoint, candidate]))
     this.#candidates = []

@@ -1,9 +1,9 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { pause } from '@ringset/core/base/wait.ts'
 import type {
+  DeadLetter,
+  DeadLetterAction,
   JournalEvent,
-  SetAsideAction,
-  SetAsideEvent,
   SlotPosition
 } from '@ringset/core/protocol/packets/event-kinds.ts'
 import { slotTotal } from '@ringset/core/protocol/table/slot-of.ts'
@@ -65,11 +65,11 @@ export class JournalReader {
    * Acts on some events that are set aside, or without positions on all.
    * @returns their number, and the first ones of each set.
    */
-  async actOnSetAside(
+  async actOnDeadLetters(
     sink: string,
-    action: SetAsideAction,
+    action: DeadLetterAction,
     chosen: readonly SlotPosition[]
-  ): Promise<{ count: number; events: SetAsideEvent[] }> {
+  ): Promise<{ count: number; events: DeadLetter[] }> {
     const answers = await this.#inOwners(
       chosen.length > 0 ? chosen : this.#allSlots(),
       (setId, positions) => this.#call(setId, 'EVENTS_ASIDE', { sink, action, positions })

@@ -18,7 +18,7 @@ import { refuseRetired, uidToInvite } from '../../foundation/users/retired-uids.
 import { TeamLinks } from '../../team/team-links.ts'
 import { keepAnAdministrator } from '../lock-out.ts'
 import { type Call, inRange, type Methods, requireIsolation } from '../method.ts'
-import { pageTokenOf, positionOf } from '../page-token.ts'
+import { pageCursorOf, pageTokenOf } from '../page-token.ts'
 
 const linkSecondsMax = 90 * 86_400
 export const nameLength = 256
@@ -226,7 +226,7 @@ export const accountMethods = {
   listAccounts: {
     names: () => [],
     async run({ pageToken }, call) {
-      const after = positionOf(call, pageToken, 'accounts') || undefined
+      const after = pageCursorOf(call, pageToken, 'accounts') || undefined
       const { accounts, next, isPartial } = await call.accounts.list(
         after,
         call.caller.tenant?.prefix
@@ -272,7 +272,7 @@ export const accountMethods = {
   listTeamLinks: {
     names: () => [],
     async run({ pageToken }, call) {
-      const after = positionOf(call, pageToken, 'team links') || undefined
+      const after = pageCursorOf(call, pageToken, 'team links') || undefined
       const { links, next, isPartial } = await new TeamLinks(call).list(after)
       return {
         links: links.filter(({ prefix }) => manages(call, prefix)),

@@ -7,7 +7,7 @@ import { currentWork } from '../../foundation/budgets/call-work.ts'
 import { type Listed, shownConversation } from '../answers/shown-conversation.ts'
 import { mapPaced } from '../answers/shown-message.ts'
 import { type Call, inRange, type Methods, namesAt, ownsSession, sessionAt } from '../method.ts'
-import { pageTokenOf, positionOf } from '../page-token.ts'
+import { pageCursorOf, pageTokenOf } from '../page-token.ts'
 
 /** An answer takes no further page of a router after these bytes of previews, or of work. */
 const listLimits = {
@@ -48,7 +48,7 @@ export const conversationMethods = {
     async run({ uid, limit = listLimits.initial, pageToken, knownChecksum }, call) {
       checkUid(uid)
       inRange('limit', limit, 1, listLimits.max)
-      const after = positionOf(call, pageToken)
+      const after = pageCursorOf(call, pageToken)
       const { listed, next } = await readList(call, { uid, limit, after })
       const visible = listed.filter(({ state }) => ownsSession(call, state.session))
       const conversations = await mapPaced(visible, one => shownConversation(uid, one))

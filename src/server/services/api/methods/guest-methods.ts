@@ -12,7 +12,7 @@ import { defaultGroups } from '../../team/default-groups.ts'
 import { invitedUid } from '../../team/provider-guests.ts'
 import { keepAnAdministrator } from '../lock-out.ts'
 import { type Call, inRange, type Methods, requireIsolation } from '../method.ts'
-import { pageTokenOf, positionOf } from '../page-token.ts'
+import { pageCursorOf, pageTokenOf } from '../page-token.ts'
 import {
   creatorOf,
   hasRole,
@@ -166,7 +166,7 @@ export const guestMethods = {
     names: () => [],
     async run({ pageToken }, call) {
       const { caller, directory } = call
-      const after = positionOf(call, pageToken, 'guests') || undefined
+      const after = pageCursorOf(call, pageToken, 'guests') || undefined
       const prefix = caller.isOnChatPage ? directory.prefixOf(caller.uid!) : caller.tenant?.prefix
       const { guests, next, isPartial } = await new Guests(call).list(after, prefix)
       const showsGroups = caller.hasScope('groups:read')

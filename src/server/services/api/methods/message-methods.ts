@@ -24,7 +24,7 @@ import {
   ownsSession,
   sessionAt
 } from '../method.ts'
-import { pageTokenOf, positionOf } from '../page-token.ts'
+import { pageCursorOf, pageTokenOf } from '../page-token.ts'
 import { problemOf } from '../problem.ts'
 
 type SendRequest = Plain<api.SendMessageRequest>
@@ -211,7 +211,7 @@ export const messageMethods = {
       if (afterMsgid !== undefined) oneOf({ afterMsgid, beforeMsgid })
       checkUid(uid)
       const session = sessionAt(uid, request)
-      const position = /^(after|before) (\d+)$/.exec(positionOf(call, pageToken, session))
+      const position = /^(after|before) (\d+)$/.exec(pageCursorOf(call, pageToken, session))
       const isBackward = position ? position[1] === 'before' : afterMsgid === undefined
       const from = Number(position?.[2] ?? afterMsgid ?? beforeMsgid ?? Number.MAX_SAFE_INTEGER)
       const page = await readMessages(request, call, { session, isBackward, from })
@@ -305,7 +305,7 @@ export const messageMethods = {
         beforeMs,
         in: hasPlace(request) ? sessionAt(uid, request) : undefined,
         limit: inRange('limit', limit, 1, searchLimits.results),
-        after: positionOf(call, pageToken) || undefined
+        after: pageCursorOf(call, pageToken) || undefined
       }
       // The router skips other tenants: a page that was filtered here would reveal their matches.
       const prefix = call.caller.tenant?.prefix

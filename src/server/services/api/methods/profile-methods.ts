@@ -3,7 +3,7 @@ import { checkUid } from '@ringset/core/protocol/session.ts'
 import { refuseRetired } from '../../foundation/users/retired-uids.ts'
 import { type Methods, oneOf } from '../method.ts'
 import { ignoreUnknownUser } from '../mistaken-uids.ts'
-import { pageTokenOf, positionOf } from '../page-token.ts'
+import { pageCursorOf, pageTokenOf } from '../page-token.ts'
 
 export const profileMethods = {
   getProfiles: {
@@ -29,7 +29,7 @@ export const profileMethods = {
       const { caller, directory } = call
       if (uid !== '') checkUid(uid)
       if (text === undefined && handle === undefined) {
-        const after = positionOf(call, pageToken, 'people') || undefined
+        const after = pageCursorOf(call, pageToken, 'people') || undefined
         const { next, ...people } = await directory.list(directory.prefixOf(uid), after)
         return { ...people, nextPageToken: next && pageTokenOf(call, next, 'people') }
       }

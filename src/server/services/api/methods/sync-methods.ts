@@ -6,7 +6,7 @@ import { type Attempt, requestHandler } from '@ringset/sdk/client/connection/han
 import { httpPrefix } from '../../foundation/devices/stored-session.ts'
 import { isToken } from '../callers.ts'
 import { type Call, inRange, type Methods, requireIsolation } from '../method.ts'
-import { wishesOf } from '../sync/wishes.ts'
+import { subscriptionOf } from '../sync/subscription.ts'
 
 const waitSecondsDefault = 50
 const waitSecondsMax = 300
@@ -45,14 +45,14 @@ export const syncMethods = {
       checkDevice(device)
       const { poller } = request
       if (poller !== undefined) checkDevice(poller, 'poller')
-      const wishes = wishesOf(request)
+      const subscription = subscriptionOf(request)
       const { secret, connection, verify } = origin
       const issue = () => signToken(call, { uid, expiresAtMs: clock.wallMs() + tokenMs })
       return await call.devices.serve({
         uid,
         device,
         poller,
-        wishes,
+        subscription,
         since: since || undefined,
         waitMs: inRange('waitSeconds', waitSeconds, 0, waitSecondsMax) * 1_000,
         limit: inRange('limit', limit, 1, eventsMax),

@@ -16,7 +16,7 @@ import { keepAnAdministrator } from '../lock-out.ts'
 import { type Call, inRange, type Methods, ownsItem, requireIsolation } from '../method.ts'
 import { checkUser } from '../mistaken-uids.ts'
 import { namePage } from '../name-pages.ts'
-import { pageTokenOf, positionOf } from '../page-token.ts'
+import { pageCursorOf, pageTokenOf } from '../page-token.ts'
 import { problemOf } from '../problem.ts'
 import { roleGuard } from './account-methods.ts'
 
@@ -233,7 +233,7 @@ export const userMethods = {
       const list = `export ${uid}`
       const page = await call
         .asBackend()
-        .exportUser(uid, positionOf(call, pageToken, list), call.caller.tenant)
+        .exportUser(uid, pageCursorOf(call, pageToken, list), call.caller.tenant)
       return {
         user: page.user && {
           ...withoutForeignItems(call, page.user),

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { type SessionStore, StoredSession } from '../../foundation/devices/stored-session.ts'
 import { confirm, resume, revisionOf, skipSeen } from './confirmations.ts'
-import { claimedTimeMs, encodePosition, type Position } from './position.ts'
+import { claimedTimeMs, encodePosition, type SyncPosition } from './position.ts'
 
 const original = 1
 const restored = { clusterId: 2, restoredEra: 1, serverTimeMs: 9_000 }
@@ -17,7 +17,7 @@ function backedUp(): StoredSession {
   return stored
 }
 
-function positionAt(stored: StoredSession, msgid: number): Position {
+function positionAt(stored: StoredSession, msgid: number): SyncPosition {
   const mark = { position: { slotEpoch: 1, index: 1, branch: undefined }, atMs: 5_000 }
   const basis = { clusterId: original, revision: revisionOf(stored), mark }
   return { issuer: 1, cursors: new Map([[session, msgid]]), basis }

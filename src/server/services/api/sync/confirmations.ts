@@ -1,7 +1,7 @@
 import { createHash, randomBytes } from 'node:crypto'
 import type { ConnectedCluster } from '@ringset/sdk/client/core-env.ts'
 import type { StoredSession } from '../../foundation/devices/stored-session.ts'
-import type { Position, Revision } from './position.ts'
+import type { Revision, SyncPosition } from './position.ts'
 
 /*
  * A position has only the cursors that one answer has moved, so it is valid only together with the
@@ -10,7 +10,7 @@ import type { Position, Revision } from './position.ts'
  */
 
 /** The position that a call presents. It is `unknown` if this stored session has not signed it. */
-export type Presented = Position | 'nothing' | 'unknown'
+export type Presented = SyncPosition | 'nothing' | 'unknown'
 
 const firstRevision: Revision = { count: 0, digest: '' }
 const hashBytes = 9
@@ -24,7 +24,7 @@ export function revisionOf(stored: StoredSession): Revision {
  * last one again. Otherwise the client or the session has gone back in time, or a copy of the
  * client has confirmed other events: the result is then false, and nothing changes.
  */
-export function confirm(stored: StoredSession, position: Position, clusterId: number): boolean {
+export function confirm(stored: StoredSession, position: SyncPosition, clusterId: number): boolean {
   const before = position.basis?.revision ?? firstRevision
   const after = revisionAfter(position)
   // A stored session may have no revision yet.
@@ -84,7 +84,7 @@ export function skipSeen(stored: StoredSession, seenMs: number, cluster: Connect
   stored.setHistory({ skipToMs: Math.min(seenMs, cluster.serverTimeMs) })
 }
 
-function revisionAfter({ basis, cursors }: Position): Revision {
+function revisionAfter({ basis, cursors }: SyncPosition): Revision {
   const before = basis?.revision ?? firstRevision
   if (cursors.size === 0) return before
   const hash = createHash('sha256').update(JSON.stringify([before.digest, [...cursors]]))

@@ -1,6 +1,6 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { firstKeyId } from '@ringset/core/protocol/message-key.ts'
-import type { Message, Position, ReadState } from '@ringset/core/protocol/packets/layouts.ts'
+import type { LogPosition, Message, ReadState } from '@ringset/core/protocol/packets/layouts.ts'
 import { isContent, messageKinds } from '@ringset/core/protocol/packets/message-header.ts'
 import { amendmentKind } from '@ringset/sdk/client/conversations/amendments.ts'
 import type { DevicePosition } from '@ringset/sdk/client/receiving/device-position.ts'
@@ -32,7 +32,7 @@ interface Remembered {
  */
 export class ConversationChanges {
   /** The client has all changes up to this place when it has the present answer. */
-  log: Position | undefined
+  log: LogPosition | undefined
   readonly #context: ServiceContext
   readonly #uid: string
   readonly #position: DevicePosition
@@ -56,7 +56,7 @@ export class ConversationChanges {
   }
 
   /** Continues at the place of a client. It must be called before the first heartbeat. */
-  resume(log: Position | undefined): void {
+  resume(log: LogPosition | undefined): void {
     this.log = log
     this.#position.restart(log)
   }

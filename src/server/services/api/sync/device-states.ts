@@ -12,8 +12,8 @@ import type { Presented } from './confirmations.ts'
 import { ConversationChanges } from './conversation-changes.ts'
 import { eventAt, placeOf, type SyncEvent } from './events.ts'
 import type { StatesPosition } from './position.ts'
+import type { Subscription } from './subscription.ts'
 import { WatchedProfiles } from './watched-profiles.ts'
-import type { Wishes } from './wishes.ts'
 
 /** The limit of the signals of typing that wait for a call. Further ones are dropped. */
 const typingMax = 100
@@ -21,7 +21,7 @@ const typingMax = 100
 interface StatesParts {
   readonly context: ServiceContext
   readonly uid: string
-  readonly wishes: Wishes
+  readonly subscription: Subscription
   readonly presented: Presented
   /** Wakes the waiting call. */
   onChange(): void
@@ -45,17 +45,17 @@ export class DeviceStates {
   #answers = 0
 
   constructor(parts: StatesParts, core: ClientCore, position: DevicePosition) {
-    const { context, uid, wishes, presented, onChange } = parts
+    const { context, uid, subscription, presented, onChange } = parts
     this.#parts = parts
     this.#core = core
-    if (wishes.include.has('conversations')) {
+    if (subscription.include.has('conversations')) {
       this.conversations = new ConversationChanges(context, uid, position)
     }
-    if (wishes.include.has('profiles')) {
+    if (subscription.include.has('profiles')) {
       const known = typeof presented === 'string' ? 0 : (presented.states?.profiles ?? 0)
       this.#profiles = new WatchedProfiles(context, uid, known, onChange)
     }
-    if (wishes.include.has('presence')) this.#presence = this.#newPresence()
+    if (subscription.include.has('presence')) this.#presence = this.#newPresence()
   }
 
   get position(): StatesPosition {
@@ -117,9 +117,9 @@ export class DeviceStates {
   }
 
   #noteSignal({ session, from, name }: Signal): void {
-    const { context, uid, wishes } = this.#parts
+    const { context, uid, subscription } = this.#parts
     const typing = name === typingSignals.begin
-    if (!wishes.include.has('typing') || !(typing || name === typingSignals.end)) return
+    if (!subscription.include.has('typing') || !(typing || name === typingSignals.end)) return
     const key = `${from} ${session}`
     if (this.#typing.size >= typingMax && !this.#typing.has(key)) return
     const fields = { ...placeOf(uid, session), from, typing }

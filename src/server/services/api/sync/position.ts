@@ -1,14 +1,14 @@
 import { createHmac, timingSafeEqual } from 'node:crypto'
 import { RingsetError } from '@ringset/core/base/errors.ts'
-import type { Position as LogPosition } from '@ringset/core/protocol/packets/layouts.ts'
+import type { LogPosition } from '@ringset/core/protocol/packets/layouts.ts'
 import type { SessionValue } from '@ringset/core/protocol/records/device-records.ts'
-import { type Mark, markOf, markText } from '@ringset/sdk/client/receiving/high-water-mark.ts'
+import { markOf, markText, type StoredMark } from '@ringset/sdk/client/receiving/high-water-mark.ts'
 
 /** The limit of the bytes of the cursors in a position, which must fit into an HTTP header. */
 export const cursorsBytesMax = 1_350
 
 /** What a client has received beyond its stored session (ADR 222). */
-export interface Position {
+export interface SyncPosition {
   /** Identifies the `SyncDevice` that has issued it. */
   readonly issuer: number
   readonly cursors: ReadonlyMap<string, number>
@@ -35,12 +35,12 @@ export const statesBytesMax = 80
 export interface Basis {
   readonly clusterId: number
   readonly revision: Revision
-  readonly mark: Mark | undefined
+  readonly mark: StoredMark | undefined
 }
 
 export type Revision = NonNullable<SessionValue['revision']>
 
-export function encodePosition(secret: string, position: Position): string {
+export function encodePosition(secret: string, position: SyncPosition): string {
   const { issuer, cursors, basis, states } = position
   const { clusterId, revision, mark } = basis!
   const items = [issuer, [...cursors], clusterId, revision.count, revision.digest]
@@ -64,7 +64,7 @@ export function checkPosition(given: string): void {
  * Decodes a position; undefined if another stored session has signed it.
  * @param given must have passed `checkPosition`.
  */
-export function decodePosition(secret: string, given: string): Position | undefined {
+export function decodePosition(secret: string, given: string): SyncPosition | undefined {
   const [text = '', mac = ''] = given.split('.')
   if (!timingSafeEqual(Buffer.from(mac), Buffer.from(macOf(secret, text)))) return undefined
   const json = Buffer.from(text, 'base64url').toString()

@@ -26,7 +26,7 @@ import { DeviceStates } from './device-states.ts'
 import { eventAt, eventOf, type SyncEvent } from './events.ts'
 import { linkGateway } from './gateway-link.ts'
 import { cursorsBytesMax, decodePosition, encodePosition, statesBytesMax } from './position.ts'
-import { needsSameDevice, type Wishes } from './wishes.ts'
+import { needsSameDevice, type Subscription } from './subscription.ts'
 
 /**
  * An upper limit of the size of one cursor in the JSON of a position. The worst case is a session
@@ -44,7 +44,7 @@ export interface DeviceParts {
   readonly presented: Presented
   /** See `skipSeen`. */
   readonly seenMs: number
-  readonly wishes: Wishes
+  readonly subscription: Subscription
   readonly poller: string | undefined
   /** The token or the key of the call that has opened the device. */
   readonly secret: string
@@ -104,7 +104,7 @@ export class SyncDevice {
   readonly #core: ClientCore
   /** The source of the events of `include`. Undefined unless the client has asked for them. */
   readonly #states: DeviceStates | undefined
-  #wishes: Wishes
+  #subscription: Subscription
   #isTakenOver = false
   readonly #waiting = new WaitingMessages()
   /** Conversations in which the inbox may have skipped messages. */
@@ -122,10 +122,10 @@ export class SyncDevice {
   #reset: 'none' | 'due' | 'given' = 'none'
 
   constructor(parts: DeviceParts) {
-    const { context, random, deviceId, stored, presented, secret, issue, wishes } = parts
+    const { context, random, deviceId, stored, presented, secret, issue, subscription } = parts
     const { nowMs, wallMs } = context.clock
     this.#parts = parts
-    this.#wishes = wishes
+    this.#subscription = subscription
     this.#issuer = random.id48()
     this.#startsAtNewest = !stored.isResumed && parts.seenMs < wallMs() - 1_000 * sessionSecondsMax
     const deliver: Deliver = (session, message) => {
@@ -150,11 +150,11 @@ export class SyncDevice {
         onStarted: this.#startsAtNewest ? () => this.#onStarted() : undefined,
         onNotice: received => this.#states?.onNotice(received),
         onChangesUnknown: () => this.#states?.onChangesUnknown(),
-        shown: wishes.shown && (() => [...this.#wishes.shown!])
+        shown: subscription.shown && (() => [...this.#subscription.shown!])
       },
       {
         deviceId,
-        class: wishes.deviceClass,
+        class: subscription.deviceClass,
         connSeq: 0,
         freshTokens: issue !== undefined,
         canWait: false
@@ -164,7 +164,7 @@ export class SyncDevice {
       new Outbox(nowMs(), 1, 1, 1, defaultOutboxOptions)
     )
     const { position } = this.#inbox
-    if (wishes.include.size > 0) this.#states = new DeviceStates(parts, this.#core, position)
+    if (subscription.include.size > 0) this.#states = new DeviceStates(parts, this.#core, position)
   }
 
   get secret(): string {
@@ -223,10 +223,10 @@ export class SyncDevice {
   }
 
   /** Applies what a call that this device `continues` wants to watch and to show. */
-  follow(wishes: Wishes): void {
-    const isShownChanged = `${wishes.shown}` !== `${this.#wishes.shown}`
-    this.#wishes = wishes
-    this.#states?.watch(wishes.watch)
+  follow(subscription: Subscription): void {
+    const isShownChanged = `${subscription.shown}` !== `${this.#subscription.shown}`
+    this.#subscription = subscription
+    this.#states?.watch(subscription.watch)
     if (!isShownChanged) return
     this.#core.shownChanged()
     this.#parts.onActivity()
@@ -241,12 +241,13 @@ export class SyncDevice {
    * device has returned, which are then confirmed. Otherwise the client needs a new device.
    */
   continues(
-    { secret, poller, wishes }: Pick<DeviceParts, 'secret' | 'poller' | 'wishes'>,
+    { secret, poller, subscription }: Pick<DeviceParts, 'secret' | 'poller' | 'subscription'>,
     since: string | undefined
   ): boolean {
     const { stored } = this.#parts
     if (this.hasEnded || !this.isStarted || secret !== this.secret) return false
-    if (poller !== this.#parts.poller || !needsSameDevice(wishes, this.#wishes)) return false
+    if (poller !== this.#parts.poller || !needsSameDevice(subscription, this.#subscription))
+      return false
     const answers = this.#states?.position.answers
     if (since === undefined) {
       return this.#given.size === 0 && this.#reset === 'none' && !answers
@@ -438,7 +439,7 @@ export class SyncDevice {
 
   /** Devices that retry after the limit of their class would replace each other for ever. */
   #errorAfterKick(error: RingsetError | undefined): RingsetError {
-    if (error?.code === 'DEVICE_REPLACED' && this.#wishes.deviceClass !== 'bot') return error
+    if (error?.code === 'DEVICE_REPLACED' && this.#subscription.deviceClass !== 'bot') return error
     return this.#isTakenOver ? takenOver() : new RingsetError('SYNC_INTERRUPTED')
   }
 }

@@ -14,8 +14,8 @@ import {
 import type { EventStream } from './event-stream.ts'
 import type { SyncEvent } from './events.ts'
 import { checkPosition, claimedTimeMs, decodePosition } from './position.ts'
+import type { Subscription } from './subscription.ts'
 import { SyncDevice, takenOver } from './sync-device.ts'
-import type { Wishes } from './wishes.ts'
 
 /** A device stays connected for this time after a call. */
 const lingerMs = 15_000
@@ -48,7 +48,7 @@ export interface SyncCall {
   readonly device: string
   /** Names one run of the client's program. */
   readonly poller: string | undefined
-  readonly wishes: Wishes
+  readonly subscription: Subscription
   readonly since: string | undefined
   readonly waitMs: number
   readonly limit: number
@@ -233,11 +233,11 @@ export class SyncDevices {
     const continues = client.device?.continues(call, call.since) === true
     if (!continues) await this.#open(client, turn, call)
     const device = client.device!
-    device.follow(call.wishes)
+    device.follow(call.subscription)
     if (stream === undefined) {
       hold(call.waitMs)
       const events = await this.#collect(device, turn, call)
-      const isCurrent = call.wishes.include.size > 0 ? device.isDrained : undefined
+      const isCurrent = call.subscription.include.size > 0 ? device.isDrained : undefined
       return { events, next: device.position, isCurrent }
     }
     stream.onDrain(turn.wake)
@@ -259,7 +259,7 @@ export class SyncDevices {
 
   /** Replaces the device by one at the position of the call. */
   async #open(client: Client, turn: Turn, call: SyncCall): Promise<void> {
-    const { uid, secret, since, poller, wishes } = call
+    const { uid, secret, since, poller, subscription } = call
     const deviceId = httpPrefix + call.device
     this.#closeDevice(client)
     this.#context.metrics.count('sync_opened_total')
@@ -274,7 +274,7 @@ export class SyncDevices {
       deviceId,
       stored,
       poller,
-      wishes,
+      subscription,
       presented:
         since === undefined ? 'nothing' : (decodePosition(stored.secret, since) ?? 'unknown'),
       seenMs: since === undefined ? 0 : claimedTimeMs(since),

@@ -7,13 +7,13 @@
 
 import type { Check } from '#check/findings.ts'
 import type { ReadSample } from '#traffic/message-sample.ts'
-import { machineDuring, type ProcessorUse, useText } from '../../observe/processor-use.ts'
+import { type CpuUsage, machineDuring, useText } from '../../observe/cpu-usage.ts'
 import { percentiles } from '../recovery.ts'
 
 /** What a drill has observed about its machine. */
 interface Evidence {
   readonly lookups?: readonly ReadSample[] | undefined
-  processorsDuring?(fromMs: number, untilMs: number): ProcessorUse | null
+  cpuUsageDuring?(fromMs: number, untilMs: number): CpuUsage | null
 }
 
 type Cause = ReturnType<typeof machineDuring>
@@ -36,7 +36,7 @@ const promptTimes = 10
 /** Adds the cause to a check if this percentile of the delays exceeds the limit. */
 export function withCause<C extends Pick<Check, 'ok' | 'detail'> & { machine?: Cause }>(
   check: C,
-  { processorsDuring, lookups = [] }: Evidence,
+  { cpuUsageDuring, lookups = [] }: Evidence,
   delays: readonly Delay[],
   limitMs: number,
   at: 'p50' | 'p99' | 'max' = 'p99'
@@ -44,7 +44,7 @@ export function withCause<C extends Pick<Check, 'ok' | 'detail'> & { machine?: C
   if (check.ok !== false) return check
   const judged = delays.map(delay => {
     const { fromMs, untilMs, ms = untilMs - fromMs } = delay
-    const use = (ms > limitMs && processorsDuring?.(fromMs, untilMs)) || null
+    const use = (ms > limitMs && cpuUsageDuring?.(fromMs, untilMs)) || null
     const isOfBuild = use !== null && sparesLookups(delay, limitMs, lookups)
     return { ms, use, machine: isOfBuild ? ('calm' as const) : machineDuring(use, ms / limitMs) }
   })

@@ -14,7 +14,7 @@ import {
 import { clients, type Faults, type Layout } from '#check/liveness/reachability.ts'
 import type { ReadSample } from '#traffic/message-sample.ts'
 import { holdersOf } from '../../faults/targets.ts'
-import { machineDuring } from '../../observe/processor-use.ts'
+import { machineDuring } from '../../observe/cpu-usage.ts'
 import { isOperation, movesSlots } from '../../scenario.ts'
 import { duration } from '../page/report-html.ts'
 import { type FaultRecord, isInjected } from '../recovery.ts'
@@ -110,7 +110,7 @@ function timeoutsOf({ electionMinMs, heartbeatMs, scenario }: RunFacts): Timeout
 function causeOf(overdue: readonly Overdue[], facts: RunFacts): ReportCheck['machine'] {
   const causes = new Set(
     overdue.map(({ fromMs, untilMs, limitMs }) =>
-      machineDuring(facts.processorsDuring?.(fromMs, untilMs) ?? null, (untilMs - fromMs) / limitMs)
+      machineDuring(facts.cpuUsageDuring?.(fromMs, untilMs) ?? null, (untilMs - fromMs) / limitMs)
     )
   )
   if (causes.has('calm')) return 'calm'

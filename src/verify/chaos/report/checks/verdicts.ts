@@ -1,4 +1,4 @@
-import { isSaturated } from '../../observe/processor-use.ts'
+import { isSaturated } from '../../observe/cpu-usage.ts'
 import { isTooBusy, type ReportCheck, type RunFacts } from '../report-checks.ts'
 
 export type Verdict = 'pass' | 'fail' | 'inconclusive'

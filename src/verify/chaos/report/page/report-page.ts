@@ -1,5 +1,5 @@
 import { counted, grouped } from '@ringset/core/base/counted.ts'
-import { useText } from '../../observe/processor-use.ts'
+import { useText } from '../../observe/cpu-usage.ts'
 import { isFailure } from '../checks/verdicts.ts'
 import { impactCells, impactColumns } from '../impact.ts'
 import type { Percentiles } from '../recovery.ts'

@@ -4,7 +4,7 @@ import { type DraftStore, placeKey } from '../draft.ts'
 import type { Uploads } from '../files/uploads.ts'
 
 /** What the list shows for a place with work that is not sent. */
-export interface UnsentMark {
+export interface UnsentBadge {
   readonly kind: 'draft' | 'failed'
   readonly text: string
 }
@@ -17,7 +17,7 @@ export const editKey = (place: string, msgid: number): string => `edit ${msgid} 
 /** Stores the drafts, and knows all places that have a draft, files or a refused message. */
 export class UnsentWork implements DraftStore {
   /** By the key of the place. */
-  readonly marks: ReadonlySignal<ReadonlyMap<string, UnsentMark>>
+  readonly marks: ReadonlySignal<ReadonlyMap<string, UnsentBadge>>
   /** The keys of the places that the page shows. */
   readonly shown = signal<readonly string[]>([])
   /** The places of the refused messages that the user has not seen since the page was loaded. */
@@ -35,7 +35,7 @@ export class UnsentWork implements DraftStore {
   constructor(store: DraftStore, client: BasicClient, uploads: Uploads) {
     this.#store = store
     this.marks = computed(() => {
-      const marks = new Map<string, UnsentMark>()
+      const marks = new Map<string, UnsentBadge>()
       for (const { place, file } of uploads.attached.value)
         marks.set(place, { kind: 'draft', text: file.name })
       for (const [key, text] of this.#texts.value) {

@@ -8,18 +8,18 @@ import { callStepOf } from '../../text/call-text.ts'
 import { IconButton } from '../icon-button.tsx'
 import { CameraIcon, PhoneIcon } from '../icons.tsx'
 import { lazy } from '../lazy.tsx'
-import type { CallWish } from './call-model.ts'
+import type { CallIntent } from './call-model.ts'
 
 /* The part of calls that is in the first load. */
 
 /** For the code that loads on demand. Undefined until it is needed. */
-const wishes = signal<readonly CallWish[] | undefined>(undefined)
+const wishes = signal<readonly CallIntent[] | undefined>(undefined)
 const isInCall = signal(false)
 /** Much longer than a call rings, because the clock of the device may be wrong. */
 const recentMs = 300_000
 const CallScreens = lazy(async () => (await import('./call-screens.tsx')).CallScreens)
 
-function wish(other: CallWish): void {
+function intent(other: CallIntent): void {
   wishes.value = [...(wishes.peek() ?? []), other]
 }
 
@@ -28,14 +28,14 @@ async function statusOf({ client }: Chat, place: string): Promise<CallStatus | u
   const status = await client
     .request<CallStatus>('GET', 'calls', { query: { place } })
     .catch(() => undefined)
-  if (status?.call?.state === 'ringing') wish({ action: 'check', place })
+  if (status?.call?.state === 'ringing') intent({ action: 'check', place })
   return status
 }
 
 export function CallLayer({ chat }: { readonly chat: Chat }) {
   useLayoutEffect(() => {
     const stop = chat.client.on('message', message => {
-      if (callStepOf(message) === 'started') wish({ action: 'check', place: message.session })
+      if (callStepOf(message) === 'started') intent({ action: 'check', place: message.session })
     })
     return () => {
       stop()
@@ -86,7 +86,11 @@ export function CallButtons({ chat, place, news }: ButtonProps) {
   const isRoom = place.startsWith('room/')
   if (call?.state === 'active' && call.kind !== 'phone') {
     return (
-      <button type="button" class="secondary" onClick={() => wish({ action: 'join', place, call })}>
+      <button
+        type="button"
+        class="secondary"
+        onClick={() => intent({ action: 'join', place, call })}
+      >
         <CameraIcon />
         {isRoom ? t.calls.watch : `${t.calls.join} (${call.members.length})`}
       </button>
@@ -101,14 +105,14 @@ export function CallButtons({ chat, place, news }: ButtonProps) {
         <IconButton
           icon={PhoneIcon}
           label={isOwn ? t.calls.phone : t.calls.voice}
-          onClick={() => wish({ action: 'voice', place })}
+          onClick={() => intent({ action: 'voice', place })}
         />
       )}
       {!isOwn && !isCrowded && (
         <IconButton
           icon={CameraIcon}
           label={isRoom ? t.calls.goLive : t.calls.video}
-          onClick={() => wish({ action: 'video', place })}
+          onClick={() => intent({ action: 'video', place })}
         />
       )}
     </>

@@ -8,7 +8,7 @@ import { callStepOf } from '../../text/call-text.ts'
 import { confirmAction } from '../overlays/overlay.tsx'
 
 /** What the first load asks for. `check`: a call may be ringing. */
-export interface CallWish {
+export interface CallIntent {
   readonly action: 'check' | 'voice' | 'video' | 'join'
   readonly place: string
   readonly call?: CallInfo | undefined
@@ -41,7 +41,7 @@ export class CallModel {
     })
   }
 
-  follow({ action, place, call }: CallWish): void {
+  follow({ action, place, call }: CallIntent): void {
     if (action === 'check') this.calls.check(place)
     else if (place === this.#ownSession) this.asksForNumber.value = true
     else if (call?.kind === 'stream') this.show(this.calls.watch(call))

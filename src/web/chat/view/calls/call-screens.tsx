@@ -8,14 +8,14 @@ import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'
 import { labelOf } from '../../model/people/names.ts'
 import { Avatar } from '../avatar.tsx'
-import { CallModel, type CallWish } from './call-model.ts'
+import { type CallIntent, CallModel } from './call-model.ts'
 import { CallPanel } from './call-panel.tsx'
 import { repeatTones } from './tones.ts'
 import './calls.css'
 
 interface ScreenProps {
   readonly chat: Chat
-  readonly wishes: Signal<readonly CallWish[] | undefined>
+  readonly wishes: Signal<readonly CallIntent[] | undefined>
   readonly isInCall: Signal<boolean>
 }
 

@@ -9,10 +9,10 @@ interface OutsiderProps extends ConversationProps {
 
 /** The footer of a dissolved group, or for a user who is not a member. */
 export function OutsiderNote(props: OutsiderProps) {
-  return <ObstacleNote chat={props.chat} {...obstacleOf(props)} />
+  return <ObstacleNote chat={props.chat} {...blockerOf(props)} />
 }
 
-function obstacleOf({ chat, open: { live }, group }: OutsiderProps): Obstacle {
+function blockerOf({ chat, open: { live }, group }: OutsiderProps): Obstacle {
   const texts = t.groupObstacles
   const join = () => chat.join({ kind: 'group', name: group.name })
   if (group.dissolved) return { text: texts.dissolved }

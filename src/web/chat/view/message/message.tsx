@@ -15,6 +15,7 @@ import { ForwardIcon, MessageIcon, MoreIcon, PinIcon, SmileIcon } from '../icons
 import { lazy } from '../lazy.tsx'
 import { ProfileButton } from '../overlays/profile-button.tsx'
 import { hasKeyboard, layout } from '../page-state.ts'
+import { DeliveryIcon } from './delivery-icon.tsx'
 import {
   openThread,
   showItem,
@@ -23,7 +24,6 @@ import {
   toggleReaction
 } from './message-menu.tsx'
 import { MessageText, placeholderOf, previewOf } from './message-text.tsx'
-import { StateMark } from './state-mark.tsx'
 
 const parts = () => import('../personal/message-parts.tsx')
 const ThreadLine = lazy(async () => (await parts()).ThreadLine)
@@ -92,7 +92,7 @@ function Item({ row, chat, open, isNewestOwn, isNewest }: MessageProps) {
           ) : (
             <Body chat={chat} open={open} item={item} />
           )}
-          {marksState && !endsSeries && state !== 'failed' && <StateMark state={state} />}
+          {marksState && !endsSeries && state !== 'failed' && <DeliveryIcon state={state} />}
         </div>
         <div class="message-tools">
           {isHovered && open && !placeholder && (
@@ -287,7 +287,7 @@ function Meta({
         </span>
       )}
       {hasTime && <time>{timeText(item.atMs)}</time>}
-      {hasState && <StateMark state={item.state} />}
+      {hasState && <DeliveryIcon state={item.state} />}
       {hasState && isNewestOwn && <span aria-hidden="true">{t.message.states[item.state]}</span>}
     </p>
   )

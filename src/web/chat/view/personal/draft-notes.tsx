@@ -12,7 +12,7 @@ import { IconButton } from '../icon-button.tsx'
 import { ClockIcon, CloseIcon } from '../icons.tsx'
 import './personal.css'
 
-const obstacleOf = ({ live, broadcast }: ConversationProps['open']) =>
+const blockerOf = ({ live, broadcast }: ConversationProps['open']) =>
   live.root && !broadcast.value ? 'inThread' : 'forbidden'
 
 /** What the draft does besides its text. */
@@ -22,7 +22,7 @@ export function DraftNotes({ chat, open }: ConversationProps) {
   const isEdit = open.subject.value?.action === 'edit'
   const [name] = isEdit ? [] : open.namesOfAllIn(draft.text)
   const note = name
-    ? texts.all[open.mayAlert ? 'allowed' : obstacleOf(open)](`@${name}`)
+    ? texts.all[open.mayAlert ? 'allowed' : blockerOf(open)](`@${name}`)
     : open.editAddsMention && texts.editNotifiesNoOne
   return (
     <>
@@ -57,7 +57,7 @@ function UnreachedNote({ chat, open }: ConversationProps) {
   const ofAll = names.find(name => namesOfAll.includes(name))
   const reason = isOfEdit
     ? texts.editNotifiesNoOne
-    : ofAll && texts.all[obstacleOf(open)](`@${ofAll}`)
+    : ofAll && texts.all[blockerOf(open)](`@${ofAll}`)
   const mayAdd =
     !isGuest() && (open.isAdmin.value || open.snapshot.value.group?.adding === 'members')
   const people = namesText(outsiders.map(uid => isolated(nameOf(uid))))

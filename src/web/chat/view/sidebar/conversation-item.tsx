@@ -7,7 +7,7 @@ import { placeOf, placeOfSession, titleOf } from '../../model/destination.ts'
 import { sessionOfKey } from '../../model/draft.ts'
 import type { OpenRoom } from '../../model/open-room.ts'
 import { nameOf } from '../../model/people/names.ts'
-import type { UnsentMark } from '../../model/unsent/unsent-work.ts'
+import type { UnsentBadge } from '../../model/unsent/unsent-work.ts'
 import { Avatar, Name } from '../avatar.tsx'
 import { showConversationMenu } from '../conversation/conversation-menu.tsx'
 import { roomStatus } from '../conversation/room-status.ts'
@@ -133,7 +133,7 @@ function Preview({ chat, conversation: { session, latest, group } }: Conversatio
   )
 }
 
-function DraftPreview({ kind, text }: UnsentMark) {
+function DraftPreview({ kind, text }: UnsentBadge) {
   return (
     <>
       <span class={`preview-sender ${kind}`}>{t.list[kind]}:</span>

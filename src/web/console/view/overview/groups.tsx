@@ -1,11 +1,11 @@
+import type { Fault } from '@ringset/operations/console/api/actions.ts'
 import type {
   ClusterNode,
   Gateway,
-  Group,
   Member,
-  Overview
+  Overview,
+  RaftGroup
 } from '@ringset/operations/console/api/console-api.ts'
-import type { Fault } from '@ringset/operations/console/api/orders.ts'
 import { useState } from 'preact/hooks'
 import { colourOf, greeting, mayAct } from '../../model/cluster.ts'
 import { bytes, counted, duration, number } from '../../model/format.ts'
@@ -15,7 +15,7 @@ import { spreadOf } from './ring.tsx'
 
 interface MemberProps {
   readonly member: Member
-  readonly group: Group
+  readonly group: RaftGroup
   readonly now: Overview
 }
 
@@ -28,7 +28,13 @@ const roleTones: Readonly<Record<string, Tone>> = {
   quarantined: 'bad'
 }
 
-export function GroupCard({ group, now }: { readonly group: Group; readonly now: Overview }) {
+export function RaftGroupCard({
+  group,
+  now
+}: {
+  readonly group: RaftGroup
+  readonly now: Overview
+}) {
   const { id, state, term, slots, users, acksPerSecond, members } = group
   const isSet = id !== ''
   const title = (

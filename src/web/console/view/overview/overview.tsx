@@ -4,7 +4,7 @@ import { failure, mayAct, ring } from '../../model/cluster.ts'
 import { clock, duration, number, percent, sentence, withoutCommands } from '../../model/format.ts'
 import { ActionButton, ask } from '../actions.tsx'
 import { Badge, Card, Dialog, Facts, Icon, Prose, Table } from '../parts.tsx'
-import { GroupCard } from './groups.tsx'
+import { RaftGroupCard } from './groups.tsx'
 import { Lab } from './lab.tsx'
 import { RingView } from './ring.tsx'
 
@@ -20,7 +20,7 @@ export function OverviewPage({ now }: { readonly now: Overview }) {
       </div>
       <div class="stack">
         {[...now.sets, now.arbiters].map(group => (
-          <GroupCard key={group.id} group={group} now={now} />
+          <RaftGroupCard key={group.id} group={group} now={now} />
         ))}
         {now.relays.length > 0 && <Relays now={now} />}
         {now.handlers.length > 0 && <Handlers now={now} />}

@@ -1,4 +1,9 @@
-import type { Group, Member, Overview, Ring } from '@ringset/operations/console/api/console-api.ts'
+import type {
+  Member,
+  Overview,
+  RaftGroup,
+  Ring
+} from '@ringset/operations/console/api/console-api.ts'
 import { useMemo, useRef } from 'preact/hooks'
 import { colourOf } from '../../model/cluster.ts'
 import { counted, duration } from '../../model/format.ts'
@@ -20,7 +25,7 @@ const lanesMax = 6
 const slowMotion = 20
 
 interface Sector {
-  readonly set: Group
+  readonly set: RaftGroup
   readonly from: number
   readonly size: number
 }
@@ -50,7 +55,7 @@ function band(from: number, to: number, [inner, outer]: readonly [number, number
 }
 
 /** A set without slots also gets room for its replicas. */
-function sectorsOf(sets: readonly Group[], slotCount: number): Sector[] {
+function sectorsOf(sets: readonly RaftGroup[], slotCount: number): Sector[] {
   const sizes = sets.map(({ slots }) =>
     Math.max(slots / slotCount, Math.min(leastTurns, 0.5 / sets.length))
   )
@@ -218,7 +223,7 @@ function SetSector({ sector, now }: { readonly sector: Sector; readonly now: Ove
 
 /** @param place the transform for an offset from the middle, in replicas. */
 function Replicas(props: {
-  readonly group: Group
+  readonly group: RaftGroup
   readonly now: Overview
   place(offset: number): string
 }) {

@@ -66,7 +66,7 @@ export function checkAppend(
     machine.dedup.find(machine.dedup.get(rows, row, senderOf(sent)), clientMsgId) ||
     (keepsKey(parts, sent) ? machine.keptKeys.find(rows, row, uid, clientMsgId) : 0)
   if (msgid < 0) return 'DUPLICATE_EXPIRED'
-  if (msgid > 0) return repetition(msgid, readMessage(rows, row, msgid), sent)
+  if (msgid > 0) return retry(msgid, readMessage(rows, row, msgid), sent)
 
   const kind = header?.kind ?? messageKinds.content
   const atMs = env.wallMs()
@@ -103,7 +103,7 @@ export function senderOf({
   return writer.finish().toString('latin1')
 }
 
-function repetition(msgid: number, first: Message | undefined, sent: Sent): Answer {
+function retry(msgid: number, first: Message | undefined, sent: Sent): Answer {
   if (first === undefined || isBreak(first)) return { stored: { msgid, atMs: 0 } }
   const { atMs, type, body, header } = first
   if (isRecalled(first) || header?.kind === messageKinds.hidden) return { stored: { msgid, atMs } }

@@ -3,7 +3,7 @@ import type { PayloadOf } from '#protocol/packets/kinds.ts'
 import type { Message } from '#protocol/packets/layouts.ts'
 import { messageBytes } from '#protocol/packets/message-header.ts'
 import { probePrefix, profileKey } from '#protocol/records/directory-records.ts'
-import { p2pSession, positionOf } from '#protocol/session.ts'
+import { memberIndexOf, p2pSession } from '#protocol/session.ts'
 import type { RouterLimits } from '../../limits.ts'
 import type { MessageView } from '../../state/conversations/message-view.ts'
 import { rulesOf } from '../../state/participants/session-rules.ts'
@@ -88,6 +88,6 @@ function mayAdd(parts: RouterParts, by: string, uid: string, isCall: boolean): b
   if ((!isCall && groupAdds === 'none') || blocked.includes(by)) return false
   if (isCall ? firstMessage === 'allow' : groupAdds === 'everyone') return true
   const session = p2pSession(by, uid)
-  const { sent } = sessionRowOf(parts, session).state.members[positionOf(session, uid)]!
+  const { sent } = sessionRowOf(parts, session).state.members[memberIndexOf(session, uid)]!
   return sent > 0 || machine.settings.of(rows, user, session)?.accepted === true
 }

@@ -7,7 +7,14 @@
 import type { ErrorCode } from '#base/error-codes/error-codes.ts'
 import type { GuestScope } from '#protocol/guests/guest-rules.ts'
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
-import { isGroup, isUid, p2pSession, peerOf, positionOf, readSession } from '#protocol/session.ts'
+import {
+  isGroup,
+  isUid,
+  memberIndexOf,
+  p2pSession,
+  peerOf,
+  readSession
+} from '#protocol/session.ts'
 import { isPresent } from '../../state/groups/member.ts'
 import type { RouterParts } from '../admission.ts'
 import { listedParticipant, userOf } from './user-views.ts'
@@ -90,5 +97,5 @@ function* findPeople(
 function hasWritten(parts: RouterParts, from: string, to: string): boolean {
   const session = p2pSession(from, to)
   const members = listedParticipant(parts, to, session)?.row.state.members
-  return (members?.[positionOf(session, from)]?.sent ?? 0) > 0
+  return (members?.[memberIndexOf(session, from)]?.sent ?? 0) > 0
 }

@@ -2,11 +2,17 @@ import { uidsOf } from '@ringset/test/support/router-table.ts'
 import { brief, UserWorld } from '@ringset/test/support/user-world.ts'
 import { describe, expect, it } from 'vitest'
 import { encodeMessage } from '#protocol/content/stored-message.ts'
-import type { Position } from '#protocol/packets/layouts.ts'
+import type { LogPosition } from '#protocol/packets/layouts.ts'
 import { probePrefix, profileKey } from '#protocol/records/directory-records.ts'
 import { p2pSession } from '#protocol/session.ts'
 
-const heartbeat = (world: UserWorld, uid: string, position: Position, session = '', msgid = 0) => {
+const heartbeat = (
+  world: UserWorld,
+  uid: string,
+  position: LogPosition,
+  session = '',
+  msgid = 0
+) => {
   const cursors = session === '' ? [] : [{ session, msgid }]
   return world.call('SYNC', { uid, share: 0, cursors, fromNewest: false, position, skip: 0 })
 }

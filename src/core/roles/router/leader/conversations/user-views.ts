@@ -1,7 +1,7 @@
 import { decodeMessage, isRecalled } from '#protocol/content/stored-message.ts'
 import type { Privacy } from '#protocol/packets/conversation-layouts.ts'
 import type { ReadState } from '#protocol/packets/layouts.ts'
-import { isGroup, parseSession, peerOf, positionOf, routingKeyOf } from '#protocol/session.ts'
+import { isGroup, memberIndexOf, parseSession, peerOf, routingKeyOf } from '#protocol/session.ts'
 import { viewerBit } from '../../state/conversations/amendments.ts'
 import { MessageView } from '../../state/conversations/message-view.ts'
 import type { UserRef } from '../../state/conversations/user-settings.ts'
@@ -203,7 +203,7 @@ function isUnanswered(
   uid: string,
   sinceMs: number
 ): boolean {
-  const position = positionOf(session, uid)
+  const position = memberIndexOf(session, uid)
   if (position < 0 || peerOf(parseSession(session), uid) === uid) return false
   if (state.members[position]!.sent > 0 || state.members[1 - position]!.sent === 0) return false
   const oldest = firstMessage(rows, slot, session, first, latest)

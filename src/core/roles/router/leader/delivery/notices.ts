@@ -16,7 +16,7 @@ import { groupLimits } from '#protocol/packets/group-layouts.ts'
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
 import type { ReadState, Signal } from '#protocol/packets/layouts.ts'
 import { packet, priorities } from '#protocol/packets/packet.ts'
-import { isGroup, parseSession, peerOf, positionOf } from '#protocol/session.ts'
+import { isGroup, memberIndexOf, parseSession, peerOf } from '#protocol/session.ts'
 import { memberRefusal } from '../../state/groups/group-rules.ts'
 import { isPresent } from '../../state/groups/member.ts'
 import { isContact } from '../../state/sessions/read-cursors.ts'
@@ -124,7 +124,7 @@ export class Notices {
     if (this.#signals >= signalsMax) return
     this.#signals++
     const row = machine.sessions.get(rows, this.#routes.route(session).slot, session)
-    if (!piece && !isContact(row, positionOf(session, sender))) return
+    if (!piece && !isContact(row, memberIndexOf(session, sender))) return
     if (blocks(this.#parts, uid, sender) || isBlocked(this.#parts, uid, session, sender)) return
     this.#addSignal(uid, { session, from: sender, name, ...(piece && { piece }) })
   }

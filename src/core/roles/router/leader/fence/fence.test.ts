@@ -3,7 +3,7 @@ import { route } from '@ringset/test/support/router-entries.ts'
 import { twoSetTable, uidsOf } from '@ringset/test/support/router-table.ts'
 import { RouterWorld } from '@ringset/test/support/router-world.ts'
 import { describe, expect, it } from 'vitest'
-import type { Position } from '#protocol/packets/layouts.ts'
+import type { LogPosition } from '#protocol/packets/layouts.ts'
 import type { Packet } from '#protocol/packets/packet.ts'
 import { p2pSession, parseSession } from '#protocol/session.ts'
 import { compileTable } from '#protocol/table/compile-table.ts'
@@ -47,7 +47,7 @@ class World extends RouterWorld {
   }
 
   /** Registers a device of Ann in the set that has her slot. */
-  connect(highWaterMark?: Position) {
+  connect(highWaterMark?: LogPosition) {
     const { endpoint } = this.leader(this.view.owner(this.view.slotOf(ann))!.setId)
     const request = { uid: ann, route: route({ connSeq: ++this.#ids }), issuedAtMs: 2 ** 48 }
     const answer = this.ask(endpoint, 'REGISTER', { ...request, highWaterMark }, this.routedBy(ann))
@@ -124,11 +124,11 @@ describe('a set that has gone back in time', () => {
 
   it('serves again with its newest disks', () => {
     const world = new World()
-    const restoreOlder = world.snapshot('s1')
+    const restoreStale = world.snapshot('s1')
     world.send(guest)
     world.pass(1_200)
     const restoreNewest = world.snapshot('s1')
-    restoreOlder()
+    restoreStale()
     world.pass(2_000)
     expect(world.fence).toBeDefined()
     restoreNewest()
@@ -138,14 +138,14 @@ describe('a set that has gone back in time', () => {
   it.each(['arbiter/1', 's2'])('does so after it has served unchecked and met %s first', first => {
     const world = new World()
     world.pass(1_200)
-    const restoreOlder = world.snapshot('s1')
+    const restoreStale = world.snapshot('s1')
     // Only s2 learns of this message if the arbiters are met first.
     if (first !== 's2') world.cut.add('arbiter/1')
     world.send(guest)
     world.pass(1_200)
     const restoreNewest = world.snapshot('s1')
     world.isolate(() => {
-      restoreOlder()
+      restoreStale()
       world.pass(2 * waitMs)
       world.cut.delete(first)
       world.pass(waitMs)
@@ -157,12 +157,12 @@ describe('a set that has gone back in time', () => {
 
   it('does so when its witnesses get their newest disks afterwards', () => {
     const world = new World()
-    const restoreOlder = world.snapshot('s1')
+    const restoreStale = world.snapshot('s1')
     world.send(bob)
     world.pass(1_200)
     const [restoreNewest, newestMarks] = [world.snapshot('s1'), world.marks.get('s1')!]
     world.marks.clear()
-    restoreOlder()
+    restoreStale()
     world.writeRecord(false)
     world.pass(2_000)
     restoreNewest()
@@ -238,7 +238,7 @@ describe('a lost branch with only an election and presence', () => {
     world.pass(1_200)
     restore()
     expect(world.send(bob)).toBe(2)
-    const renew = ({ index, branch }: Position) => {
+    const renew = ({ index, branch }: LogPosition) => {
       const { transferId, transferBootId } = route()
       const lease = {
         transferId,

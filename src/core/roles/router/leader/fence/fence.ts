@@ -53,8 +53,8 @@ interface Question {
 
 /** Whether an operator has resumed the set with a history that this replica does not have. */
 export function isAbandoned({ env, machine, rows, setId }: RouterParts): boolean {
-  const order = resumptionOf(env.table().table, setId)
-  return order !== undefined && order.index > machine.resumption.ofGroup(rows).index
+  const request = resumptionOf(env.table().table, setId)
+  return request !== undefined && request.index > machine.resumption.ofGroup(rows).index
 }
 
 /** Checks the leader's log against the witnesses, and tells the router whether it may serve. */

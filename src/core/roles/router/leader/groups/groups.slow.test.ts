@@ -8,7 +8,7 @@ import {
   groupLimits,
   type MemberFilter
 } from '#protocol/packets/group-layouts.ts'
-import type { Page, Position, ReadState } from '#protocol/packets/layouts.ts'
+import type { LogPosition, Page, ReadState } from '#protocol/packets/layouts.ts'
 import { messageKinds, plainHeader } from '#protocol/packets/message-header.ts'
 import type { RouterLimits } from '../../limits.ts'
 import { requestPauseMs } from '../../state/groups/group-rules.ts'
@@ -25,7 +25,7 @@ function world(settings = {}): GroupWorld {
   return made
 }
 
-function heartbeat(made: GroupWorld, uid: string, position: Position) {
+function heartbeat(made: GroupWorld, uid: string, position: LogPosition) {
   return made.get(uid, 'SYNC', { uid, share: 0, cursors: [], fromNewest: false, position, skip: 0 })
 }
 

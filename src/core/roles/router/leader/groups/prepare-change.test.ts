@@ -5,7 +5,7 @@ import { messageKinds, plainHeader } from '#protocol/packets/message-header.ts'
 import { keyIn } from '#protocol/records/declaration.ts'
 import { groupNameOwner, guestKey, teamRecords } from '#protocol/records/team-records.ts'
 import { groupSession } from '#protocol/session.ts'
-import { lastingContent } from '../../state/groups/group-records.ts'
+import { permanentContent } from '../../state/groups/group-records.ts'
 
 const [owner, local] = near
 const [bob, cid] = far
@@ -33,7 +33,7 @@ describe.each([local, bob])('the join request of %s', uid => {
     const uids = [uid]
     made.change(owner, 'create', { settings: { joining: 'approval' } })
     made.change(uid, 'join')
-    const changes = [{ key: guestKey(uid), version: 0, content: lastingContent({ untilMs: 0 }) }]
+    const changes = [{ key: guestKey(uid), version: 0, content: permanentContent({ untilMs: 0 }) }]
     if (cause === 'ban') made.get(uid, 'USER_CHANGE', { uid, change: 'ban', after: 0 })
     else made.get(uid, 'RECORDS_WRITE', { owner: uid, id: 1, changes })
     expect(made.change(cid, 'add', { uids })).toBe('NOT_MEMBER')

@@ -8,7 +8,7 @@ import { isBotUid, parseSession } from '#protocol/session.ts'
 import type { UserAccess } from '#protocol/table/access/credentials.ts'
 import { featureLevels, hasLevel } from '#protocol/table/feature-level.ts'
 import type { GroupRows } from '../../state/groups/group-events.ts'
-import { groupNameKey, lastingContent } from '../../state/groups/group-records.ts'
+import { groupNameKey, permanentContent } from '../../state/groups/group-records.ts'
 import { bySuccession, mayAdd, memberRefusal, retryLater } from '../../state/groups/group-rules.ts'
 import { isPresent, type Member } from '../../state/groups/member.ts'
 import type { RouterParts } from '../admission.ts'
@@ -102,7 +102,7 @@ function* accessOf(parts: RouterParts, uid: string): Steps<UserAccess | undefine
 function* nameRefusal(parts: RouterParts, name: string): Steps<ErrorCode | undefined> {
   const owner = groupNameOwner(name, parts.env.table().table!.tenants)
   if (owner === name) return undefined
-  const changes = [{ key: groupNameKey, version: 0, content: lastingContent({ name }) }]
+  const changes = [{ key: groupNameKey, version: 0, content: permanentContent({ name }) }]
   const written = yield* ask(parts, owner, 'RECORDS_WRITE', {
     owner,
     id: parts.env.random.id48(),

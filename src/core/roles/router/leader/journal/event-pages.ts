@@ -46,15 +46,15 @@ export class EventPage {
    * @returns the position that the sink reaches; undefined if it gets nothing.
    */
   addFor(sink: string, slot: number, after: number): number | undefined {
-    const setAside = this.#state.machine.journal.setAside(this.#state.rows, slot, sink)
+    const deadLetters = this.#state.machine.journal.deadLetters(this.#state.rows, slot, sink)
     const { length } = this.events
-    for (const event of setAside) {
+    for (const event of deadLetters) {
       if (event.isDue && !this.isFull) this.add(slot, event)
     }
-    const hasRoom = setAside.length < eventLimits.setAsideEvents
+    const hasRoom = deadLetters.length < eventLimits.deadLetters
     const reached = hasRoom ? this.#addAfter(slot, after) : after
     // After a replay, the journal also yields dead-lettered events. They count as redelivered too.
-    const known = new Set(setAside.map(({ position }) => position))
+    const known = new Set(deadLetters.map(({ position }) => position))
     for (const { position, item } of known.size > 0 ? this.events.slice(length) : []) {
       if (known.has(position) && item.fact.type !== 'gap') this.resent.push({ slot, position })
     }

@@ -89,7 +89,7 @@ export class EventSource {
     else if (request.kind === 'EVENTS_LEASE') this.#lease(from, request)
     else if (request.kind === 'EVENTS_PULL') this.#pull(from, request)
     else if (request.kind === 'EVENTS_READ') this.#read(from, request)
-    else if (request.kind === 'EVENTS_ASIDE') this.#actOnSetAside(from, request)
+    else if (request.kind === 'EVENTS_ASIDE') this.#actOnDeadLetters(from, request)
     else this.#replay(from, request)
     return true
   }
@@ -109,7 +109,7 @@ export class EventSource {
         const [next] = journal.itemsAfter(rows, slot, position)
         sums.waiting += latest - Math.max(position, deleted)
         sums.missed += missed
-        sums.setAside += journal.setAside(rows, slot, sink).length
+        sums.setAside += journal.deadLetters(rows, slot, sink).length
         sums.scanning += Number(scanAfter !== undefined)
         if (next !== undefined)
           sums.lagMs = Math.max(sums.lagMs, Math.round(env.wallMs() - next.item.atMs))
@@ -293,14 +293,14 @@ export class EventSource {
     )
   }
 
-  #actOnSetAside(from: EndpointId, request: Packet<'EVENTS_ASIDE'>): void {
+  #actOnDeadLetters(from: EndpointId, request: Packet<'EVENTS_ASIDE'>): void {
     const { parts, replies } = this.#ports
     const { journal, ownership } = parts.machine
     const { sink, action, positions } = request.payload
     const here = positions
       .filter(({ slot }) => ownership.state(parts.rows, slot) === 'owned')
       .map(({ slot, position }) => {
-        const all = journal.setAside(parts.rows, slot, sink).map(event => ({ ...event, slot }))
+        const all = journal.deadLetters(parts.rows, slot, sink).map(event => ({ ...event, slot }))
         return {
           slot,
           position,

@@ -1,5 +1,5 @@
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
-import { isBotUid, p2pSession, positionOf } from '#protocol/session.ts'
+import { isBotUid, memberIndexOf, p2pSession } from '#protocol/session.ts'
 import { type CredentialRefusal, credentialRefusal } from '#protocol/table/access/credentials.ts'
 import { tenantOf } from '#protocol/table/slot-of.ts'
 import type { RouterLimits } from '../../limits.ts'
@@ -68,6 +68,6 @@ export class Contacts {
     const { machine, rows } = this.#parts
     const session = p2pSession(from, to)
     const { state } = machine.sessions.get(rows, this.#routes.route(session).slot, session)
-    return state.members[positionOf(session, from)]!.sent > 0
+    return state.members[memberIndexOf(session, from)]!.sent > 0
   }
 }

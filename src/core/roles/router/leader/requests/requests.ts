@@ -36,7 +36,7 @@ import {
 } from '#protocol/packets/message-header.ts'
 import { type Packet, packet } from '#protocol/packets/packet.ts'
 import type { RetentionPolicy } from '#protocol/packets/retention-kinds.ts'
-import { checkUid, isGroup, p2pSession, positionOf } from '#protocol/session.ts'
+import { checkUid, isGroup, memberIndexOf, p2pSession } from '#protocol/session.ts'
 import { featureLevels, hasLevel } from '#protocol/table/feature-level.ts'
 import { workOfValue } from '#protocol/work/work.ts'
 import type { Readiness } from '#raft/replica/read-ahead.ts'
@@ -321,7 +321,7 @@ export class Requests {
       (!isRecall && this.#with.tenantQuota.isExceeded(route.slot, length))
     const { editWindowMs, idempotencyKeys } = this.#with.limits
     const isToDeactivated = !isFree && hasDeactivated(this.#with.parts, route.members)
-    const rights = {
+    const permissions = {
       isBackEnd: isExempt,
       blocksPeer,
       isOverQuota,
@@ -339,7 +339,7 @@ export class Requests {
       this.#with.proposer.refuse(from, request, 'OVERLOADED')
       return
     }
-    writeAppend(writer, route.slot, request.slotEpoch, routing, message, rights)
+    writeAppend(writer, route.slot, request.slotEpoch, routing, message, permissions)
     this.#with.proposals.request(from, request)
   }
 
@@ -560,7 +560,7 @@ export class Requests {
     } else {
       this.#with.proposer.propose(from, request, writer => {
         const { localMembers, targetSets, slot: homeSlot } = route
-        const position = positionOf(session, uid)
+        const position = memberIndexOf(session, uid)
         const routing = { localMembers, targetSets, homeSlot, position }
         // While the reader blocks the other member, msgid 0 leaves the read cursor unchanged. The
         // blocked user would otherwise see what has been read.

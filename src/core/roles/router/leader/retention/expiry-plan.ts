@@ -48,7 +48,7 @@ function exportedBeforeMs({ machine, rows }: RouterParts, row: SessionRow): numb
   const { journal, divisions } = machine
   const slots = [row.slot, ...divisions.lineOf(rows, row.slot).map(({ parent }) => parent)]
   const refusedAtMs = slots
-    .flatMap(slot => journal.setAside(rows, slot))
+    .flatMap(slot => journal.deadLetters(rows, slot))
     .flatMap(({ item: { fact } }) => {
       if (fact.type !== 'message' || fact.session !== row.session) return []
       const message = readMessage(rows, row, fact.msgid)

@@ -1,5 +1,5 @@
 import { probePrefix } from '#protocol/records/directory-records.ts'
-import { countedDays, dayOf, partitionOf } from '#protocol/statistics/set-figures.ts'
+import { countedDays, dayOf, partitionOf } from '#protocol/statistics/set-stats.ts'
 import { UserSketch } from '#protocol/statistics/user-sketch.ts'
 import type { RouterParts } from '../admission.ts'
 

@@ -1,5 +1,5 @@
 import { restMs } from '#base/collections/tick-list.ts'
-import type { Position } from '#protocol/packets/layouts.ts'
+import type { LogPosition } from '#protocol/packets/layouts.ts'
 import { isCommandError } from '../../state/commands/command.ts'
 import { writeCommand } from '../../state/commands.ts'
 import type { RouterParts } from '../admission.ts'
@@ -75,8 +75,8 @@ export class BranchStart {
 export function isRolledBack(
   { env, machine, rows }: RouterParts,
   { slot, uid }: { readonly slot: number; readonly uid: string },
-  highWaterMark: Position | undefined,
-  position: Position
+  highWaterMark: LogPosition | undefined,
+  position: LogPosition
 ): boolean {
   if (highWaterMark?.branch === undefined) return false
   const { slotEpoch, branch, index } = highWaterMark

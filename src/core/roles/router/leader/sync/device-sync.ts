@@ -18,7 +18,7 @@
 import { eraMessages } from '#protocol/eras.ts'
 import { groupLimits, type MsgidRange } from '#protocol/packets/group-layouts.ts'
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
-import type { Cursor, Page, Position, ReadState } from '#protocol/packets/layouts.ts'
+import type { Cursor, LogPosition, Page, ReadState } from '#protocol/packets/layouts.ts'
 import { p2pSession } from '#protocol/session.ts'
 import { isInShare, wholeShare } from '#protocol/share.ts'
 import type { Participant } from '../../state/participants/participant.ts'
@@ -49,7 +49,7 @@ interface Found {
   readonly pages: Page[]
   readonly heads: Cursor[]
   readonly reads: ReadState[]
-  position: Position | undefined
+  position: LogPosition | undefined
   startMs?: number
   compare: boolean
   more: boolean
@@ -144,7 +144,7 @@ export class DeviceSync {
   *#addChanges(
     found: Found,
     uid: string,
-    since: Position,
+    since: LogPosition,
     reported: ReadonlyMap<string, number>
   ): Generator<void, void> {
     const { env, machine, rows } = this.#ports.parts

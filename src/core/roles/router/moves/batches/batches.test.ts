@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest'
 import { compileTable } from '#protocol/table/compile-table.ts'
 import { ownersOf } from '#protocol/table/runs.ts'
 import { batchLimits } from '#protocol/work/batch-sizes.ts'
-import { withMoves, withMovesEnded } from '#roles/arbiter/moves.ts'
+import { withMoves, withMovesFinished } from '#roles/arbiter/moves.ts'
 import { nextBatch } from './next-batch.ts'
 
 /** Two sets, of which s1 gives all its slots to s2. The test is the arbiter. */
@@ -30,7 +30,7 @@ class Migration {
   end(slots: readonly number[], isDone: boolean): void {
     const { view } = this.world
     const moves = slots.flatMap(slot => view.move(slot) ?? [])
-    const ended = withMovesEnded(view.table!, moves, isDone, view.epoch + 1)
+    const ended = withMovesFinished(view.table!, moves, isDone, view.epoch + 1)
     this.world.adopt(compileTable({ ...ended, epoch: view.epoch + 1 }))
   }
 

@@ -55,9 +55,10 @@ export class SetResumption {
     this.#hasNewTable = false
     const { env, setId, replicaId, replica } = this.#ports.parts
     const { table } = env.table()
-    const order = resumptionOf(table, setId)
-    if (table === undefined || order?.replicaId !== replicaId || order.bootId !== env.bootId) return
-    const { index, epoch } = order
+    const request = resumptionOf(table, setId)
+    if (table === undefined || request?.replicaId !== replicaId || request.bootId !== env.bootId)
+      return
+    const { index, epoch } = request
     if (replica.status().lastIndex >= index) return
     const slots = ownersOf(table.runs).flatMap((owner, slot) => (owner === setId ? slot : []))
     const writer = new ByteWriter(4_096)

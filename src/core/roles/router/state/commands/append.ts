@@ -42,13 +42,13 @@ import {
   type ArchivedTarget,
   archivedTarget,
   judgeAmendment,
-  type SenderRights,
+  type SenderPermissions,
   type Verdict
 } from '../conversations/amendment-rules.ts'
 import { voided } from '../conversations/amendments.ts'
 import { rosterParts } from '../groups/group-events.ts'
 import { isTooSoon, postRefusal } from '../groups/group-rules.ts'
-import { MessageFiles, releaseFiles } from '../records/message-files.ts'
+import { MessageAttachments, releaseFiles } from '../records/message-attachments.ts'
 import { logRecall } from '../revocations/session-revocations.ts'
 import type { RouterState } from '../router-state.ts'
 import { backEndSender } from '../sessions/dedup.ts'
@@ -136,7 +136,7 @@ export const amendArchived: Handler = {
  * The permissions of an unrestricted sender. `blocksPeer` says that the sender has blocked the
  * other member.
  */
-const unrestricted: SenderRights & {
+const unrestricted: SenderPermissions & {
   readonly blocksPeer: boolean
   readonly isOverQuota?: boolean
   readonly isToDeactivated?: boolean
@@ -164,9 +164,9 @@ export function writeAppend(
   slotEpoch: number,
   { localMembers, targetSets }: AppendRouting,
   payload: PayloadOf<'APPEND'>,
-  rights = unrestricted
+  permissions = unrestricted
 ): void {
-  const { archived, keysMax } = rights
+  const { archived, keysMax } = permissions
   if (keysMax !== undefined) {
     writer.u8(appendKeyed.number)
     keyedFields.write(writer, { keysMax, archived })
@@ -188,13 +188,13 @@ export function writeAppend(
   writer.bytes(payload.body)
   appendOrder.write(writer, payload.order)
   writer.u8(
-    (rights.isBackEnd ? backEndFlag : 0) |
-      (rights.isToDeactivated ? toDeactivatedFlag : 0) |
-      (rights.statesLifetime ? lifetimeFlag : 0) |
-      (rights.blocksPeer ? blocksPeerFlag : 0) |
-      (rights.isOverQuota ? overQuotaFlag : 0)
+    (permissions.isBackEnd ? backEndFlag : 0) |
+      (permissions.isToDeactivated ? toDeactivatedFlag : 0) |
+      (permissions.statesLifetime ? lifetimeFlag : 0) |
+      (permissions.blocksPeer ? blocksPeerFlag : 0) |
+      (permissions.isOverQuota ? overQuotaFlag : 0)
   )
-  if (!isContent(payload)) writer.varint(rights.editWindowMs)
+  if (!isContent(payload)) writer.varint(permissions.editWindowMs)
 }
 
 /** An append command. Its message is not decoded. */
@@ -404,7 +404,7 @@ function attachment(
   const { from, header } = messageIn(layTimelineRow(0, 0, 0, sent))
   const ids = header?.files
   if (ids === undefined) return undefined
-  const files = new MessageFiles(state, entry, row)
+  const files = new MessageAttachments(state, entry, row)
   return files.areAttachable(ids, from) && (msgid => files.attach(ids, msgid))
 }
 

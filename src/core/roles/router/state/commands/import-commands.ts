@@ -6,12 +6,12 @@ import { blankChange, encodeGroupEvent } from '#protocol/packets/group-layouts.t
 import type { Message } from '#protocol/packets/layouts.ts'
 import { isContent, messageKinds, plainHeader } from '#protocol/packets/message-header.ts'
 import { importedBatch } from '#protocol/packets/record-kinds.ts'
-import { isGroup, parseSession, positionOf } from '#protocol/session.ts'
+import { isGroup, memberIndexOf, parseSession } from '#protocol/session.ts'
 import { judgeAmendment } from '../conversations/amendment-rules.ts'
 import { voided } from '../conversations/amendments.ts'
 import { decide } from '../groups/group-rules.ts'
 import { rulesOf } from '../participants/session-rules.ts'
-import { MessageFiles } from '../records/message-files.ts'
+import { MessageAttachments } from '../records/message-attachments.ts'
 import type { RouterState } from '../router-state.ts'
 import type { SessionRow } from '../sessions/sessions.ts'
 import { timelineRow } from '../sessions/timelines.ts'
@@ -44,7 +44,7 @@ export const importCommands = {
       const refused: { msgid: number; code: ErrorCode }[] = []
       const unchanged = { isApplied: false, latest: row.latest, refused }
       if (row.latest !== command.latest) return unchanged
-      const files = new MessageFiles(state, entry, row)
+      const files = new MessageAttachments(state, entry, row)
       if (!messages.every(({ from, header }) => files.areAttachable(header?.files ?? [], from))) {
         return commandError('FILE_NOT_ATTACHABLE')
       }
@@ -83,7 +83,7 @@ function judged(
   // user examines only the conversations of that user.
   const isKnown = isGroup(row.session)
     ? state.groups.member(rows, row, from)
-    : positionOf(row.session, from) >= 0
+    : memberIndexOf(row.session, from) >= 0
   if (!isKnown) return [voided({ ...message, from: '' }), 'NOT_MEMBER']
   if (isContent(message)) {
     if (header!.thread === undefined) return [message]

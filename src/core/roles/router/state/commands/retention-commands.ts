@@ -14,7 +14,7 @@ import { isGroup, parseSession } from '#protocol/session.ts'
 import { featureLevels } from '#protocol/table/feature-level.ts'
 import { slotOfKey } from '#protocol/table/slot-of.ts'
 import { rulesOf } from '../participants/session-rules.ts'
-import { MessageFiles } from '../records/message-files.ts'
+import { MessageAttachments } from '../records/message-attachments.ts'
 import { firstAfter, installBase } from '../retention/bases.ts'
 import { isLimited, scheduleKey } from '../retention/retention.ts'
 import { reschedule, retryMs } from '../retention/schedule.ts'
@@ -241,7 +241,7 @@ export const retentionCommands = {
         row,
         timers.of(rows, row).map(timer => (timer.first === first ? after : timer))
       )
-      const files = new MessageFiles(state, entry, row)
+      const files = new MessageAttachments(state, entry, row)
       for (const { msgid, header } of expired) if (header?.files) files.release(msgid)
       if (expired.length > 0) {
         const body = encoded(disappearance, {

@@ -21,7 +21,7 @@ interface Tables {
 }
 
 /** What the leader knows about the sender of a message. */
-export interface SenderRights {
+export interface SenderPermissions {
   /** A back end has no time limit, and may recall and pin any message. */
   readonly isBackEnd: boolean
   /** The time within which a message may be edited or recalled; 0 = no limit. */
@@ -62,7 +62,7 @@ export function judgeAmendment(
   rows: RowReader,
   row: SessionRow,
   message: Message,
-  rights: SenderRights,
+  permissions: SenderPermissions,
   archived?: ArchivedTarget
 ): Verdict | ErrorCode {
   const { from, atMs } = message
@@ -75,19 +75,19 @@ export function judgeAmendment(
   const isTargetWithheld = target.header?.withheld === true
   if (isTargetWithheld && target.from !== from) return 'MESSAGE_NOT_FOUND'
 
-  const isAdmin = rights.isBackEnd || (member !== undefined && member.role !== 'member')
+  const isAdmin = permissions.isBackEnd || (member !== undefined && member.role !== 'member')
   const isPin = kind === messageKinds.pin || kind === messageKinds.unpin
   if (isPin && member !== undefined && !isAdmin) return 'NOT_ADMIN'
   const isRecall = kind === messageKinds.recall
   const needsAuthor = kind === messageKinds.edit || (isRecall && !isAdmin)
   if (needsAuthor && target.from !== from) return 'NOT_AUTHOR'
   const changesNotice = target.header?.notice === true && (needsAuthor || isRecall)
-  if (changesNotice && !rights.isBackEnd) return 'NOT_AUTHOR'
+  if (changesNotice && !permissions.isBackEnd) return 'NOT_AUTHOR'
 
   const removes = isRecall || kind === messageKinds.unreaction || kind === messageKinds.unpin
   let hasEffect: boolean | ErrorCode
   if (isRecalled(target)) hasEffect = removes ? false : 'MESSAGE_RECALLED'
-  else if (needsAuthor && isLate(atMs - target.atMs, rights)) hasEffect = 'EDIT_WINDOW_OVER'
+  else if (needsAuthor && isLate(atMs - target.atMs, permissions)) hasEffect = 'EDIT_WINDOW_OVER'
   else if (previewOf && (archived || isEditedAfter(amendments, rows, row, msgid, previewOf.asOf)))
     hasEffect = false
   else if (archived !== undefined)
@@ -135,7 +135,7 @@ function isEditedAfter(
   return amendments.ofMessage(rows, row, target).edits.some(edit => edit.msgid > asOf)
 }
 
-function isLate(ageMs: number, { isBackEnd, editWindowMs }: SenderRights): boolean {
+function isLate(ageMs: number, { isBackEnd, editWindowMs }: SenderPermissions): boolean {
   return !isBackEnd && editWindowMs > 0 && ageMs > editWindowMs
 }
 

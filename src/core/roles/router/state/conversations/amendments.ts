@@ -14,7 +14,7 @@ import {
   plainHeader
 } from '#protocol/packets/message-header.ts'
 import { hasDisappeared } from '#protocol/packets/retention-kinds.ts'
-import { isGroup, positionOf } from '#protocol/session.ts'
+import { isGroup, memberIndexOf } from '#protocol/session.ts'
 import type { Rows } from '#raft/replica/state-machine.ts'
 import { type ErasedRun, erasedRuns, withErased } from '../erasure/erased-runs.ts'
 import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
@@ -73,7 +73,7 @@ export const blankStatus: MessageStatus = {
 
 /** The bit of a member in `viewers`. */
 export function viewerBit(session: string, uid: string): number {
-  return 1 << Math.max(positionOf(session, uid), 0)
+  return 1 << Math.max(memberIndexOf(session, uid), 0)
 }
 
 /**

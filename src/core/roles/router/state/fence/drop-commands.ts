@@ -20,7 +20,7 @@ import { disconnect } from '../commands/user-commands.ts'
 import type { RouterState } from '../router-state.ts'
 import { rewoundCursor } from '../sessions/read-cursors.ts'
 import { messagesOf } from '../sessions/timelines.ts'
-import { setAside } from './legacy-merge.ts'
+import { storeDiverged } from './legacy-merge.ts'
 
 /** `forkMsgid`: the first msgid at which the copy differs from its home. */
 const conflict = { slot: u16(), session, forkMsgid: uint() }
@@ -112,7 +112,7 @@ function dropSome(state: RouterState, entry: AppliedEntry, limit: number): { don
       progress.dropping = { ...dropping, next: message.msgid }
       break
     }
-    if (isHome && progress.isRunning) setAside(state, entry, row, { ...dropping, message })
+    if (isHome && progress.isRunning) storeDiverged(state, entry, row, { ...dropping, message })
     if (state.storedBytes.countsAny(rows)) state.storedBytes.free(entry, row.slot, message)
     dropMessage(state, entry, row, message.msgid)
   }

@@ -22,11 +22,11 @@ import { type AppliedEntry, command, sizedMessage } from '../commands/command.ts
 import { restateSome } from '../commands/group-commands.ts'
 import { arrivalCommand, arriving } from '../commands/slot-commands.ts'
 import { isPresent } from '../groups/member.ts'
-import { MessageFiles } from '../records/message-files.ts'
+import { MessageAttachments } from '../records/message-attachments.ts'
 import type { RouterState } from '../router-state.ts'
 import type { SessionRow } from '../sessions/sessions.ts'
 import { readMessage, timelineRow } from '../sessions/timelines.ts'
-import { setAsideKey, setAsideRows } from './resumption-state.ts'
+import { divergedKey, divergedRows } from './resumption-state.ts'
 
 interface Fork {
   /** The first msgid that both histories have used. */
@@ -75,7 +75,7 @@ export const legacyMergeCommands = {
       for (const { key, targetSets } of items) {
         const stored = rows.get(key)
         if (stored === undefined) continue
-        const { slot, session, forkMsgid, message } = decodeRow(setAsideRows, stored)
+        const { slot, session, forkMsgid, message } = decodeRow(divergedRows, stored)
         const row = state.sessions.get(rows, slot, session)
         const isHome = state.ownership.state(rows, row.slot) === 'importing'
         // The leader repeats the command until no message is left.
@@ -87,7 +87,7 @@ export const legacyMergeCommands = {
           carryOver(state, entry, row, message, { forkMsgid, targetSets })
           continue
         }
-        const files = new MessageFiles(state, entry, row)
+        const files = new MessageAttachments(state, entry, row)
         files.reattach(message, present.msgid)
         if (!canBeStoredAgain(present)) files.release(present.msgid)
       }
@@ -97,16 +97,16 @@ export const legacyMergeCommands = {
 }
 
 /** Keeps a message that is dropped from its home for `appendSetAside`, if it is in the fork. */
-export function setAside(
+export function storeDiverged(
   state: RouterState,
   entry: AppliedEntry,
   row: SessionRow,
-  kept: ValueOf<typeof setAsideRows.codec>
+  kept: ValueOf<typeof divergedRows.codec>
 ): void {
   const { message, forkMsgid } = kept
   if (message.msgid < forkMsgid || !(canBeStoredAgain(message) || isDeparture(message))) return
-  new MessageFiles(state, entry, row).detach(message)
-  entry.rows.put(setAsideKey(row.session, message), encodeRow(setAsideRows, kept))
+  new MessageAttachments(state, entry, row).detach(message)
+  entry.rows.put(divergedKey(row.session, message), encodeRow(divergedRows, kept))
 }
 
 /** Whether `storeAgain` can store a message: it is content, and has not been erased. */
@@ -134,7 +134,7 @@ function carryOver(
   }
   const body = withoutReferencesFrom(message, fork.forkMsgid)
   storeAgain(state, entry, row, { ...message, body }, fork)
-  new MessageFiles(state, entry, row).reattach(message, row.latest)
+  new MessageAttachments(state, entry, row).reattach(message, row.latest)
 }
 
 /**

@@ -2,7 +2,7 @@ import { bool, optional, struct, u16, uint, type ValueOf } from '#base/fields.ts
 import { type Message, message, session } from '#protocol/packets/layouts.ts'
 import { groupPrefix, sortable } from '../rows/row-keys.ts'
 import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
-import { GroupTable } from '../rows/row-table.ts'
+import { SetWideTable } from '../rows/row-table.ts'
 
 /**
  * The last resumption of this set, according to its log. All numbers are 0 if it has had none.
@@ -21,20 +21,20 @@ const fields = struct({
 })
 
 /** A message whose msgid another history has used too. Only legacy-merge.ts has such rows. */
-export const setAsideRows = {
+export const divergedRows = {
   name: 'diverged',
   version: 1,
   codec: struct({ slot: u16(), session, forkMsgid: uint(), message })
 } as const
 
-const setAsidePrefix = `${groupPrefix}/${setAsideRows.name}`
+const divergedPrefix = `${groupPrefix}/${divergedRows.name}`
 
 /** The keys of one session sort by msgid. The time tells the messages of two histories apart. */
-export function setAsideKey(session: string, { msgid, atMs }: Message): string {
-  return `${setAsidePrefix}/${session}/${sortable(msgid)}/${atMs}`
+export function divergedKey(session: string, { msgid, atMs }: Message): string {
+  return `${divergedPrefix}/${session}/${sortable(msgid)}/${atMs}`
 }
 
-export class ResumptionState extends GroupTable<Row & ValueOf<typeof fields>> {
+export class ResumptionState extends SetWideTable<Row & ValueOf<typeof fields>> {
   constructor(catalog: RowCatalog) {
     super(catalog, {
       name: 'resumption',
@@ -49,6 +49,6 @@ export class ResumptionState extends GroupTable<Row & ValueOf<typeof fields>> {
       }),
       ...storedAs(fields)
     })
-    catalog.addGroupRows(setAsideRows)
+    catalog.addGroupRows(divergedRows)
   }
 }

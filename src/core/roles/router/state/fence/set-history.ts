@@ -25,7 +25,7 @@ import {
 } from '#protocol/witnesses/set-marks.ts'
 import { branchesKept } from '#raft/lineage/lineage.ts'
 import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
-import { GroupTable, type RowReader } from '../rows/row-table.ts'
+import { type RowReader, SetWideTable } from '../rows/row-table.ts'
 
 /**
  * Why a set is fenced.
@@ -81,13 +81,13 @@ type CountsRow = Row & ValueOf<typeof branchCounts>
 
 /** The progress of this set's log, and the marks that it keeps as a witness of other sets. */
 export class SetHistory {
-  readonly #own: GroupTable<HistoryRow>
-  readonly #counts: GroupTable<CountsRow>
-  readonly #others: GroupTable<Row & WitnessedMarks>
+  readonly #own: SetWideTable<HistoryRow>
+  readonly #counts: SetWideTable<CountsRow>
+  readonly #others: SetWideTable<Row & WitnessedMarks>
 
   constructor(catalog: RowCatalog) {
     const counts = { messages: 0, uncopied: 0, startMessages: 0, startUncopied: 0 }
-    this.#own = new GroupTable<HistoryRow>(catalog, {
+    this.#own = new SetWideTable<HistoryRow>(catalog, {
       name: 'history',
       version: 1,
       blank: key => ({
@@ -102,14 +102,14 @@ export class SetHistory {
       }),
       ...storedAs(historyFields)
     })
-    this.#counts = new GroupTable<CountsRow>(catalog, {
+    this.#counts = new SetWideTable<CountsRow>(catalog, {
       name: 'branch-counts',
       version: 1,
       extraBytes: row => 64 * row.counts.length,
       blank: key => ({ key, dirty: false, counts: [] }),
       ...storedAs(branchCounts)
     })
-    this.#others = new GroupTable<Row & WitnessedMarks>(catalog, {
+    this.#others = new SetWideTable<Row & WitnessedMarks>(catalog, {
       name: 'witnessed',
       version: 1,
       blank: key => ({ key, dirty: false, clusterId: '', marks: [] }),

@@ -14,7 +14,7 @@ export const groupNameKey = keyIn(teamRecords.groupName)
  */
 const descriptionLength = 512
 
-export const lastingContent = (value: object) => ({
+export const permanentContent = (value: object) => ({
   value: encodeValue(value),
   dueAtMs: 0,
   isTask: false
@@ -34,7 +34,7 @@ export function reserveName(
   const at = ownerOf(group)
   const found = records.get(entry.rows, at, groupNameKey)
   if (found) return recordFields(teamRecords.groupName, found.value)?.name === at.owner
-  records.put(entry, at, groupNameKey, lastingContent({ name: at.owner }))
+  records.put(entry, at, groupNameKey, permanentContent({ name: at.owner }))
   return true
 }
 
@@ -49,6 +49,6 @@ export function updateListing(
   const { settings, dissolved } = groups.info(entry.rows, group)
   if (settings.joining === 'open' && settings.status === 'active' && !dissolved) {
     const description = settings.description.slice(0, descriptionLength)
-    records.put(entry, at, key, lastingContent({ title: settings.title, description }))
+    records.put(entry, at, key, permanentContent({ title: settings.title, description }))
   } else if (records.get(entry.rows, at, key)) records.put(entry, at, key, undefined)
 }

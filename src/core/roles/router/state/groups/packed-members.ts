@@ -12,7 +12,7 @@ import { type Member, memberFields } from './member.ts'
 export const noMembers: Buffer = Buffer.alloc(0)
 
 const uidOffset = 2
-const botEnding = Buffer.from(botSuffix)
+const botSuffixBytes = Buffer.from(botSuffix)
 const writer = new ByteWriter(4_096)
 
 const endOf = (packed: Buffer, at: number): number => at + 1 + packed[at]!
@@ -115,7 +115,7 @@ export function unpack(
     const start = at + uidOffset
     const end = start + packed[at + 1]!
     if (only === 'admins' && packed[end] === 0) continue
-    if (only === 'bots' && !hasAt(packed, end - botEnding.length, botEnding)) continue
+    if (only === 'bots' && !hasAt(packed, end - botSuffixBytes.length, botSuffixBytes)) continue
     if (mayBeginWith(packed, start, end, beginning)) members.push(decodeAt(packed, at))
   }
   return members

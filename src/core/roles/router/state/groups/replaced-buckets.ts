@@ -1,7 +1,7 @@
 import { blob, optional, struct, text, u16, uint, type ValueOf } from '#base/fields.ts'
 import { hardLimits } from '#protocol/packets/layouts.ts'
 import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
-import { GroupTable, type RowReader } from '../rows/row-table.ts'
+import { type RowReader, SetWideTable } from '../rows/row-table.ts'
 
 /**
  * An item of the queue: a bucket whose members were replaced. `session` may name a base. `before`
@@ -33,17 +33,17 @@ interface ItemRow extends Row {
  * members are corrected later, a few buckets in each entry.
  */
 export class ReplacedBuckets {
-  readonly #ends: GroupTable<EndsRow>
-  readonly #items: GroupTable<ItemRow>
+  readonly #ends: SetWideTable<EndsRow>
+  readonly #items: SetWideTable<ItemRow>
 
   constructor(catalog: RowCatalog) {
-    this.#ends = new GroupTable<EndsRow>(catalog, {
+    this.#ends = new SetWideTable<EndsRow>(catalog, {
       name: 'replaced-buckets',
       version: 1,
       blank: key => ({ key, dirty: false, taken: 0, added: 0, areas: 0 }),
       ...storedAs(struct({ taken: uint(), added: uint(), areas: uint() }))
     })
-    this.#items = new GroupTable<ItemRow>(catalog, {
+    this.#items = new SetWideTable<ItemRow>(catalog, {
       name: 'replaced-bucket',
       version: 1,
       extraBytes: ({ item }) => 200 + (item?.before.length ?? 0),

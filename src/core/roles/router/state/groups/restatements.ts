@@ -1,7 +1,7 @@
 import { list, struct, u16, type ValueOf } from '#base/fields.ts'
 import { session } from '#protocol/packets/layouts.ts'
 import type { Row, RowCatalog } from '../rows/row-kind.ts'
-import { GroupTable, type RowReader } from '../rows/row-table.ts'
+import { type RowReader, SetWideTable } from '../rows/row-table.ts'
 import type { SessionRef } from '../sessions/timelines.ts'
 
 /** A restatement in progress. `next` is the first bucket that is not restated yet. */
@@ -15,10 +15,10 @@ const stored = list(restatement)
  * written the other parts.
  */
 export class Restatements {
-  readonly #table: GroupTable<Row & { items: Restatement[] }>
+  readonly #table: SetWideTable<Row & { items: Restatement[] }>
 
   constructor(catalog: RowCatalog) {
-    this.#table = new GroupTable<Row & { items: Restatement[] }>(catalog, {
+    this.#table = new SetWideTable<Row & { items: Restatement[] }>(catalog, {
       name: 'restatements',
       version: 1,
       blank: key => ({ key, dirty: false, items: [] }),

@@ -1,6 +1,6 @@
 import { ByteReader, ByteWriter } from '#base/bytes.ts'
 import { bool, id48, list, optional, struct, text, uint, type ValueOf } from '#base/fields.ts'
-import { type JournalItem, journalItem, setAsideFields } from '#protocol/packets/event-kinds.ts'
+import { deadLetterFields, type JournalItem, journalItem } from '#protocol/packets/event-kinds.ts'
 import { device, hardLimits, name } from '#protocol/packets/layouts.ts'
 import { slotRowKey, sortable } from '../rows/row-keys.ts'
 import { type CachedRowKind, type Row, type SlotRowKind, storedAs } from '../rows/row-kind.ts'
@@ -113,11 +113,11 @@ export const settingsRows: CachedRowKind<Row & JournalSettings> = {
   ...storedAs(journalSettings)
 }
 
-const setAsideEvents = list(struct({ sink: name, ...setAsideFields }))
-export type SetAsideRow = Row & { events: ValueOf<typeof setAsideEvents> }
+const deadLetters = list(struct({ sink: name, ...deadLetterFields }))
+export type DeadLetterRow = Row & { events: ValueOf<typeof deadLetters> }
 
 /** A slot's dead-lettered events, by position. They have no bodies. */
-export const setAsideRows: CachedRowKind<SetAsideRow> & SlotRowKind = {
+export const deadLetterRows: CachedRowKind<DeadLetterRow> & SlotRowKind = {
   name: 'journal-aside',
   version: 1,
   move: 'copied',
@@ -125,10 +125,10 @@ export const setAsideRows: CachedRowKind<SetAsideRow> & SlotRowKind = {
   extraBytes: row => 600 * row.events.length,
   blank: key => ({ key, dirty: false, events: [] }),
   read(row, reader) {
-    row.events = setAsideEvents.read(reader)
+    row.events = deadLetters.read(reader)
   },
   write(row, writer) {
-    if (row.events.length > 0) setAsideEvents.write(writer, row.events)
+    if (row.events.length > 0) deadLetters.write(writer, row.events)
   }
 }
 

@@ -10,13 +10,15 @@ import type { Rows } from '#raft/replica/state-machine.ts'
 import type { Eras } from '../eras.ts'
 import type { SetHistory } from '../fence/set-history.ts'
 import type { Row, RowCatalog } from '../rows/row-kind.ts'
-import { GroupTable, type RowReader, SlotTable } from '../rows/row-table.ts'
+import { type RowReader, SetWideTable, SlotTable } from '../rows/row-table.ts'
 import type { Divisions } from '../splits/divisions.ts'
 import {
   blockItems,
   blockKey,
   blockOf,
   blockRows,
+  type DeadLetterRow,
+  deadLetterRows,
   decodeItems,
   encodeItems,
   type HeadRow,
@@ -24,9 +26,7 @@ import {
   type JournalSettings,
   type ReportedRow,
   reportedRows,
-  type SetAsideRow,
   type SinkCursor,
-  setAsideRows,
   settingsRows
 } from './journal-rows.ts'
 
@@ -51,9 +51,9 @@ export class Journal {
   /** Slots with new events. Drained by the leader; not part of the replicated state. */
   readonly grown = new Set<number>()
   readonly heads: SlotTable<HeadRow>
-  readonly settings: GroupTable<Row & JournalSettings>
+  readonly settings: SetWideTable<Row & JournalSettings>
   readonly #reported: SlotTable<ReportedRow>
-  readonly #setAside: SlotTable<SetAsideRow>
+  readonly #deadLetters: SlotTable<DeadLetterRow>
   readonly #eras: Eras
   readonly #divisions: Divisions
   readonly #history: SetHistory
@@ -62,9 +62,9 @@ export class Journal {
     this.#history = history
     this.#divisions = divisions
     this.heads = new SlotTable(catalog, headRows)
-    this.settings = new GroupTable(catalog, settingsRows)
+    this.settings = new SetWideTable(catalog, settingsRows)
     this.#reported = new SlotTable(catalog, reportedRows)
-    this.#setAside = new SlotTable(catalog, setAsideRows)
+    this.#deadLetters = new SlotTable(catalog, deadLetterRows)
     this.#eras = eras
     catalog.addSlotRows(blockRows)
   }
@@ -218,16 +218,21 @@ export class Journal {
   }
 
   /** The dead-lettered events of one sink, or of all sinks. */
-  setAside(rows: RowReader, slot: number, sink?: string): SetAsideRow['events'] {
-    const { events } = this.#setAside.ofSlot(rows, slot, `${slot}`)
+  deadLetters(rows: RowReader, slot: number, sink?: string): DeadLetterRow['events'] {
+    const { events } = this.#deadLetters.ofSlot(rows, slot, `${slot}`)
     return events.filter(event => event.sink === (sink ?? event.sink))
   }
 
-  replaceSetAside(rows: RowReader, slot: number, sink: string, own: SetAsideRow['events']): void {
-    const row = this.#setAside.ofSlot(rows, slot, `${slot}`)
+  replaceDeadLetters(
+    rows: RowReader,
+    slot: number,
+    sink: string,
+    own: DeadLetterRow['events']
+  ): void {
+    const row = this.#deadLetters.ofSlot(rows, slot, `${slot}`)
     const others = row.events.filter(event => event.sink !== sink)
     row.events = [...others, ...own].sort((a, b) => a.position - b.position)
-    this.#setAside.touch(row)
+    this.#deadLetters.touch(row)
     this.grown.add(slot)
   }
 

@@ -1,5 +1,5 @@
 import type { ErrorCode } from '#base/error-codes/error-codes.ts'
-import { isGroup, positionOf } from '#protocol/session.ts'
+import { isGroup, memberIndexOf } from '#protocol/session.ts'
 import type { UserRef } from '../conversations/user-settings.ts'
 import type { GroupRows } from '../groups/group-events.ts'
 import { memberRefusal, postRefusal } from '../groups/group-rules.ts'
@@ -44,9 +44,9 @@ interface SessionRules {
 
 const pairRules: SessionRules = {
   strangerError: 'FORBIDDEN',
-  mayInclude: (session, uid) => positionOf(session, uid) >= 0,
+  mayInclude: (session, uid) => memberIndexOf(session, uid) >= 0,
   participant: (_tables, _rows, row, { uid }) => {
-    const position = positionOf(row.session, uid)
+    const position = memberIndexOf(row.session, uid)
     return position < 0 ? undefined : new PairParticipant(row, position)
   },
   member: () => undefined,

@@ -2,7 +2,7 @@ import { list, struct, uint, type ValueOf } from '#base/fields.ts'
 import { recordLimits, recordWrite } from '#protocol/packets/record-kinds.ts'
 import { encodeValue, keyIn } from '#protocol/records/declaration.ts'
 import { fileRecords } from '#protocol/records/file-records.ts'
-import { partitionOf } from '#protocol/statistics/set-figures.ts'
+import { partitionOf } from '#protocol/statistics/set-stats.ts'
 import { featureLevels } from '#protocol/table/feature-level.ts'
 import {
   type AppliedEntry,

@@ -7,7 +7,7 @@ import type { Rows } from '#raft/replica/state-machine.ts'
 import { groupPrefix, numberOf, slotPrefix, sortable } from '../rows/row-keys.ts'
 import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
 import { rowOwners } from '../rows/row-owners.ts'
-import { GroupTable, type RowReader, SlotTable } from '../rows/row-table.ts'
+import { type RowReader, SetWideTable, SlotTable } from '../rows/row-table.ts'
 import { newState, type OwnState, type SessionRow } from '../sessions/sessions.ts'
 import type { SessionRef } from '../sessions/timelines.ts'
 import { hasMessages, type Timer, Timers } from './timers.ts'
@@ -102,21 +102,21 @@ export class Retention {
   readonly bases: SlotTable<BaseRow>
   readonly timers: Timers
   /** A recent time that a leader has trusted; 0 = none yet. */
-  readonly clock: GroupTable<Row & { wallMs: number }>
+  readonly clock: SetWideTable<Row & { wallMs: number }>
   /** The limits by which the journal is trimmed. The settings may be shorter for a while. */
-  readonly journalLimits: GroupTable<Row & { keepMs: number; backlogMs: number }>
+  readonly journalLimits: SetWideTable<Row & { keepMs: number; backlogMs: number }>
   readonly archiveUses: SlotTable<ArchiveUseRow>
 
   constructor(catalog: RowCatalog) {
     catalog.addGroupRows(scheduleRows)
     this.timers = new Timers(catalog)
-    this.clock = new GroupTable<Row & { wallMs: number }>(catalog, {
+    this.clock = new SetWideTable<Row & { wallMs: number }>(catalog, {
       name: 'clock',
       version: 1,
       blank: key => ({ key, dirty: false, wallMs: 0 }),
       ...storedAs(struct({ wallMs: uint() }))
     })
-    this.journalLimits = new GroupTable<Row & { keepMs: number; backlogMs: number }>(catalog, {
+    this.journalLimits = new SetWideTable<Row & { keepMs: number; backlogMs: number }>(catalog, {
       name: 'journal-limits',
       version: 1,
       blank: key => ({ key, dirty: false, keepMs: 0, backlogMs: 0 }),

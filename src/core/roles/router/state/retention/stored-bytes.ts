@@ -6,7 +6,7 @@ import { type SlotSpace, slotOfKey } from '#protocol/table/slot-of.ts'
 import type { Ownership } from '../ownership.ts'
 import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
 import { rowOwners } from '../rows/row-owners.ts'
-import { GroupTable, type RowReader, SlotTable } from '../rows/row-table.ts'
+import { type RowReader, SetWideTable, SlotTable } from '../rows/row-table.ts'
 import type { TenantBytes } from './tenant-bytes.ts'
 
 /** The storage charged per message in addition to its body. */
@@ -34,7 +34,7 @@ interface Applying {
  */
 export class StoredBytes {
   readonly #usage: SlotTable<UsageRow>
-  readonly #switch: GroupTable<SwitchRow>
+  readonly #switch: SetWideTable<SwitchRow>
   readonly #ownership: Ownership
   readonly #tenants: TenantBytes
 
@@ -49,7 +49,7 @@ export class StoredBytes {
       blank: key => ({ key, dirty: false, usedBytes: 0, sinceMs: 0 }),
       ...storedAs(struct({ usedBytes: uint(), sinceMs: uint() }))
     })
-    this.#switch = new GroupTable<SwitchRow>(catalog, {
+    this.#switch = new SetWideTable<SwitchRow>(catalog, {
       name: 'counts-bytes',
       version: 1,
       blank: key => ({ key, dirty: false, isCounting: false }),

@@ -1,7 +1,7 @@
 import { bool, struct, uint } from '#base/fields.ts'
 import type { Ownership } from '../ownership.ts'
 import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
-import { GroupTable, type RowReader, SlotTable } from '../rows/row-table.ts'
+import { type RowReader, SetWideTable, SlotTable } from '../rows/row-table.ts'
 
 interface UsageRow extends Row {
   usedBytes: number
@@ -16,7 +16,7 @@ interface UsageRow extends Row {
  */
 export class TenantBytes {
   readonly #usage: SlotTable<UsageRow>
-  readonly #switch: GroupTable<Row & { isCounting: boolean }>
+  readonly #switch: SetWideTable<Row & { isCounting: boolean }>
   readonly #ownership: Ownership
 
   constructor(catalog: RowCatalog, ownership: Ownership) {
@@ -29,7 +29,7 @@ export class TenantBytes {
       blank: key => ({ key, dirty: false, usedBytes: 0, sinceMs: 0 }),
       ...storedAs(struct({ usedBytes: uint(), sinceMs: uint() }))
     })
-    this.#switch = new GroupTable<Row & { isCounting: boolean }>(catalog, {
+    this.#switch = new SetWideTable<Row & { isCounting: boolean }>(catalog, {
       name: 'counts-tenant-bytes',
       version: 1,
       blank: key => ({ key, dirty: false, isCounting: false }),

@@ -18,7 +18,7 @@ import type { Rows } from '#raft/replica/state-machine.ts'
 import type { Branches } from '../branches.ts'
 import type { RecordOwner, Records } from '../records/records.ts'
 import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
-import { GroupTable, type RowReader } from '../rows/row-table.ts'
+import { type RowReader, SetWideTable } from '../rows/row-table.ts'
 
 export const loggedSecrets = struct({
   secrets: list(struct({ collection: text(64), path: text(64) }))
@@ -45,11 +45,11 @@ const { log } = revocationRecords
  */
 export class RevocationLog {
   readonly #tables: Tables
-  readonly #rules: GroupTable<Row & { secrets: SecretField[] }>
+  readonly #rules: SetWideTable<Row & { secrets: SecretField[] }>
 
   constructor(catalog: RowCatalog, tables: Tables) {
     this.#tables = tables
-    this.#rules = new GroupTable<Row & { secrets: SecretField[] }>(catalog, {
+    this.#rules = new SetWideTable<Row & { secrets: SecretField[] }>(catalog, {
       name: revocationLogRow,
       version: 1,
       extraBytes: row => 128 * row.secrets.length,

@@ -23,8 +23,8 @@ export function withRevocationLog<T>(
   const after = access.of(rows, slot, name, wallMs)
   const { bannedSinceMs, isTenantBan, notBeforeMs, endedSignIns = [] } = after
   if (notBeforeMs > before.notBeforeMs) log('signOut', `${notBeforeMs}`)
-  const endedEarlier = new Set(before.endedSignIns)
-  for (const id of endedSignIns) if (!endedEarlier.has(id)) log('signIn', `${id}`)
+  const revokedEarlier = new Set(before.endedSignIns)
+  for (const id of endedSignIns) if (!revokedEarlier.has(id)) log('signIn', `${id}`)
   if (bannedSinceMs === before.bannedSinceMs && isTenantBan === before.isTenantBan) return result
   // The ban that enforces a deactivation must not be replayed as one that outlasts it.
   const deactivation = records.get(

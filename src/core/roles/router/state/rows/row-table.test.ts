@@ -2,7 +2,7 @@ import { MapRows } from '@ringset/test/support/map-rows.ts'
 import { describe, expect, it } from 'vitest'
 import { struct, uint } from '#base/fields.ts'
 import { type Row, RowCatalog, storedAs } from './row-kind.ts'
-import { GroupTable } from './row-table.ts'
+import { SetWideTable } from './row-table.ts'
 
 const mib = 2 ** 20
 
@@ -12,7 +12,7 @@ function cache() {
   const catalog = new RowCatalog(100 * mib)
   const [first, second] = ['first', 'second'].map(
     name =>
-      new GroupTable<Row & { sizeMiB: number }>(catalog, {
+      new SetWideTable<Row & { sizeMiB: number }>(catalog, {
         name,
         version: 1,
         extraBytes: row => row.sizeMiB * mib,

@@ -162,7 +162,7 @@ export class SlotTable<T extends Row> extends RowTable<T> {
 }
 
 /** Rows that belong to the whole group. They stay in it when slots move. */
-export class GroupTable<T extends Row> extends RowTable<T> {
+export class SetWideTable<T extends Row> extends RowTable<T> {
   constructor(catalog: RowCatalog, kind: CachedRowKind<T>) {
     super(catalog, kind)
     catalog.addGroupRows(kind, this)

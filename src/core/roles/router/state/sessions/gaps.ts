@@ -1,7 +1,7 @@
 import { list, struct, u16, uint } from '#base/fields.ts'
 import { session } from '#protocol/packets/layouts.ts'
 import type { Row, RowCatalog } from '../rows/row-kind.ts'
-import { GroupTable, type RowReader } from '../rows/row-table.ts'
+import { type RowReader, SetWideTable } from '../rows/row-table.ts'
 
 /** A copy that lacks messages of its home set. They are pulled from there. */
 export interface Gap {
@@ -31,7 +31,7 @@ export const gapsMax = 4_096
  * Copies with a gap, in one row. Gaps occur after a slot move or a redirection of messages, and
  * when a slot gets its first member of a group.
  */
-export class Gaps extends GroupTable<GapsRow> {
+export class Gaps extends SetWideTable<GapsRow> {
   constructor(catalog: RowCatalog) {
     super(catalog, {
       name: 'gaps',

@@ -13,7 +13,7 @@ import { decodeMessage } from '#protocol/content/stored-message.ts'
 import { ordinalOf } from '#protocol/eras.ts'
 import type { ReadState } from '#protocol/packets/layouts.ts'
 import { messageKinds, plainHeader } from '#protocol/packets/message-header.ts'
-import { p2pSession, positionOf } from '#protocol/session.ts'
+import { memberIndexOf, p2pSession } from '#protocol/session.ts'
 import { writeCommand } from '../commands.ts'
 import { PairParticipant } from '../participants/pair-participant.ts'
 import { readStateOf } from '../participants/participant.ts'
@@ -58,7 +58,7 @@ class Group {
 
   read(uid: string, msgid: number): ReadState {
     const routing = { homeSlot: slot, localMembers: 3, targetSets: [] }
-    const position = positionOf(session, uid)
+    const position = memberIndexOf(session, uid)
     const command = { slot: table.slotOf(uid), slotEpoch: 1, ...routing, session, position, msgid }
     const [result] = this.apply(writer => writeCommand(writer, 'read', command))
     return result as ReadState
@@ -66,7 +66,7 @@ class Group {
 
   state(uid: string): ReadState {
     const row = this.machine.sessions.get(this.rows, slot, session)
-    return readStateOf(new PairParticipant(row, positionOf(session, uid)))
+    return readStateOf(new PairParticipant(row, memberIndexOf(session, uid)))
   }
 }
 

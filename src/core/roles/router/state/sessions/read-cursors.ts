@@ -1,7 +1,7 @@
 import { decodeMessage } from '#protocol/content/stored-message.ts'
 import type { Message } from '#protocol/packets/layouts.ts'
 import { isContent, isUncounted } from '#protocol/packets/message-header.ts'
-import { positionOf } from '#protocol/session.ts'
+import { memberIndexOf } from '#protocol/session.ts'
 import type { Rows } from '#raft/replica/state-machine.ts'
 import type { SessionRow } from './sessions.ts'
 import { firstMessage } from './timelines.ts'
@@ -22,8 +22,8 @@ export function isContact({ state }: SessionRow, position: number): boolean {
  * The position of the member who counts as this message's sender; −1 for none. In a user's own
  * notes, the user has position 0. A reminder counts for position 1, so that it is unread.
  */
-export function senderPosition(session: string, { from, header }: Message): number {
-  return header?.reminder ? 1 : positionOf(session, from)
+export function senderIndex(session: string, { from, header }: Message): number {
+  return header?.reminder ? 1 : memberIndexOf(session, from)
 }
 
 /**
@@ -73,7 +73,7 @@ function countPeer(
     if (found === undefined) return { count, reached: to }
     const message = decodeMessage(found.row)
     const isCounted = isContent(message) && !message.header?.withheld && !isUncounted(message)
-    if (isCounted && senderPosition(session, message) === 1 - position) count++
+    if (isCounted && senderIndex(session, message) === 1 - position) count++
     reached = found.msgid
   }
   return { count, reached }

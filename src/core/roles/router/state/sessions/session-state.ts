@@ -3,7 +3,7 @@ import { decodeMessage, encodeMessage } from '#protocol/content/stored-message.t
 import { type Message, type SessionState, sessionState } from '#protocol/packets/layouts.ts'
 import { isContent, isThreadOnly } from '#protocol/packets/message-header.ts'
 import type { RowReader } from '../rows/row-table.ts'
-import { senderPosition } from './read-cursors.ts'
+import { senderIndex } from './read-cursors.ts'
 import { newState, type OwnState, type SessionRow } from './sessions.ts'
 import { getMessage } from './timelines.ts'
 
@@ -25,7 +25,7 @@ export function countMessage(
   // Breaks have neither a sender nor an ordinal.
   if (from !== '' || header !== undefined) state.ordinal = msgid - (header?.ordinalOffset ?? 0)
   if (!isContent(message) || isThreadOnly(message)) return 0
-  const position = senderPosition(session, message)
+  const position = senderIndex(session, message)
   const member = state.members[position]
   if (member !== undefined) member.newest = msgid
   if (header?.withheld === true) return 0

@@ -87,7 +87,7 @@ export function mayEndDivision(
       ({ parent, position }) =>
         journal.exportedTo(rows, parent) >= position &&
         !journal
-          .setAside(rows, parent)
+          .deadLetters(rows, parent)
           .some(({ item: { fact } }) => fact.type === 'message' && isOfSplit(parent, fact.session))
     )
   )

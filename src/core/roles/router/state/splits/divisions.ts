@@ -2,7 +2,7 @@ import { bool, list, struct, u16, uint, type ValueOf } from '#base/fields.ts'
 import type { Ownership } from '../ownership.ts'
 import { groupPrefix } from '../rows/row-keys.ts'
 import type { Row, RowCatalog } from '../rows/row-kind.ts'
-import { GroupTable, type RowReader } from '../rows/row-table.ts'
+import { type RowReader, SetWideTable } from '../rows/row-table.ts'
 
 /** A split slot. The journal of its `parent` has its events up to `position`. */
 const part = struct({ slot: u16(), parent: u16(), position: uint() })
@@ -26,12 +26,12 @@ const noParts: readonly DivisionPart[] = []
  * set before the leader has divided these.
  */
 export class Divisions {
-  readonly #table: GroupTable<Row & Division>
+  readonly #table: SetWideTable<Row & Division>
   readonly #ownership: Ownership
 
   constructor(catalog: RowCatalog, ownership: Ownership) {
     this.#ownership = ownership
-    this.#table = new GroupTable<Row & Division>(catalog, {
+    this.#table = new SetWideTable<Row & Division>(catalog, {
       name,
       version: 1,
       blank: key => ({ key, dirty: false, parts: [], changedIndex: 0, hasGroups: false }),

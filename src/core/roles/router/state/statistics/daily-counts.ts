@@ -1,16 +1,11 @@
 import { bool, list, struct, uint } from '#base/fields.ts'
 import { probePrefix } from '#protocol/records/directory-records.ts'
 import { routingKeyOf } from '#protocol/session.ts'
-import {
-  countedDays,
-  type DayCounts,
-  dayOf,
-  partitionOf
-} from '#protocol/statistics/set-figures.ts'
+import { countedDays, type DayCounts, dayOf, partitionOf } from '#protocol/statistics/set-stats.ts'
 import { type SlotSpace, slotOfKey } from '#protocol/table/slot-of.ts'
 import type { SetHistory } from '../fence/set-history.ts'
 import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
-import { GroupTable, type RowReader } from '../rows/row-table.ts'
+import { type RowReader, SetWideTable } from '../rows/row-table.ts'
 import type { Presence } from '../users/presence.ts'
 import type { UserIndex } from '../users/user-index.ts'
 
@@ -38,19 +33,19 @@ const dayCounts = struct({ day: uint(), messages: uint(), newUsers: uint() })
  * that store a message count it, so a failover can neither lose nor repeat a count.
  */
 export class DailyCounts {
-  readonly #table: GroupTable<CountsRow>
-  readonly #switch: GroupTable<Row & { isOn: boolean }>
+  readonly #table: SetWideTable<CountsRow>
+  readonly #switch: SetWideTable<Row & { isOn: boolean }>
   readonly #tables: Tables
 
   constructor(catalog: RowCatalog, tables: Tables) {
     this.#tables = tables
-    this.#switch = new GroupTable<Row & { isOn: boolean }>(catalog, {
+    this.#switch = new SetWideTable<Row & { isOn: boolean }>(catalog, {
       name: 'counts-real-users',
       version: 1,
       blank: key => ({ key, dirty: false, isOn: false }),
       ...storedAs(struct({ isOn: bool() }))
     })
-    this.#table = new GroupTable<CountsRow>(catalog, {
+    this.#table = new SetWideTable<CountsRow>(catalog, {
       name: 'daily-counts',
       version: 1,
       extraBytes: row => 48 * row.days.length,

@@ -2,7 +2,7 @@ import { struct, uint } from '#base/fields.ts'
 import { keyIn, recordFields } from '#protocol/records/declaration.ts'
 import { fileRecords } from '#protocol/records/file-records.ts'
 import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
-import { GroupTable, type RowReader } from '../rows/row-table.ts'
+import { type RowReader, SetWideTable } from '../rows/row-table.ts'
 
 export const countedFilesKey = keyIn(fileRecords.countedFiles)
 
@@ -11,10 +11,10 @@ export const countedFilesKey = keyIn(fileRecords.countedFiles)
  * such a record, including those by a slot move. They exist only from version 2.2.0 on.
  */
 export class FileBytes {
-  readonly #table: GroupTable<Row & { sizeBytes: number }>
+  readonly #table: SetWideTable<Row & { sizeBytes: number }>
 
   constructor(catalog: RowCatalog) {
-    this.#table = new GroupTable<Row & { sizeBytes: number }>(catalog, {
+    this.#table = new SetWideTable<Row & { sizeBytes: number }>(catalog, {
       name: 'file-bytes',
       version: 1,
       blank: key => ({ key, dirty: false, sizeBytes: 0 }),

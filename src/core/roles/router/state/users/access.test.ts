@@ -7,7 +7,7 @@ import type { AnyUserChange } from '#protocol/packets/layouts.ts'
 import type { Packet } from '#protocol/packets/packet.ts'
 import { keyIn } from '#protocol/records/declaration.ts'
 import { teamRecords } from '#protocol/records/team-records.ts'
-import { lastingContent } from '../groups/group-records.ts'
+import { permanentContent } from '../groups/group-records.ts'
 
 const leader = 'router/s1/1'
 const control = 'control/n1'
@@ -70,7 +70,7 @@ describe('the access of a user', () => {
       world.ask(leader, 'ERASE', { uid, session: '', from: 0, inArchive: false }, routing, control)
     } else {
       const changes = [
-        { key: keyIn(teamRecords.tombstone), version: 0, content: lastingContent({}) }
+        { key: keyIn(teamRecords.tombstone), version: 0, content: permanentContent({}) }
       ]
       world.ask(leader, 'RECORDS_WRITE', { owner: uid, id: 1, changes }, routing, control)
       change(world, 'ban')

@@ -50,7 +50,7 @@ const stored = struct({
  */
 const ended = list(uint(), signInLimits.ended)
 const tenantBan = struct({ isGuest: bool() })
-const noneEnded: readonly number[] = []
+const noneRevoked: readonly number[] = []
 
 export const isBan = (change: AnyUserChange): boolean => change === 'ban' || change === 'tenant-ban'
 
@@ -79,7 +79,7 @@ export class Access extends SlotTable<AccessRow> {
         change: 'unban',
         answer: { changed: false, connections: 0 },
         visibility: initialVisibility,
-        endedSignIns: noneEnded,
+        endedSignIns: noneRevoked,
         guestUntilMs: undefined
       }),
       read: (row, reader) => {

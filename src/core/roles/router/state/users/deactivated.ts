@@ -5,7 +5,7 @@ import { keyIn, recordFields } from '#protocol/records/declaration.ts'
 import { teamRecords } from '#protocol/records/team-records.ts'
 import { isUid } from '#protocol/session.ts'
 import type { Row, RowCatalog } from '../rows/row-kind.ts'
-import { GroupTable, type RowReader } from '../rows/row-table.ts'
+import { type RowReader, SetWideTable } from '../rows/row-table.ts'
 
 /** Part of the storage format. */
 const shardIds = Array.from({ length: 16 }, (_, shard) => `${shard}`)
@@ -16,7 +16,7 @@ interface ShardRow extends Row {
 }
 
 /** The deactivated users of all sets, so that the home of any conversation knows them. */
-export class Deactivated extends GroupTable<ShardRow> {
+export class Deactivated extends SetWideTable<ShardRow> {
   constructor(catalog: RowCatalog) {
     super(catalog, {
       name: 'deactivated',

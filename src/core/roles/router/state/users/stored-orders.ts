@@ -12,7 +12,7 @@ import { rulesOf } from '../participants/session-rules.ts'
 import { slotRowKey } from '../rows/row-keys.ts'
 import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
 import { rowOwners } from '../rows/row-owners.ts'
-import { GroupTable, type RowReader, SlotTable } from '../rows/row-table.ts'
+import { type RowReader, SetWideTable, SlotTable } from '../rows/row-table.ts'
 import type { SessionRow, Sessions } from '../sessions/sessions.ts'
 import type { UserIndex } from './user-index.ts'
 
@@ -115,7 +115,7 @@ export class StoredOrders {
   readonly #tables: Tables
   readonly #orders: SlotTable<OrderRow>
   readonly #times: SlotTable<TimeRow>
-  readonly #filter: GroupTable<FilterRow>
+  readonly #filter: SetWideTable<FilterRow>
   readonly #noted = new Queue<{ readonly row: SessionRow; readonly uid: string | undefined }>()
 
   constructor(tables: Tables) {
@@ -141,7 +141,7 @@ export class StoredOrders {
         if (atMs !== undefined) writer.varint(atMs)
       }
     })
-    this.#filter = new GroupTable<FilterRow>(catalog, {
+    this.#filter = new SetWideTable<FilterRow>(catalog, {
       name: 'order-filter',
       version: 1,
       extraBytes: row => 24 * row.hashes.size,

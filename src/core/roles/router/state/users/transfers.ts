@@ -1,7 +1,7 @@
 import { bool, id48, list, struct } from '#base/fields.ts'
 import { name } from '#protocol/packets/layouts.ts'
 import type { Row, RowCatalog } from '../rows/row-kind.ts'
-import { GroupTable, type RowReader } from '../rows/row-table.ts'
+import { type RowReader, SetWideTable } from '../rows/row-table.ts'
 
 /** One run of a gateway process. */
 export interface TransferInstance {
@@ -37,7 +37,7 @@ export function instanceId(transferId: string, transferBootId: number): string {
  * All gateway instances that ever registered a route here, in one row: an entry that marks an
  * instance dead drops all its routes at once.
  */
-export class Transfers extends GroupTable<TransfersRow> {
+export class Transfers extends SetWideTable<TransfersRow> {
   /**
    * The number of instances that this process has seen expire. It is not a part of the replicated
    * state.

@@ -1,0 +1,101 @@
+/** The changes that the page can order. The page imports only the types. */
+
+import { userRoles } from '@ringset/core/protocol/records/account-records.ts'
+import { isScope } from '@ringset/core/protocol/table/api-keys.ts'
+import { z } from 'zod'
+
+const id = z.string().regex(/^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/)
+const uid = z.string().min(1).max(64)
+const keyName = z.string().regex(/^[A-Za-z0-9][A-Za-z0-9._:-]{0,63}$/)
+const scopes = z.array(z.string().refine(isScope, 'is not a scope')).min(1).max(64).readonly()
+const role = z.enum(userRoles)
+const text = z.string().max(256)
+/** Limit of the moves that start; absent: none. */
+const perSecond = z.number().min(1).max(10_000).optional()
+
+/** A method of the server API that has a `confirmation`, such as `banUser`. */
+const apiAction = z.strictObject({ do: z.literal('call'), method: id, request: z.looseObject({}) })
+export type ApiAction = z.infer<typeof apiAction>
+
+const settingsAction = z.discriminatedUnion('do', [
+  z.strictObject({
+    do: z.literal('setting'),
+    name: id,
+    /** YAML; absent: the file applies again. */
+    value: z.string().max(8_192).optional(),
+    /** The plan has shown a deletion. */
+    deletes: z.boolean().optional()
+  }),
+  z.strictObject({ do: z.enum(['default-group', 'pause-sink']), name: uid, on: z.boolean() }),
+  z.strictObject({ do: z.literal('remove-sink'), name: id }),
+  z.strictObject({ do: z.literal('key-scopes'), name: keyName, scopes })
+])
+export type SettingsAction = z.infer<typeof settingsAction>
+
+const fault = z.enum(['kill', 'pause', 'cut', 'restore'])
+export type Fault = z.infer<typeof fault>
+
+const labCommand = z.discriminatedUnion('do', [
+  z.strictObject({ do: z.literal('traffic'), on: z.boolean() }),
+  z.strictObject({ do: fault, node: id })
+])
+export type LabCommand = z.infer<typeof labCommand>
+
+export const action = z.discriminatedUnion('do', [
+  // The names of its nodes and of their folders begin with the name of a new set.
+  z.strictObject({
+    do: z.literal('add-set'),
+    set: z
+      .string()
+      .regex(/^[A-Za-z0-9][A-Za-z0-9_-]{0,59}$/)
+      .optional(),
+    perSecond
+  }),
+  z.strictObject({ do: z.literal('remove-set'), set: id, perSecond }),
+  z.strictObject({ do: z.literal('move'), slots: z.string().max(200), set: id, perSecond }),
+  z.strictObject({ do: z.literal('rebalance'), perSecond }),
+  z.strictObject({
+    do: z.literal('lead'),
+    /** Empty for the arbiters. */
+    set: id.or(z.literal('')),
+    replica: z.int().min(1).max(255)
+  }),
+  z.strictObject({ do: z.enum(['drain', 'undrain']), gateway: id }),
+  z.strictObject({ do: z.literal('backup') }),
+  z.strictObject({ do: z.literal('trace'), uid, minutes: z.int().min(0).max(15) }),
+  z.strictObject({ do: z.literal('revoke-key'), name: keyName }),
+  apiAction,
+  settingsAction,
+  labCommand
+])
+export type Action = z.infer<typeof action>
+
+/** A change with a secret in its request or its answer. The audit log gets only a title. */
+export const issue = z.discriminatedUnion('do', [
+  z.strictObject({ do: z.literal('invite'), user: text, name: text, role: role.optional() }),
+  z.strictObject({ do: z.literal('reset'), uid, secondFactors: z.boolean() }),
+  z.strictObject({
+    do: z.literal('team-link'),
+    limit: z.uint32(),
+    days: z.int().min(1).max(90),
+    prefix: text
+  }),
+  z.strictObject({
+    do: z.literal('key'),
+    name: keyName,
+    scopes,
+    tenant: text,
+    /** 0: no expiry. */
+    days: z.int().min(0).max(3_650)
+  }),
+  z.strictObject({
+    do: z.literal('sink'),
+    name: id,
+    isNew: z.boolean(),
+    /** Empty: an existing sink keeps its address and its secret. */
+    url: z.string().max(1_000),
+    types: z.array(text).readonly(),
+    prefixes: z.array(text).readonly()
+  })
+])
+export type Issue = z.infer<typeof issue>

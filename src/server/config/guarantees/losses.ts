@@ -1,0 +1,208 @@
+import { counted } from '@ringset/core/base/counted.ts'
+import { isLoopback } from '@ringset/core/base/host-port.ts'
+import { missingFileStore } from '../rules/file-rules.ts'
+import { hasSites } from '../rules/zone-rules.ts'
+import { type ClusterConfig, setOfRole } from '../schema/schema.ts'
+import { broken, type Judgement, kept, lacking } from './judgement.ts'
+
+/* Which losses the messages and the files survive. */
+
+export interface Machine {
+  readonly host: string
+  /** The site of the machine. Undefined in a deployment without sites. */
+  readonly site?: string | undefined
+}
+
+/** A Raft group. */
+export interface RaftGroup {
+  /** The name of the group in texts: `set s1`, or `the arbiter group`. */
+  readonly name: string
+  readonly voters: readonly { readonly host: string; readonly isDown?: boolean }[]
+}
+
+export interface MessageFacts {
+  readonly machines: readonly Machine[]
+  readonly groups: readonly RaftGroup[]
+}
+
+/** What a machine with SeaweedFS has answered. */
+export interface StoreMember {
+  readonly host: string
+  /** The parts of SeaweedFS (`master`, `volume`, `filer`) that do not respond. */
+  readonly downParts: readonly string[]
+  /** The ids of the volumes on the machine. */
+  readonly volumes: readonly number[]
+}
+
+export interface FileFacts {
+  readonly machines: readonly Machine[]
+  readonly store:
+    | { readonly kind: 'off' | 'data-folder' }
+    | { readonly kind: 'missing'; readonly reason: string }
+    | { readonly kind: 'external'; readonly place: string }
+    | { readonly kind: 'bundled'; readonly members: readonly StoreMember[] }
+}
+
+/** The largest loss that data survives. These are the strengths of both promises. */
+const survives = { nothing: 0, machine: 1, site: 2 }
+
+export const groupName = (setId: string | undefined): string =>
+  setId === undefined ? 'the arbiter group' : `set ${setId}`
+
+export function machinesOf(config: ClusterConfig): Machine[] {
+  const zones = new Map(config.nodes.map(({ host, zone }) => [host, zone]))
+  const isSpread = hasSites(config)
+  return [...zones].map(([host, zone]) => ({ host, site: isSpread ? zone : undefined }))
+}
+
+/** The groups as they are when all replicas of the configuration have their votes. */
+export function groupsOf({ nodes, sets }: ClusterConfig): RaftGroup[] {
+  return [...sets.map(({ id }) => id), undefined].map(setId => ({
+    name: groupName(setId),
+    voters: nodes.filter(({ roles }) =>
+      roles.some(role => 'replica' in role && setOfRole(role) === setId)
+    )
+  }))
+}
+
+/** @param storeHosts the machines with SeaweedFS, which count as healthy. */
+export function filesOf(
+  config: ClusterConfig,
+  machines: readonly Machine[],
+  storeHosts?: readonly string[]
+): FileFacts {
+  const { enabled, folder, s3 } = config.files
+  const reason = missingFileStore(config)
+  if (reason !== undefined)
+    return { machines, store: enabled ? { kind: 'missing', reason } : { kind: 'off' } }
+  // The nodes reach SeaweedFS through the proxy of their own machine.
+  const isLocal = s3.url !== undefined && isLoopback(new URL(s3.url).hostname)
+  if (storeHosts !== undefined && isLocal) {
+    const members = storeHosts.map(host => ({ host, downParts: [], volumes: [] }))
+    return { machines, store: { kind: 'bundled', members } }
+  }
+  const place = s3.url === undefined ? folder : new URL(s3.url).host
+  return { machines, store: place ? { kind: 'external', place } : { kind: 'data-folder' } }
+}
+
+/**
+ * What SeaweedFS is told as the data centre of each of its machines. It keeps the two copies of a
+ * file in different ones.
+ */
+export function storeDataCentres(machines: readonly Machine[], hosts: readonly string[]): string[] {
+  const sites = hosts.map(host => siteOf(machines, host))
+  return new Set(sites).size > 1 ? sites : [...hosts]
+}
+
+const siteOf = (machines: readonly Machine[], name: string): string =>
+  machines.find(({ host }) => host === name)?.site ?? name
+
+const sitesIn = (machines: readonly Machine[]): number =>
+  new Set(machines.flatMap(({ site }) => site ?? [])).size
+
+/** A majority needs three independent places. */
+function possibleOn(machines: readonly Machine[]): number {
+  if (sitesIn(machines) >= 3) return survives.site
+  return machines.length >= 3 ? survives.machine : survives.nothing
+}
+
+/** @param subject a noun in the plural. */
+function survival(subject: string, machines: readonly Machine[]): Judgement {
+  const strength = possibleOn(machines)
+  if (strength === survives.site)
+    return kept(`${subject} survive the loss of any one site`, strength)
+  if (strength === survives.nothing) {
+    return kept(
+      `${subject} do not survive the loss of a machine, which needs three machines`,
+      strength
+    )
+  }
+  const limit = sitesIn(machines) === 2 ? ', but not that of a site, which needs three sites' : ''
+  return kept(`${subject} survive the loss of any one machine${limit}`, strength)
+}
+
+const spreadRemedy = 'run `ringset deploy machine rebalance`; see docs/operate/guarantees.md'
+
+/** Each group must keep its majority after each loss that the machines allow for. */
+export function judgeMessages({ machines, groups }: MessageFacts): Judgement[] {
+  const possible = possibleOn(machines)
+  const losses = [
+    { strength: survives.nothing, placeOf: (host: string) => host },
+    { strength: survives.machine, placeOf: (host: string) => siteOf(machines, host) }
+  ]
+  for (const { strength, placeOf } of losses.filter(loss => loss.strength < possible)) {
+    const weak = groups.flatMap(({ name, voters }) => {
+      const places = voters.flatMap(({ host, isDown }) => (isDown ? [] : placeOf(host)))
+      const place = places.find(
+        lost => 2 * places.filter(other => other !== lost).length <= voters.length
+      )
+      const down = voters.flatMap(({ host, isDown }) => (isDown ? host : []))
+      return place === undefined && places.length > 0 ? [] : [{ name, place, down }]
+    })
+    const [first] = weak
+    if (first === undefined) continue
+    const others = weak.length > 1 ? `, and ${counted(weak.length - 1, 'other group')} too` : ''
+    const down = [...new Set(weak.flatMap(group => group.down))].join(', ')
+    const cause = down === '' ? '' : `while ${down} is down, `
+    const text = `${cause}messages do not survive the loss of ${first.place ?? 'a machine'}: ${first.name} would have no majority${others}`
+    const repair = `start the nodes on ${down}, or run \`ringset deploy machine replace\``
+    return [broken(text, down === '' ? spreadRemedy : repair, strength)]
+  }
+  return [survival('messages', machines)]
+}
+
+export function judgeFiles({ machines, store }: FileFacts): Judgement[] {
+  switch (store.kind) {
+    case 'off':
+      return [kept('uploads are off, so there are no files')]
+    case 'missing':
+      return [lacking(store.reason, 'see docs/operate/files.md', -1)]
+    case 'external':
+      return [kept(`files survive the losses that their store at ${store.place} survives`)]
+    case 'data-folder':
+      return possibleOn(machines) === survives.nothing
+        ? [survival('files', machines)]
+        : [
+            broken(
+              'files are on one machine only',
+              'run `ringset deploy files move`',
+              survives.nothing
+            )
+          ]
+    case 'bundled':
+      return judgeBundledStore(machines, store.members)
+  }
+}
+
+function judgeBundledStore(
+  machines: readonly Machine[],
+  members: readonly StoreMember[]
+): Judgement[] {
+  const hosts = members.map(({ host }) => host)
+  const faults = members
+    .filter(({ downParts }) => downParts.length > 0)
+    .map(({ host, downParts }) =>
+      broken(
+        `files do not survive a further loss: SeaweedFS on ${host} does not respond (${downParts.join(', ')})`,
+        `run \`ringset deploy install\`, which starts it, and read \`journalctl -t ringset-store\` there; if the machine is lost, run \`ringset deploy machine replace\``,
+        survives.nothing
+      )
+    )
+  if (faults.length > 0) return faults
+  const centres = storeDataCentres(machines, hosts)
+  const places = new Map<number, Set<string>>()
+  for (const [i, { volumes }] of members.entries()) {
+    for (const id of volumes) places.set(id, (places.get(id) ?? new Set()).add(centres[i]!))
+  }
+  const single = [...places.values()].filter(({ size }) => size < 2).length
+  if (single > 0) {
+    const text = `files do not survive a loss: SeaweedFS has ${counted(single, 'volume')} in one place only`
+    return [broken(text, 'run `ringset deploy install`, which makes the copies', survives.nothing)]
+  }
+  const sites = hosts.map(host => siteOf(machines, host))
+  const shared = sites.find((site, i) => sites.indexOf(site) < i)
+  if (shared === undefined || possibleOn(machines) < survives.site)
+    return [survival('files', machines)]
+  const text = `files do not survive the loss of ${shared}, which has the majority of the machines with SeaweedFS`
+  return [broken(text, spreadRemedy, survives.machine)]
+}

@@ -1,0 +1,86 @@
+import { readFileSync } from 'node:fs'
+import { reasonOf } from '@ringset/core/base/errors.ts'
+import { type BackupPlace, backupPlaceOf } from '#config/guarantees/backups.ts'
+import type { ClusterConfig } from '#config/schema/schema.ts'
+import type { NodeStatus } from '#services/control/control-source.ts'
+
+/**
+ * Resolves with the time of the newest backup of a cluster that can be restored, and rejects if
+ * there is none. It must not block: a network folder can hang.
+ */
+export type CheckRepository = (clusterId: string) => Promise<number>
+
+type BackupState = NonNullable<NodeStatus['backups']>
+
+const recheckMs = { intact: 3_600_000, faulty: 300_000 }
+const networkTypes = /^(nfs4?|cifs|smb3|ceph|lustre|gpfs|beegfs|9p|virtiofs|fuse\..+)$/
+
+/** Knows where the repository is, and whether it still has the last backup. */
+export class RepositoryWatch {
+  readonly #config: ClusterConfig
+  readonly #checkRepository: CheckRepository | undefined
+  #place: BackupPlace
+  #result: Omit<BackupState, 'place'> = { check: 'unchecked', storedAtMs: 0, fault: '' }
+  /** The backup that was the last one when the newest check began. */
+  #checkedBackupMs = 0
+  #dueAtMs = 0
+  #running: Promise<void> | undefined
+
+  /** @param checkRepository undefined if another node of the machine has this task. */
+  constructor(config: ClusterConfig, checkRepository: CheckRepository | undefined) {
+    this.#config = config
+    this.#checkRepository = config.backup.to === undefined ? undefined : checkRepository
+    this.#place = this.#findPlace()
+  }
+
+  /** @param lastMs the time of the last backup that the node has been told of. */
+  state(lastMs: number): BackupState {
+    const isOutdated = this.#checkRepository !== undefined && lastMs !== this.#checkedBackupMs
+    return { place: this.#place, ...this.#result, ...(isOutdated && { check: 'running' }) }
+  }
+
+  /**
+   * Checks the repository, and never rejects. Unless `isUrgent`, it checks only after a backup or
+   * after a long time.
+   */
+  async check(clusterId: string, lastMs: number, isUrgent: boolean): Promise<void> {
+    const isDue = lastMs !== this.#checkedBackupMs || performance.now() >= this.#dueAtMs
+    if (!isUrgent && (!isDue || this.#running !== undefined)) return
+    // A check that has begun earlier may have missed what the caller asks about.
+    await this.#running
+    this.#running ??= this.#run(clusterId, lastMs).finally(() => {
+      this.#running = undefined
+    })
+    await this.#running
+  }
+
+  async #run(clusterId: string, lastMs: number): Promise<void> {
+    this.#place = this.#findPlace()
+    if (this.#checkRepository !== undefined && lastMs > 0) {
+      this.#result = await this.#checkRepository(clusterId).then(
+        storedAtMs => ({ check: 'done', storedAtMs, fault: '' }),
+        error => ({ check: 'done', storedAtMs: 0, fault: reasonOf(error) })
+      )
+    }
+    this.#checkedBackupMs = lastMs
+    this.#dueAtMs = performance.now() + recheckMs[this.#result.fault ? 'faulty' : 'intact']
+  }
+
+  #findPlace(): BackupPlace {
+    const place = backupPlaceOf(this.#config)
+    if (place !== 'folder' || process.platform !== 'linux') return place
+    // Unlike `statfs`, this does not wait for the server of the folder.
+    const mounts = readFileSync('/proc/self/mounts', 'utf8')
+    return isOnNetwork(this.#config.backup.to!, mounts) ? 'remote' : 'machine'
+  }
+}
+
+/** @param mounts in the format of fstab(5). A later mount hides those at and below its folder. */
+export function isOnNetwork(path: string, mounts: string): boolean {
+  const types = mounts.split('\n').flatMap(line => {
+    const [, escaped = '', type = ''] = line.split(' ')
+    const folder = escaped.replaceAll('\\040', ' ').replace(/\/$/, '')
+    return type !== '' && `${path}/`.startsWith(`${folder}/`) ? type : []
+  })
+  return networkTypes.test(types.at(-1) ?? '')
+}

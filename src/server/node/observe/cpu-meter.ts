@@ -1,0 +1,88 @@
+import { readFileSync } from 'node:fs'
+
+/** How the recent time was spent. The first three are shares of the elapsed time, from 0 to 1. */
+export interface CpuShares {
+  /** The share in which the main thread ran. */
+  readonly running: number
+  /** The share in which the main thread could run, but waited for a CPU. */
+  readonly waiting: number
+  /** The share in which the host of this virtual machine gave its CPUs to other machines. */
+  readonly stolen: number
+  /** The share of the scheduler's periods in which the control group has exceeded its quota. */
+  readonly throttled: number
+}
+
+const noShares: CpuShares = { running: 0, waiting: 0, stolen: 0, throttled: 0 }
+const intervalMs = 10_000
+
+type Totals = ReturnType<typeof totalsOf>
+type Read = (path: string) => string | undefined
+
+/** Tells why a process lacks CPU time. Only Linux reports it; elsewhere all shares are 0. */
+export class CpuMeter {
+  readonly #read: Read
+  #before: { readonly atMs: number; readonly totals: Totals } | undefined
+  #shares = noShares
+
+  constructor(read: Read = optionalText) {
+    this.#read = read
+  }
+
+  /** Returns the shares of the last complete interval. Call it regularly. */
+  shares(nowMs: number): CpuShares {
+    const before = this.#before
+    if (before !== undefined && nowMs - before.atMs < intervalMs) return this.#shares
+    const totals = totalsOf(this.#read)
+    this.#before = { atMs: nowMs, totals }
+    if (before === undefined) return this.#shares
+    const since = (name: keyof Totals): number => totals[name] - before.totals[name]
+    const elapsedNs = (nowMs - before.atMs) * 1e6
+    this.#shares = {
+      running: since('ranNs') / elapsedNs,
+      waiting: since('waitedNs') / elapsedNs,
+      stolen: since('stolenTicks') / Math.max(since('ticks'), 1),
+      throttled: since('throttledPeriods') / Math.max(since('periods'), 1)
+    }
+    return this.#shares
+  }
+}
+
+/** See proc(5), and the kernel's documentation of the bandwidth control of its scheduler. */
+function totalsOf(read: Read) {
+  const [ranNs = 0, waitedNs = 0] = numbersIn(read('/proc/self/schedstat'))
+  const ticks = numbersIn(read('/proc/stat')?.split('\n', 1)[0]).slice(0, 8)
+  const group = groupStatistics(read)
+  return {
+    ranNs,
+    waitedNs,
+    ticks: ticks.reduce((sum, count) => sum + count, 0),
+    stolenTicks: ticks[7] ?? 0,
+    periods: Number(/^nr_periods (\d+)/m.exec(group)?.[1] ?? 0),
+    throttledPeriods: Number(/^nr_throttled (\d+)/m.exec(group)?.[1] ?? 0)
+  }
+}
+
+/**
+ * Reads `cpu.stat` of this process's control group, in version 1 or 2 of control groups. A
+ * container sees its own group as the root.
+ */
+function groupStatistics(read: Read): string {
+  const groups = read('/proc/self/cgroup') ?? ''
+  const first = /^\d+:(?:[^:]*,)?cpu(?:,[^:]*)?:(.*)$/m.exec(groups)?.[1]
+  const root = first === undefined ? '/sys/fs/cgroup' : '/sys/fs/cgroup/cpu'
+  const path = first ?? /^0::(.*)$/m.exec(groups)?.[1] ?? ''
+  return read(`${root}${path}/cpu.stat`) ?? read(`${root}/cpu.stat`) ?? ''
+}
+
+function numbersIn(text = ''): number[] {
+  return (text.match(/\d+/g) ?? []).map(Number)
+}
+
+/** A sandbox may forbid these files. */
+function optionalText(path: string): string | undefined {
+  try {
+    return readFileSync(path, 'utf8')
+  } catch {
+    return undefined
+  }
+}

@@ -1,0 +1,135 @@
+import { timeUnits } from '@ringset/core/base/units/units.ts'
+import { ageMaxMs } from '#config/guarantees/backups.ts'
+import { guaranteeNames, judge, weakenings } from '#config/guarantees/guarantees.ts'
+import { groupName } from '#config/guarantees/losses.ts'
+import { advice, ownSupervisor } from '#config/guarantees/supervisors.ts'
+import { backupFactsOf } from '../control/backup-facts.ts'
+import type { ClusterControl, ClusterSample } from '../control/cluster-control.ts'
+import { clusterStatus, type ReplicaView } from '../control/cluster-status.ts'
+import type { NodeStatus } from '../control/control-source.ts'
+import { type Facts, ofCluster, topic } from './check.ts'
+import type { Finding, Level } from './finding.ts'
+
+/** A text names at most this many nodes. Further nodes are only counted. */
+const namedMax = 4
+
+const casesAt = (wanted: Level) => (facts: Facts) =>
+  guaranteeFindings(facts)
+    .filter(({ level }) => level === wanted)
+    .map(({ check, text, remedy }) => ({ topic: check, subject: check, text, remedy }))
+
+const askDoctor = 'run `ringset doctor`, which has the remedy for this guarantee'
+
+/** Whether a deployment meets its guarantees. */
+export const guaranteeChecks = topic('backups', {
+  PromiseBroken: {
+    severity: 'critical',
+    alertMinutes: 15,
+    remedy: askDoctor,
+    find: casesAt('fail')
+  },
+  PromiseNotMade: { severity: 'warning', remedy: askDoctor, find: casesAt('warn') },
+  // Unlike the guarantee, it also applies to a cluster without scheduled backups.
+  BackupTooOld: {
+    severity: 'notice',
+    alertMinutes: 0,
+    remedy: 'create a backup, and check the job that should have done so',
+    find: ({ reports }) => {
+      const seconds = reports.map(it => it.metrics.backup_last_success_timestamp_seconds ?? 0)
+      const isDue = reports.some(({ uptimeMs }) => uptimeMs > timeUnits.h)
+      const isOld = Date.now() - 1_000 * Math.max(...seconds) >= ageMaxMs
+      return ofCluster(isDue && isOld && 'no backup has ended in the last 26 hours')
+    }
+  }
+})
+
+/** The commands for the supervisor of these nodes, or else for that of this process. */
+export function adviceFor({ nodes }: Pick<ClusterSample, 'nodes'>) {
+  return advice(nodes.find(({ status }) => status)?.status?.supervisor ?? ownSupervisor())
+}
+
+/** Lets the nodes repeat their periodic checks, so that the next sample shows the present state. */
+export async function refreshGuarantees(control: ClusterControl, { nodes }: ClusterSample) {
+  const answering = nodes.filter(({ status }) => status?.promises.length)
+  await Promise.allSettled(answering.map(({ id }) => control.node(id).calls.checkPromises({})))
+}
+
+/** The verdicts of all nodes. A promise is kept if no node finds it broken. */
+export function guaranteeFindings(sample: ClusterSample): Finding[] {
+  const all = sample.nodes.flatMap(({ status }) => status ?? [])
+  return guaranteeNames.flatMap(name => {
+    if (name === 'backups') {
+      // The repositories of all machines count together.
+      const backups = backupFactsOf(all, sample.table, Date.now())
+      return judge({ backups }).map(({ level, text, remedy }) => ({
+        check: name,
+        level,
+        text,
+        remedy
+      }))
+    }
+    const reported = reportedFindings(all, name)
+    const findings = name === 'configuration' ? [...differentFiles(sample), ...reported] : reported
+    const faults = findings.filter(({ level }) => level !== 'ok')
+    return faults.length > 0 ? faults : findings.slice(0, 1)
+  })
+}
+
+/**
+ * The promise that a deployment would weaken by the removal of a replica. One that is down protects
+ * nothing, so its removal never does.
+ * @param set empty for the arbiters.
+ */
+export function weakenedByRemoval(sample: ClusterSample, set: string, replica: number): string[] {
+  if (sample.nodes.every(({ status }) => !status?.configurationId)) return []
+  const { nodes, sets, arbiter } = clusterStatus(sample)
+  const hasSites = sets.some(({ home }) => home)
+  const places = new Map(
+    nodes.map(({ id, controlAddress, zone }) => [
+      id,
+      { host: controlAddress.replace(/:\d+$/, ''), site: hasSites ? zone : undefined }
+    ])
+  )
+  const machines = [...new Map([...places.values()].map(one => [one.host, one])).values()]
+  const { replicas = [] } = set === '' ? arbiter : (sets.find(({ id }) => id === set)?.router ?? {})
+  const verdictsOf = (members: readonly ReplicaView[]) => {
+    const voters = members.flatMap(({ voter, node, role }) =>
+      voter ? { host: places.get(node)?.host ?? node, isDown: role === 'unreachable' } : []
+    )
+    const groups = [{ name: groupName(set || undefined), voters }]
+    return judge({ 'message-copies': { machines, groups } })
+  }
+  return weakenings(verdictsOf(replicas), verdictsOf(replicas.filter(({ id }) => id !== replica)))
+}
+
+/**
+ * The findings that the nodes report for a check, each text once. A problem names the nodes that
+ * report it, unless all agree.
+ */
+function reportedFindings(all: readonly NodeStatus[], check: string): Finding[] {
+  const verdicts = all.flatMap(({ nodeId, promises: guarantees }) =>
+    guarantees.filter(({ promise }) => promise === check).map(verdict => ({ nodeId, ...verdict }))
+  )
+  const judges = new Set(verdicts.map(({ nodeId }) => nodeId)).size
+  const distinct = new Map(verdicts.map(verdict => [verdict.text, verdict]))
+  return [...distinct.values()].map(({ level, text, remedy }) => {
+    const ids = verdicts.flatMap(other => (other.text === text ? other.nodeId : []))
+    const source = level === 'ok' || ids.length === judges ? '' : ` (reported by ${nodeList(ids)})`
+    return { check, level: level as Level, text: text + source, remedy }
+  })
+}
+
+function differentFiles(sample: ClusterSample): Finding[] {
+  const known = sample.nodes.filter(({ status }) => status?.configurationId)
+  const others = known.filter(
+    ({ status }) => status!.configurationId !== known[0]!.status!.configurationId
+  )
+  if (others.length === 0) return []
+  const text = `the configuration file of ${nodeList(others.map(({ id }) => id))} differs from that of ${known[0]!.id}`
+  return [{ check: 'configuration', level: 'fail', text, remedy: adviceFor(sample).install }]
+}
+
+export function nodeList(ids: readonly string[]): string {
+  const more = ids.length > namedMax ? ` and ${ids.length - namedMax} more` : ''
+  return ids.slice(0, namedMax).join(', ') + more
+}
