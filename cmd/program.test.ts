@@ -200,7 +200,7 @@ describe('completion', () => {
     ['status --js', ['--json']],
     ['completion ', ['bash', 'zsh', 'fish']],
     ['config set --comment get log.l', ['log.level']],
-    ['config explain raft.tick', ['raft.tickMs']],
+    ['config explain raft.heart', ['raft.heartbeatMs']],
     ['explain NO_LEA', ['NO_LEADER']],
     ['up -c ', []],
     ['config check ', []],

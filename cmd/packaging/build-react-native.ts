@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { build } from 'esbuild'
 import { writeContents } from './contents/contents.ts'
 import { librariesOf, sourcesOf } from './contents/libraries.ts'
+import { withoutToolErrors } from './without-tool-errors.ts'
 
 const root = join(import.meta.dirname, '../..')
 
@@ -16,6 +17,7 @@ export async function reactNativeBundle(): Promise<{ code: string; libraries: st
     platform: 'browser',
     target: 'es2020',
     supported: { 'async-generator': false, 'for-await': false },
+    plugins: [withoutToolErrors],
     metafile: true,
     write: false
   })

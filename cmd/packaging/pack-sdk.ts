@@ -2,6 +2,7 @@
  * Makes the package `ringset-sdk`, which has the exports of `ringset` without the cluster: `npm run
  * pack:sdk [FOLDER]`. Needs the output of `npm run build`. Prints the path of the file.
  */
+
 import { execFileSync } from 'node:child_process'
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { isBuiltin } from 'node:module'
@@ -11,6 +12,7 @@ import { fileURLToPath } from 'node:url'
 import { build, type Plugin } from 'esbuild'
 import { listedLibraries, writeContents } from './contents/contents.ts'
 import { librariesOf, sourcesOf } from './contents/libraries.ts'
+import { withoutToolErrors } from './without-tool-errors.ts'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
 const dist = join(root, 'dist')
@@ -66,13 +68,6 @@ const withoutRequire: Plugin = {
       plugin.onLoad({ filter: /./, namespace }, ({ path }) => ({ contents: of(path) }))
     }
   }
-}
-
-/** No SDK ever gets these codes. */
-const withoutToolErrors: Plugin = {
-  name: 'without-tool-errors',
-  setup: ({ onLoad }) =>
-    onLoad({ filter: /tool-errors\.[jt]s$/ }, () => ({ contents: 'export const toolErrors = {}' }))
 }
 
 async function bundle(folder: string): Promise<void> {

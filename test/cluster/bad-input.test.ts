@@ -16,7 +16,6 @@ const kib = 1024
 const limits = {
   sendBytesPerSecondPerUser: 0,
   handshakeMs: 1_000,
-  pushBacklogSoftBytes: 64 * kib,
   pushBacklogHardBytes: 1_024 * kib
 }
 

@@ -19,7 +19,7 @@ const stepMs = 60_000
 beforeAll(async () => {
   // Load must not replace the leader between the page's report and its kill. A crash needs no
   // timeout.
-  const raft = { electionMinMs: 2_000, checkQuorumMs: 3_000, balanceAfterMs: 0 }
+  const raft = { electionMinMs: 2_000, balanceAfterMs: 0 }
   const timing = { raft, presence: { transferLeaseMs: 8_000 } }
   const [started, launched] = await Promise.all([startConsoleCluster(64, timing), launchBrowser()])
   ;[test, browser] = [started.test, launched]

@@ -15,7 +15,7 @@ beforeAll(async () => {
     cluster: { name: 'observers', faultControl: true },
     arbiter: { announceMs: 200, downAfterMs: 1_000 },
     // The leader must not change, even on a busy machine.
-    raft: { electionMinMs: 1_500, checkQuorumMs: 3_000 }
+    raft: { electionMinMs: 2_000 }
   })
 })
 afterAll(() => cluster?.close())

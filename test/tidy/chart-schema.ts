@@ -1,4 +1,5 @@
 import { configSchema } from '@ringset/server/config/feature-settings.ts'
+import { removedSettings } from '@ringset/server/config/schema/removed-settings.ts'
 import { parse } from 'yaml'
 import { z } from 'zod'
 import { readText } from './files.ts'
@@ -50,14 +51,24 @@ function fromConfiguration(schema: Schema, isMerged: boolean): Schema {
   return result
 }
 
+/** Accepts removed settings too, so that they do not fail `helm upgrade`. */
+function configurationSchema(): Schema {
+  const current = z.toJSONSchema(configSchema(), { io: 'input', unrepresentable: 'any' })
+  const schema = fromConfiguration(current, true)
+  const fieldsOf = (section: Schema) => section.properties as Record<string, Schema>
+  for (const name of removedSettings.keys()) {
+    const path = name.split('.')
+    const section = path
+      .slice(0, -1)
+      .reduce((parent, key) => parent && fieldsOf(parent)[key]!, schema)
+    if (section) fieldsOf(section)[path.at(-1)!] = {}
+  }
+  return schema
+}
+
 /** Maps without defaults, and the resources of containers, belong to Kubernetes. */
 function fromDefault(value: unknown, path: string): Schema {
-  if (path === 'config') {
-    return fromConfiguration(
-      z.toJSONSchema(configSchema(), { io: 'input', unrepresentable: 'any' }),
-      true
-    )
-  }
+  if (path === 'config') return configurationSchema()
   if (narrowed[path]) return narrowed[path]
   if (Array.isArray(value)) return { type: 'array' }
   if (typeof value !== 'object') return { type: typeof value }

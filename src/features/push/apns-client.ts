@@ -41,7 +41,7 @@ export class ApnsClient implements PushClient {
 
   async send({ address }: Subscription, payload: PushPayload): Promise<Delivery> {
     const { apns } = this.#config
-    const ttlMs = lifetimeMsOf(payload, this.#config.ttlMs, this.#clock.wallMs())
+    const ttlMs = lifetimeMsOf(payload, this.#clock.wallMs())
     const wallMs = this.#clock.wallMs()
     const key = collapseKeyOf(payload)
     const manner =

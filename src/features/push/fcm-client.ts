@@ -47,7 +47,7 @@ export class FcmClient implements PushClient {
 
   async send({ address }: Subscription, payload: PushPayload): Promise<Delivery> {
     const { fcm } = this.#config
-    const ttlMs = lifetimeMsOf(payload, this.#config.ttlMs, this.#clock.wallMs())
+    const ttlMs = lifetimeMsOf(payload, this.#clock.wallMs())
     const tag = collapseKeyOf(payload)
     const message = fittedAlert(payload, (notification, facts) => ({
       notification,

@@ -18,6 +18,9 @@ import { rateLimits } from './rate-limits.ts'
 import { Subscriptions } from './subscriptions.ts'
 import { WebPushClient } from './web-push-client.ts'
 
+/** A subscription expires after this time unless its device renews it. */
+const subscriptionMs = 30 * 86_400_000
+
 /** Of an endpoint, or a token of APNs or FCM. */
 export const addressLength = 2_048
 export const testsPerMinute = 6
@@ -205,7 +208,7 @@ export class PushService {
   ): Promise<Subscription> {
     const { config, clock } = this.#options
     this.#checkEnabled()
-    const expiresAtMs = Math.ceil(clock.wallMs() + config.push.subscriptionMs)
+    const expiresAtMs = Math.ceil(clock.wallMs() + subscriptionMs)
     const common = { deviceId, signInId, showsText: body.showsText, expiresAtMs }
     let subscription: Subscription
     if ('endpoint' in body) {

@@ -8,8 +8,6 @@ import {
 } from '@ringset/server/config/schema/fields.ts'
 import { z } from 'zod'
 
-const dayMs = 86_400_000
-
 const keepPrivate = 'Only the user of the node should be able to read it.'
 
 const apns = z.strictObject({
@@ -67,18 +65,6 @@ export const push = z.strictObject({
     tradeOff: 'Longer merges more messages. Above 25 s, a change of the leader can lose some.',
     isSettable: true
   }),
-  ttlMs: milliseconds({
-    range: { initial: dayMs, min: 0, max: 28 * dayMs },
-    about: 'How long a push service keeps a notification for a device that it cannot reach.',
-    tradeOff: 'A late notification may show a message that was read meanwhile.',
-    isSettable: true
-  }),
-  subscriptionMs: milliseconds({
-    range: { initial: 30 * dayMs, min: 1_000, max: 365 * dayMs },
-    about: 'A subscription ends after this time, unless its device repeats it.',
-    tradeOff: 'A device that is not used for longer gets no more notifications.',
-    isSettable: true
-  }),
   contact: line(200, {
     about:
       'A `mailto:` or `https:` address at which push services can reach you. Default: the first HTTPS address of `cluster.origins`.',
@@ -110,8 +96,6 @@ export const settings: FeatureSettings = {
     'push.enabled': 'Push notifications',
     'push.showsText': 'Text in notifications',
     'push.delayMs': 'Notification delay',
-    'push.pauseMs': 'Pause between notifications',
-    'push.ttlMs': 'Notification lifetime',
-    'push.subscriptionMs': 'Push subscription lifetime'
+    'push.pauseMs': 'Pause between notifications'
   }
 }

@@ -46,7 +46,7 @@ export class WebPushClient implements PushClient {
   }
 
   async send({ address, keys }: Subscription, payload: PushPayload): Promise<Delivery> {
-    const { config, http } = this.#options
+    const { http } = this.#options
     const { p256dh, auth } = keys!
     const authorization = await this.#signature(new URL(address).origin)
     const { encrypt } = await import('web-push')
@@ -59,9 +59,7 @@ export class WebPushClient implements PushClient {
     const headers = {
       authorization,
       topic,
-      ttl: Math.floor(
-        lifetimeMsOf(payload, config.push.ttlMs, this.#options.clock.wallMs()) / 1_000
-      ),
+      ttl: Math.floor(lifetimeMsOf(payload, this.#options.clock.wallMs()) / 1_000),
       urgency: payload.type === 'withdrawn' && !payload.call ? 'normal' : 'high',
       'content-type': 'application/octet-stream',
       'content-encoding': 'aes128gcm'

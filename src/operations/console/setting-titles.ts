@@ -48,7 +48,6 @@ const titles: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   events: {
     keepMs: 'Event retention',
     backlogMs: 'Undelivered event retention',
-    lagWarningMs: 'Warning for late events',
     paused: 'Paused sinks',
     webhooks: 'Webhooks for events'
   },
@@ -60,7 +59,6 @@ const titles: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     downloadBytesPerMinute: 'Download volume per minute and user',
     types: 'Allowed file types',
     reserveBytes: 'Disk reserve for uploads',
-    minBytesPerSecond: 'Slowest transfer, per second',
     uploadMs: 'Upload timeout',
     unsentMs: 'Lifetime of unsent uploads',
     addressMs: 'Download link lifetime'
@@ -81,7 +79,6 @@ const titles: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     connectionsPerAddress: 'Connections per address',
     connectionsPerSecondPerAddress: 'New connections per second and address',
     handshakeMs: 'Handshake timeout',
-    pushBacklogSoftBytes: 'Backlog that pauses a client',
     pushBacklogHardBytes: 'Backlog that disconnects a client'
   },
   devices: {
@@ -122,7 +119,7 @@ const titles: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     shrinkAfterMs: 'Delay before shrinking',
     coolDownMs: 'Pause between scaling steps'
   },
-  log: { level: 'Log level', fileBytes: 'Log file size', files: 'Log files kept' }
+  log: { level: 'Log level', fileBytes: 'Log file size' }
 }
 
 const ofFeatures = fromFeatureSettings(

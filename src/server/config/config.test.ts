@@ -109,7 +109,7 @@ describe('a valid file', () => {
   it('is converted to Raft settings in whole ticks', () => {
     const config = parseConfig({
       ...(checkConfigText(single).config as object),
-      raft: { tickMs: 20, heartbeatMs: 50, electionMinMs: 250 }
+      raft: { heartbeatMs: 50, electionMinMs: 250 }
     })
     expect(raftSettings(config)).toMatchObject({
       heartbeatTicks: 3,
@@ -285,16 +285,11 @@ describe('each cross-field rule', () => {
     'handler-endpoints-complete': c => Object.assign(c, { handlers: { endpoints: [{ id: 'a' }] } }),
     'host-names-one-machine': c => Object.assign(c.nodes[0]!, { host: '0.0.0.0' }),
     'heartbeat-below-half-election': c => Object.assign(c.raft!, { heartbeatMs: 125 }),
-    'whole-ticks': c => Object.assign(c.raft!, { tickMs: 100 }),
-    'check-quorum-outlasts-election': c => Object.assign(c.raft!, { checkQuorumMs: 249 }),
     'heartbeat-range': c => Object.assign(c.presence!, { heartbeatMinMs: 300_001 }),
-    'lease-outlasts-failover': c =>
-      Object.assign(c.raft!, { electionMinMs: 2501, checkQuorumMs: 5000 }),
+    'lease-outlasts-failover': c => Object.assign(c.raft!, { electionMinMs: 2501 }),
     'down-after-three-announcements': c => Object.assign(c.arbiter!, { announceMs: 1001 }),
     'body-fits-frame': c => Object.assign(c.limits!, { bodyBytes: 1_048_576 }),
-    'backlog-range': c => Object.assign(c.limits!, { pushBacklogSoftBytes: 4_194_304 }),
-    'backlog-holds-a-frame': c =>
-      Object.assign(c.limits!, { pushBacklogSoftBytes: 16_384, pushBacklogHardBytes: 65_536 }),
+    'backlog-holds-a-frame': c => Object.assign(c.limits!, { pushBacklogHardBytes: 65_536 }),
     'sink-id-unique': c => c.events!.sinks!.push({ id: 'a' }, { id: 'a' }),
     'sink-has-address': c => c.events!.sinks!.push({ id: 'a', url: 'nats://queue' }),
     'webhook-signed-and-encrypted': c =>

@@ -14,6 +14,7 @@ import { parsedCopyOf } from './parsed-copy.ts'
 import { fileWarnings } from './rules/file-rules.ts'
 import { violations } from './rules/rules.ts'
 import { zoneWarnings } from './rules/zone-rules.ts'
+import { removedSettings } from './schema/removed-settings.ts'
 import type { ClusterConfig } from './schema/schema.ts'
 
 export interface ConfigVerdict {
@@ -27,14 +28,8 @@ export interface ConfigVerdict {
   readonly raw?: unknown
 }
 
-/** A file with one of these still loads, with a warning that gives the reason. */
-const removedSettings: Readonly<Record<string, string>> = {
-  'arbiter.finalizesUpgrades': 'only `ringset upgrade --finalize` finalizes an upgrade',
-  'calls.turn.credentialMs': 'TURN credentials are valid for ten minutes'
-}
-
 function removalWarnings(raw: unknown) {
-  return Object.entries(removedSettings).flatMap(([field, reason]) => {
+  return [...removedSettings].flatMap(([field, reason]) => {
     const path = field.split('.')
     const isSet = path.reduce((value, name) => Object(value)[name], raw) !== undefined
     return isSet ? { path, rule: 'removed', text: `was removed and is ignored: ${reason}` } : []
@@ -43,7 +38,7 @@ function removalWarnings(raw: unknown) {
 
 const rules = (): YamlRules<ClusterConfig> => ({
   schema: configSchema(),
-  ignored: Object.keys(removedSettings),
+  ignored: [...removedSettings.keys()],
   violations: (_, config) => (config === undefined ? [] : violations(config))
 })
 

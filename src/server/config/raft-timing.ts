@@ -1,5 +1,9 @@
 import type { ClusterConfig } from './schema/schema.ts'
 
+/** All Raft timeouts are rounded up to whole ticks of this length. */
+export const raftTickMs = 20
+/** A leader without a quorum steps down after this many minimum election timeouts. */
+const checkQuorumFactor = 1.4
 /** Pause before a candidate repeats a lost election: random, up to three times this value. */
 const recampaignMinMs = 50
 /** Timeout of a planned hand-over of leadership. */
@@ -17,12 +21,15 @@ const maxUncommittedBytes = 64 * 1024 * 1024
  * each time it returns.
  */
 export function raftSettings({ raft }: Pick<ClusterConfig, 'raft'>) {
-  const ticks = (timeMs: number) => Math.ceil(timeMs / raft.tickMs)
+  const ticks = (timeMs: number) => Math.ceil(timeMs / raftTickMs)
+  const heartbeatTicks = ticks(raft.heartbeatMs)
+  // Even after rounding, a timeout must outlast two heartbeats.
+  const timeoutTicks = (timeMs: number) => Math.max(ticks(timeMs), 2 * heartbeatTicks + 1)
   return {
-    electionTicks: ticks(raft.electionMinMs),
-    heartbeatTicks: ticks(raft.heartbeatMs),
+    electionTicks: timeoutTicks(raft.electionMinMs),
+    heartbeatTicks,
     recampaignTicks: ticks(recampaignMinMs),
-    checkQuorumTicks: ticks(raft.checkQuorumMs),
+    checkQuorumTicks: timeoutTicks(raft.electionMinMs * checkQuorumFactor),
     handOverTicks: ticks(transferMs),
     maxInflightMessages,
     maxInflightBytes,

@@ -68,6 +68,8 @@ export interface FeatureError extends ErrorCodeEntry {
   readonly routeStatus?: number
   /** Its HTTP status in the server API. Default: 503 if a retry may help, otherwise 409. */
   readonly apiStatus?: number
+  /** Only the CLI raises it, so the SDKs omit it. */
+  readonly isToolOnly?: boolean
 }
 
 export interface RunningTasks {

@@ -3,6 +3,7 @@ import { reasonOf } from '@ringset/core/base/errors.ts'
 import type { Log, Metrics } from '@ringset/core/base/ports.ts'
 import type { Settings } from '@ringset/core/protocol/table/table.ts'
 import type { TableKeeper } from '@ringset/core/protocol/table/table-keeper.ts'
+import { removedSettings } from '#config/schema/removed-settings.ts'
 import type { ClusterConfig } from '#config/schema/schema.ts'
 import { settableFields, withOverrides } from '#config/settings.ts'
 
@@ -70,6 +71,8 @@ export class LiveSettings {
     update(this.config, next)
     for (const listener of this.#listeners) listener()
     const unknown = values.filter(value => !known.includes(value)).map(({ name }) => name)
+    for (const name of unknown.filter(name => removedSettings.has(name)))
+      log.warn('removed_setting_ignored', { name, reason: removedSettings.get(name) })
     log.info('settings_applied', { version, ...(unknown.length > 0 && { unknown }) })
     return true
   }

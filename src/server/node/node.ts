@@ -29,6 +29,7 @@ import { Periodic } from '@ringset/net/periodic.ts'
 import { dataFolder } from '#config/data-folder.ts'
 import { shareDescriptors } from '#config/descriptors.ts'
 import { listenHostOf } from '#config/node-ports.ts'
+import { raftTickMs } from '#config/raft-timing.ts'
 import type { ClusterConfig, NodeConfig } from '#config/schema/schema.ts'
 import { textOf } from '#config/text-of.ts'
 import { replaceFile } from '#config/whole-file.ts'
@@ -270,7 +271,7 @@ export class Node implements RunningNode {
 
   #createRunner(config: ClusterConfig, clock: Clock): RoleRunner {
     return new RoleRunner({
-      tickMs: config.raft.tickMs,
+      tickMs: raftTickMs,
       announceMs: config.arbiter.announceMs,
       nowMs: clock.nowMs,
       log: this.#log,

@@ -65,7 +65,7 @@ import {
   listenHostOf,
   standbyGateways
 } from '#config/node-ports.ts'
-import { raftSettings } from '#config/raft-timing.ts'
+import { raftSettings, raftTickMs } from '#config/raft-timing.ts'
 import { homeNodesOf } from '#config/rules/zone-rules.ts'
 import { refusesUnknownUsers } from '#config/schema/directory-schema.ts'
 import { archiveOf, sinksOf } from '#config/schema/events-schema.ts'
@@ -574,7 +574,7 @@ class RoleBuilder implements NodeRoles {
     return createReplica({
       ...ports,
       config: { id: self.replicaId, ...raftSettings(config), thrifty: group.startsWith('router/') },
-      tickMs: config.raft.tickMs,
+      tickMs: raftTickMs,
       store,
       ...self.members,
       clock: { ...clock, nowMs: runner.nowMs },
@@ -633,7 +633,7 @@ function clientLimits(
     proxyProtocolFrom: cluster.proxyProtocolFrom,
     descriptors,
     greetingTimeoutMs: limits.handshakeMs,
-    softBacklogBytes: limits.pushBacklogSoftBytes,
+    softBacklogBytes: Math.floor(limits.pushBacklogHardBytes / 4),
     hardBacklogBytes: limits.pushBacklogHardBytes,
     userBytesPerSecond: limits.sendBytesPerSecondPerUser,
     userRequestBytesPerSecond: limits.readBytesPerSecondPerUser

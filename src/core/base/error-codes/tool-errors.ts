@@ -1,7 +1,9 @@
 import { type ErrorCodeEntry, entry, refusal, temporaryRefusal } from './error-code-entry.ts'
+import { featureToolErrors } from './feature-tool-errors.gen.ts'
 
 /** The codes that only the CLI and the console raise. The SDKs are built without them. */
 export const toolErrors = {
+  ...featureToolErrors,
   API_KEY_UNKNOWN: refusal(
     464,
     'No API key has this name.',

@@ -206,20 +206,10 @@ const rules: Readonly<Record<string, Rule>> = {
     })
   },
 
-  // Times. A follower must tolerate lost heartbeats, and a leader must wait for one round of
-  // responses before it steps down.
+  // Times. A follower must tolerate lost heartbeats.
   'heartbeat-below-half-election': ({ raft }, report) => {
     if (raft.heartbeatMs * 2 < raft.electionMinMs) return
     report(['raft', 'heartbeatMs'], 'must be less than half of raft.electionMinMs')
-  },
-  'whole-ticks': ({ raft }, report) => {
-    for (const field of ['heartbeatMs', 'electionMinMs'] as const) {
-      if (raft[field] < raft.tickMs) report(['raft', field], 'must be at least raft.tickMs')
-    }
-  },
-  'check-quorum-outlasts-election': ({ raft }, report) => {
-    if (raft.checkQuorumMs >= raft.electionMinMs) return
-    report(['raft', 'checkQuorumMs'], 'must be at least raft.electionMinMs')
   },
   'heartbeat-range': ({ presence }, report) => {
     if (presence.heartbeatMinMs <= presence.heartbeatMaxMs) return
@@ -241,10 +231,6 @@ const rules: Readonly<Record<string, Rule>> = {
   'body-fits-frame': ({ limits }, report) => {
     if (limits.bodyBytes + headroomBytes <= limits.frameBytes) return
     report(['limits', 'bodyBytes'], `plus ${headroomBytes} bytes must fit into limits.frameBytes`)
-  },
-  'backlog-range': ({ limits }, report) => {
-    if (limits.pushBacklogSoftBytes < limits.pushBacklogHardBytes) return
-    report(['limits', 'pushBacklogSoftBytes'], 'must be less than limits.pushBacklogHardBytes')
   },
   'backlog-holds-a-frame': ({ limits }, report) => {
     if (limits.pushBacklogHardBytes >= limits.frameBytes) return

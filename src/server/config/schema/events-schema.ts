@@ -109,12 +109,6 @@ const journal = z.strictObject({
       'Longer survives longer outages of a receiver, and takes more disk space: retention keeps the messages of these events.',
     isSettable: true
   }),
-  lagWarningMs: milliseconds({
-    range: { initial: 60_000, min: 1_000, max: 365 * dayMs },
-    about: '`status` and `doctor` report a sink whose oldest waiting event has this age.',
-    tradeOff: 'Shorter warns earlier, also during short outages of a receiver.',
-    isSettable: true
-  }),
   paused: listOf(z.string().max(63), 16, {
     about: 'A sink that gets no events for now. `ringset app events pause` and `resume` set it.',
     tradeOff: 'Its events wait in the journal for `backlogMs`.',

@@ -89,12 +89,6 @@ export const files = z.strictObject({
     tradeOff: 'Keep it above the reserve of the routers, so that files cannot stop messages.',
     isSettable: true
   }),
-  minBytesPerSecond: bytes({
-    range: { initial: 4 * kib, min: 1, max: 100 * mib },
-    about: 'An entry point ends an upload or download that is slower than this for 30 s.',
-    tradeOff: 'Lower serves slower networks, and lets clients hold connections at less cost.',
-    isSettable: true
-  }),
   uploadMs: milliseconds({
     range: { initial: hourMs, min: 1_000, max: 24 * hourMs },
     about: 'Timeout of one upload.',

@@ -2,11 +2,6 @@ import { z } from 'zod'
 import { bytes, count, kib, mib, milliseconds, word } from './fields.ts'
 
 export const raft = z.strictObject({
-  tickMs: milliseconds({
-    range: { initial: 20, min: 1, max: 100 },
-    about: 'Length of one tick. All Raft times are rounded up to whole ticks.',
-    tradeOff: 'Shorter ticks are more precise, and wake an idle process more often.'
-  }),
   heartbeatMs: milliseconds({
     range: { initial: 80, min: 5, max: 10_000 },
     about: 'Interval at which an idle leader sends heartbeats to its followers.',
@@ -17,13 +12,6 @@ export const raft = z.strictObject({
     about:
       'Minimum election timeout. Each follower waits a random time between this and twice this value.',
     tradeOff: 'Shorter fails over faster, but replaces a slow leader more often.'
-  }),
-  checkQuorumMs: milliseconds({
-    range: { initial: 350, min: 20, max: 120_000 },
-    about:
-      'A leader that receives no responses from a majority for this time steps down and asks a follower to take over.',
-    tradeOff:
-      'Shorter replaces a disconnected leader sooner. It must be longer than two heartbeats.'
   }),
   balanceAfterMs: milliseconds({
     range: { initial: 10_000, min: 0, max: 3_600_000 },
@@ -155,16 +143,10 @@ export const limits = z.strictObject({
     tradeOff: 'Longer tolerates slower networks, but also lets attackers hold connections longer.',
     isSettable: true
   }),
-  pushBacklogSoftBytes: bytes({
-    range: { initial: mib, min: 16 * kib, max: 256 * mib },
-    about:
-      'Unsent bytes of a client connection above which pushes are dropped. The client receives them after its next heartbeat.',
-    tradeOff: 'More absorbs larger bursts, and costs memory per slow client.',
-    isSettable: true
-  }),
   pushBacklogHardBytes: bytes({
     range: { initial: 4 * mib, min: 64 * kib, max: 1024 * mib },
-    about: 'Unsent bytes of a client connection at which it is closed with SLOW_CONSUMER.',
+    about:
+      'Unsent bytes of a client connection at which it is closed with SLOW_CONSUMER. Pushes pause at a quarter of this size.',
     tradeOff: 'More keeps slow clients connected longer, and costs memory per slow client.',
     isSettable: true
   })
@@ -257,11 +239,6 @@ export const log = z.strictObject({
   fileBytes: bytes({
     range: { initial: 64 * mib, min: 4 * kib, max: 1024 * mib },
     about: 'Size at which a node rotates its file `node.log` to `node.log.1`.',
-    tradeOff: 'More keeps a longer history, and uses more of the disk.'
-  }),
-  files: count({
-    range: { initial: 3, min: 1, max: 100 },
-    about: 'Number of rotated log files that a node keeps.',
     tradeOff: 'More keeps a longer history, and uses more of the disk.'
   })
 })

@@ -12,6 +12,9 @@ import type { NodeParts } from '../node-parts.ts'
 import type { ProcessMeter } from '../observe/process-meter.ts'
 import type { NodeRoles } from '../roles.ts'
 
+/** `status` and `doctor` report a sink whose oldest undelivered event is this old. */
+const lagWarningMs = 60_000
+
 const noTable = { epoch: 0, contentHash: 0 }
 
 /** The life cycle of a node, for the control interface. */
@@ -102,7 +105,7 @@ export class NodeReport {
   }
 
   #routers(): NodeStatus['routers'] {
-    const { paused, lagWarningMs } = this.#parts.config.events
+    const { paused } = this.#parts.config.events
     return this.#roles.routers.map(({ setId, replica, role, counts }) => {
       const status = role.status()
       const { slots, leaving, routeEpoch, users, sessions, messages, outboxes, fence } = status

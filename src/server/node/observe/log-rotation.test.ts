@@ -16,7 +16,7 @@ function logFile(flags: 'a' | 'w', outputName = 'node.log') {
   })
   const write = (text: string) => fs.writeSync(output, text)
   const log = { ...silentLog, warn: () => write('!') }
-  const limits = { fileBytes: 4, files: 2 }
+  const limits = { fileBytes: 4 }
   const rotation = new LogRotation({ path, output, limits, log, nowMs: () => 0 })
   const contents = () =>
     fs
@@ -29,11 +29,11 @@ function logFile(flags: 'a' | 'w', outputName = 'node.log') {
 describe('log rotation', () => {
   it('keeps the newest files', async () => {
     const { write, rotation, contents } = logFile('a')
-    for (const text of ['aaaa', 'bbbb', 'cccc', 'd']) {
+    for (const text of ['aaaa', 'bbbb', 'cccc', 'dddd', 'e']) {
       write(text)
       await rotation.check()
     }
-    expect(contents()).toEqual(['!d', '!cccc', '!bbbb'])
+    expect(contents()).toEqual(['!e', '!dddd', '!cccc', '!bbbb'])
   })
 
   it('loses no line that is written meanwhile', async () => {

@@ -13,13 +13,16 @@ import {
 import { copyFile } from 'node:fs/promises'
 import type { Log } from '@ringset/core/base/ports.ts'
 
+/** Number of rotated log files that a node keeps. */
+const rotatedFiles = 3
+
 export interface LogRotationOptions {
   /** The file is rotated only if `output` writes to it. */
   readonly path: string
   /** File descriptor of the log. */
   readonly output: number
   /** Read at each check. */
-  readonly limits: { readonly fileBytes: number; readonly files: number }
+  readonly limits: { readonly fileBytes: number }
   readonly log: Log
   nowMs(): number
 }
@@ -67,7 +70,7 @@ export class LogRotation {
   }
 
   async #rotate(): Promise<void> {
-    const { output, path, limits } = this.#options
+    const { output, path } = this.#options
     const draft = `${path}.draft`
     try {
       await copyFile(path, draft)
@@ -76,8 +79,8 @@ export class LogRotation {
       rmSync(draft, { force: true })
       throw error
     }
-    for (let n = limits.files; existsSync(`${path}.${n}`); n++) rmSync(`${path}.${n}`)
-    for (let n = limits.files - 1; n >= 1; n--) {
+    for (let n = rotatedFiles; existsSync(`${path}.${n}`); n++) rmSync(`${path}.${n}`)
+    for (let n = rotatedFiles - 1; n >= 1; n--) {
       if (existsSync(`${path}.${n}`)) renameSync(`${path}.${n}`, `${path}.${n + 1}`)
     }
     renameSync(draft, `${path}.1`)

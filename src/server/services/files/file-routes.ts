@@ -269,9 +269,7 @@ function addDownloads(context: EntryContext, files: Files): void {
         'content-security-policy': "default-src 'none'; media-src 'self'; sandbox",
         'cache-control': `private, max-age=${Math.floor(lifetimeMs / 1_000)}`
       })
-      const { minBytesPerSecond } = files.settings
       const content = paced(stream, {
-        minBytesPerSecond,
         // Only sent bytes count: a player asks for the rest of a video, and reads a part of it.
         onBytes: sizeBytes => downloadBytes.of(reader).charge(sizeBytes),
         onProgress: () => extendDeadline(request)

@@ -227,15 +227,16 @@ it.each([
 it('a transfer ends when it is too slow for one window', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
   const source = new PassThrough()
-  const content = paced(source, { minBytesPerSecond: 10, onProgress() {} }).resume()
+  const content = paced(source, { onProgress() {} }).resume()
   const send = async (sizeBytes: number): Promise<void> => {
     await vi.advanceTimersByTimeAsync(14_000)
     source.write(Buffer.alloc(sizeBytes))
     await new Promise(setImmediate)
   }
-  for (const sizeBytes of [150, 150, 150, 150, 149, 149]) await send(sizeBytes)
+  const half = 15 * 4_096
+  for (const sizeBytes of [half, half, half, half, half - 1, half - 1]) await send(sizeBytes)
   expect(content.errored).toBeNull()
-  await send(149)
+  await send(half - 1)
   expect(content.errored).toMatchObject({ code: 'TRANSFER_TOO_SLOW' })
 })
 

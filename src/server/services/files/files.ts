@@ -152,13 +152,13 @@ export class Files {
    */
   async receive(uid: string, ref: FileRef, upload: Upload): Promise<void> {
     const { sizeBytes, onProgress } = upload
-    const { minBytesPerSecond, uploadMs: totalMs, types } = this.settings
+    const { uploadMs: totalMs, types } = this.settings
     await this.#fill(uid, ref, async file => {
       if (sizeBytes !== file.sizeBytes) {
         const code = sizeBytes > file.sizeBytes ? 'FILE_TOO_LARGE' : 'BAD_REQUEST'
         throw new RingsetError(code, `the upload was declared with ${file.sizeBytes} bytes`)
       }
-      const source = paced(upload.content, { minBytesPerSecond, totalMs, onProgress })
+      const source = paced(upload.content, { totalMs, onProgress })
       try {
         const { head, content } = await peek(source, headBytes)
         const inlineType = await inlineTypeOf(head, file.type, types)

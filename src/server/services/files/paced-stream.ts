@@ -2,7 +2,6 @@ import { Readable, Transform } from 'node:stream'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 
 export interface Pace {
-  readonly minBytesPerSecond: number
   /** Timeout of the whole upload or download. */
   readonly totalMs?: number
   /** Called at the start, and then at least once in each window while it lives. */
@@ -12,15 +11,14 @@ export interface Pace {
 
 /** The speed of an upload or download is judged over this time. */
 const paceWindowMs = 30_000
+/** Slower clients could hold connections open at almost no cost. */
+const minBytesPerSecond = 4_096
 
 /**
  * Passes the bytes of `source` on, and fails with TRANSFER_TOO_SLOW, or with BAD_REQUEST if
  * `source` ends early. It does not destroy `source`, so that a request can still be answered.
  */
-export function paced(
-  source: Readable,
-  { minBytesPerSecond, totalMs, onProgress, onBytes }: Pace
-): Readable {
+export function paced(source: Readable, { totalMs, onProgress, onBytes }: Pace): Readable {
   const windowBytes = (minBytesPerSecond * paceWindowMs) / 1_000
   let passedBytes = 0
   const meter = new Transform({

@@ -9,6 +9,9 @@ import {
 import type { PushPayload } from '@ringset/core/protocol/push/payload.ts'
 import { isGroup, parseSession } from '@ringset/core/protocol/session.ts'
 
+/** How long a push service keeps a notification for an unreachable device. */
+const ttlMs = 86_400_000
+
 /** Created on demand: the first one of a process takes many milliseconds. */
 let graphemes: Intl.Segmenter | undefined
 const headingBytes = 256
@@ -57,7 +60,7 @@ export function collapseKeyOf({ uid, session }: PushPayload): string {
 }
 
 /** How long a push service may keep a notification. A call must not ring after its time. */
-export function lifetimeMsOf({ call, atMs }: PushPayload, ttlMs: number, wallMs: number): number {
+export function lifetimeMsOf({ call, atMs }: PushPayload, wallMs: number): number {
   return call === 'ringing'
     ? Math.max(Math.min(ttlMs, atMs + callLimits.ringMs - wallMs), 0)
     : ttlMs

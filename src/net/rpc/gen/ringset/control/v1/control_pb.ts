@@ -3428,7 +3428,7 @@ export type SinkStatus = Message<"ringset.control.v1.SinkStatus"> & {
   paused: boolean;
 
   /**
-   * Whether the lag has reached `events.lagWarningMs`.
+   * Whether the lag has reached one minute.
    *
    * @generated from field: bool behind = 9;
    */
