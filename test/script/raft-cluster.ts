@@ -253,7 +253,8 @@ export class Cluster {
     const node = this.nodes.get(message.to)
     if (node?.raft === undefined || node.installing) return
     const received = this.#options.encode ? decodeRaftMessage(encodeRaftMessage(message)) : message
-    node.raft.step(received)
+    const rule = node.raft.step(received)
+    if (rule !== undefined) throw new Error(`a message violates the rule: ${rule}`)
     if (received.type === 'snapshot') this.#install(node, received)
     if (received.type === 'snapshotAnswer') {
       node.raft.reportSnapshot(received.from, received.installed, received.index)

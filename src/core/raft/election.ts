@@ -172,6 +172,8 @@ function becomeLeader(state: RaftState): void {
     state.role !== 'follower' && state.vote === state.id,
     'only an elected candidate becomes leader'
   )
+  assert(state.quarantine === undefined, 'a quarantined replica never becomes leader')
+  assert(state.log.lastTerm < state.term, 'a term has no entries before its leader is elected')
   state.role = 'leader'
   state.leader = state.id
   state.clearRole()

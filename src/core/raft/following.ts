@@ -14,7 +14,7 @@
 
 import { assert } from '#base/errors.ts'
 import type { RaftState } from './state.ts'
-import type { LogEntry, MessageOf, ReplicaId } from './types.ts'
+import type { MessageOf, ReplicaId } from './types.ts'
 
 export function handleAppend(state: RaftState, message: MessageOf<'append'>): void {
   const { log } = state
@@ -27,23 +27,29 @@ export function handleAppend(state: RaftState, message: MessageOf<'append'>): vo
     return
   }
   const { entries } = message
-  if (entries.length > 0) log.merge(checked(message))
+  if (entries.length > 0) log.merge(entries)
   const lastNew = message.prevIndex + entries.length
   log.commitTo(Math.min(message.commit, lastNew))
   recordAccepted(state, message.from, lastNew)
 }
 
-function checked(message: MessageOf<'append'>): readonly LogEntry[] {
-  const first = message.entries[0]!
-  const last = message.entries[message.entries.length - 1]!
-  assert(
-    first.index === message.prevIndex + 1 &&
-      last.index === message.prevIndex + message.entries.length &&
-      last.term <= message.term,
-    'an append follows its previous entry',
-    { prevIndex: message.prevIndex, first: first.index, last: last.index }
-  )
-  return message.entries
+/** The rule that the entries of an append violate, if any. `handleAppend` relies on this check. */
+export function violatedAppendRule(
+  state: RaftState,
+  message: MessageOf<'append'>
+): string | undefined {
+  const { log } = state
+  const verifiedIndex = message.term === state.term ? state.verifiedIndex : 0
+  let { prevIndex, prevTerm } = message
+  for (const { index, term } of message.entries) {
+    if (index !== prevIndex + 1 || term < prevTerm || term > message.term)
+      return 'an append follows its previous entry'
+    if (index <= verifiedIndex && index > log.commit && (log.term(index) ?? term) !== term)
+      return 'a leader never replaces its own entries'
+    prevIndex = index
+    prevTerm = term
+  }
+  return undefined
 }
 
 /**
@@ -51,6 +57,7 @@ function checked(message: MessageOf<'append'>): readonly LogEntry[] {
  * (`flushAnswer`), so that all appends of one turn get one answer, with the last index.
  */
 function recordAccepted(state: RaftState, to: ReplicaId, index: number): void {
+  assert(index <= state.log.lastIndex, 'a follower acknowledges only entries in its log')
   state.verifiedIndex = Math.max(state.verifiedIndex, index)
   state.answerIndex = state.answerTo === to ? Math.max(state.answerIndex, index) : index
   state.answerTo = to

@@ -240,6 +240,7 @@ export class RaftLog {
     const entries = this.#reader.entries(this.handed + 1, to + 1, maxBytes)
     assert(entries.length > 0, 'committed entries are in the log', { index: this.handed + 1 })
     this.handed += entries.length
+    assert(this.handed <= to, 'only committed, durable entries are applied')
     return entries
   }
 

@@ -1,3 +1,4 @@
+import { assert } from '#base/errors.ts'
 import { bestSuccessor, sendTimeoutNow } from './hand-over.ts'
 import { encodeMembership } from './membership-codec.ts'
 import type { Refusal } from './raft-api.ts'
@@ -37,6 +38,7 @@ export function proposeMembership(state: RaftState, target: MembershipTarget): R
 }
 
 function appendMembership(state: RaftState, membership: Membership): void {
+  assert(state.pendingChange <= state.log.applied, 'at most one membership change is in progress')
   state.pendingChange = appendOwn(state, entryKinds.config, encodeMembership(membership))
 }
 

@@ -160,7 +160,12 @@ export interface RaftCore {
   set lateTicks(lateTicks: number)
   /** Multiplies the timeouts after which this replica campaigns or steps down. Default: 1. */
   set timeoutFactor(factor: number)
-  step(message: RaftMessage): void
+  /**
+   * Processes a message from a peer. A message that violates the protocol is dropped, and a leader
+   * of its term steps down.
+   * @returns the violated rule, if any.
+   */
+  step(message: RaftMessage): string | undefined
   /** Appends one normal entry per item. The first gets `index`. */
   propose(data: readonly Buffer[]): { readonly index: number; readonly term: number } | Refusal
   /**

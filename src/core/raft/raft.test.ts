@@ -1,8 +1,9 @@
 import { BareRaft } from '@ringset/test/support/bare-raft.ts'
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import type { RaftConfig } from './raft-api.ts'
-import type { RaftMessage, ReplicaId } from './types.ts'
+import { Prng } from '#base/prng.ts'
+import type { RaftConfig, RaftStatus } from './raft-api.ts'
+import { entryKinds, type RaftMessage, type ReplicaId } from './types.ts'
 
 const unknownCommit = { commit: 0, commitTerm: 0 }
 
@@ -294,12 +295,66 @@ describe('replication', () => {
     expect(replica.raft.status()).toEqual(before)
   })
 
-  it('stops at an ack of an entry that was never sent', () => {
-    expect(() => leader().raft.step(answer(2, 99))).toThrow('only entries that were sent')
+  it.each([
+    ['only entries that were sent', answer(2, 99)],
+    ['at most one leader', { type: 'heartbeat', from: 3, to: 1, term: 1, commit: 0, round: 0 }]
+  ] as const)('steps down when a peer violates the rule: %s', (rule, message) => {
+    const { raft } = leader()
+    expect(raft.step(message)).toContain(rule)
+    expect(raft.status().role).toBe('follower')
   })
 
-  it('stops at a second leader in its term', () => {
-    const heartbeat = { type: 'heartbeat', from: 3, to: 1, term: 1, commit: 0, round: 0 } as const
-    expect(() => leader().raft.step(heartbeat)).toThrow('a term has at most one leader')
+  it('reaches no assertion, whatever its peers send', () => {
+    const random = new Prng(1, 'hostile peers')
+    for (let run = 0; run < 2_000; run++) {
+      const replica = run % 2 === 0 ? leader() : new BareRaft({ terms: [1, 1] })
+      for (let i = 0; i < 40; i++) {
+        replica.raft.step(arbitraryMessage(random, replica.raft.status()))
+        replica.raft.tick()
+        if (random.below(2) === 0) replica.flush()
+      }
+      const { commit, lastIndex } = replica.raft.status()
+      expect(commit).toBeLessThanOrEqual(lastIndex)
+    }
   })
 })
+
+const messageTypes = [
+  'append',
+  'appendAnswer',
+  'heartbeat',
+  'heartbeatAnswer',
+  'preVote',
+  'preVoteAnswer',
+  'vote',
+  'voteAnswer',
+  'timeoutNow',
+  'readIndex'
+] as const
+
+/** A message with the fields of all types, and values close to the receiver's state. */
+function arbitraryMessage(random: Prng, own: RaftStatus): RaftMessage {
+  const near = (value: number) => Math.max(0, value + [-2, -1, 0, 0, 0, 0, 0, 1][random.below(8)]!)
+  const fields = (names: string, value: () => unknown) =>
+    Object.fromEntries(names.split(' ').map(name => [name, value()]))
+  const prevIndex = near(own.lastIndex)
+  const entries = Array.from({ length: random.below(3) }, (_, i) => {
+    return {
+      index: near(prevIndex + 1 + i),
+      term: near(own.term),
+      kind: entryKinds.normal,
+      data: Buffer.alloc(1)
+    }
+  })
+  return {
+    ...fields('index hintIndex lastIndex commit round token', () => near(own.lastIndex)),
+    ...fields('prevTerm hintTerm lastTerm commitTerm', () => near(own.lastTerm)),
+    ...fields('rejected granted force quarantined amnesiac', () => random.below(2) === 0),
+    type: messageTypes[random.below(messageTypes.length)],
+    from: 2 + random.below(3),
+    to: own.id,
+    term: near(own.term),
+    prevIndex,
+    entries
+  } as RaftMessage
+}

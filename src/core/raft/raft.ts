@@ -38,7 +38,7 @@ import {
   resumeCampaign,
   voteStored
 } from './election.ts'
-import { handleAppend, handleHeartbeat, sendRejection } from './following.ts'
+import { handleAppend, handleHeartbeat, sendRejection, violatedAppendRule } from './following.ts'
 import { leaveHungDisk, startHandOver, stepDown, tickHandOver } from './hand-over.ts'
 import { leaveJoint, membershipApplied, proposeMembership } from './membership.ts'
 import { askForCommit, handleReadIndexAnswer, leaveQuarantine } from './quarantine.ts'
@@ -98,6 +98,38 @@ function ticksToNext(state: RaftState): number {
   return config.heartbeatTicks
 }
 
+/**
+ * The rule of Raft that a message violates, if any. Only a faulty peer, or one from a forked
+ * history, sends such a message. It is rejected here so that it cannot reach an assertion.
+ */
+function violatedRule(state: RaftState, message: RaftMessage): string | undefined {
+  const isCurrent = message.term === state.term
+  const isLeading = isCurrent && state.role === 'leader'
+  switch (message.type) {
+    case 'append':
+    case 'heartbeat':
+    case 'snapshot':
+      if (isCurrent && state.leader !== 0 && state.leader !== message.from)
+        return 'a term has at most one leader'
+      if (message.type === 'snapshot' && message.meta.term > message.term)
+        return 'a snapshot has no later term than its sender'
+      return message.type === 'append' ? violatedAppendRule(state, message) : undefined
+    case 'appendAnswer':
+      return isLeading &&
+        !message.rejected &&
+        message.index > state.log.lastIndex &&
+        state.progress.has(message.from)
+        ? 'followers acknowledge only entries that were sent'
+        : undefined
+    case 'heartbeatAnswer':
+      return isLeading && message.round > state.reads.round && state.progress.has(message.from)
+        ? 'responses refer to rounds that have begun'
+        : undefined
+    default:
+      return undefined
+  }
+}
+
 /** The Raft core of one replica. `RaftCore` documents its methods. */
 export class Raft implements RaftCore {
   readonly #state: RaftState
@@ -150,16 +182,22 @@ export class Raft implements RaftCore {
     }
   }
 
-  step(message: RaftMessage): void {
+  step(message: RaftMessage): string | undefined {
     const state = this.#state
-    if (message.to !== state.id || message.from === state.id) return
-    if (message.term > state.term) {
-      if (!this.#learnTerm(state, message)) return
-    } else if (message.term < state.term) {
+    if (message.to !== state.id || message.from === state.id) return undefined
+    if (message.term < state.term) {
       this.#answerOldTerm(state, message)
-      return
+      return undefined
     }
-    this.#dispatch(state, message)
+    const rule = violatedRule(state, message)
+    if (rule === undefined) {
+      if (message.term === state.term || this.#learnTerm(state, message))
+        this.#dispatch(state, message)
+    } else if (state.role === 'leader' && message.term === state.term) {
+      // This term may have another leader, so this one must stop acknowledging writes.
+      state.becomeFollower(state.term, 0)
+    }
+    return rule
   }
 
   /**

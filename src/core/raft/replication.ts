@@ -33,6 +33,7 @@ const noData = Buffer.alloc(0)
 
 /** Adds one entry to the leader's own log; the next `pump` sends it. */
 export function appendOwn(state: RaftState, kind: EntryKind, data: Buffer): number {
+  assert(state.role === 'leader', 'only a leader creates entries')
   const index = state.log.lastIndex + 1
   state.log.push({ index, term: state.term, kind, data })
   state.pumpDue = true
@@ -108,6 +109,9 @@ export function sendToAll(state: RaftState): void {
 function sendAppend(state: RaftState, member: Progress, withEntries = true): boolean {
   const { log, config } = state
   const prevIndex = member.next - 1
+  assert(state.role === 'leader', 'only a leader sends entries')
+  assert(member.match <= prevIndex, 'replication resumes after the matched entries')
+  assert(prevIndex <= log.lastIndex, "replication stays within the leader's log")
   const prevTerm = log.term(prevIndex)
   if (prevTerm === undefined || (member.next < log.firstIndex() && member.next <= log.lastIndex)) {
     wantSnapshot(state, member)
@@ -146,6 +150,7 @@ function wantSnapshot(state: RaftState, member: Progress): void {
 
 export function broadcastHeartbeat(state: RaftState): void {
   const { log } = state
+  assert(state.role === 'leader', 'only a leader sends heartbeats')
   const round = state.reads.round
   state.heartbeatElapsed = 0
   for (const member of state.others) {
@@ -172,6 +177,7 @@ export function broadcastHeartbeat(state: RaftState): void {
  * committed together with the first entry of this term (§3.6.2, Figure 3.7).
  */
 export function advanceCommit(state: RaftState): void {
+  assert(state.role === 'leader', 'only a leader commits by counting replicas')
   const index = jointValue(state.voters, state.outgoing, countedMatch)
   if (index < state.termStart || index > state.log.lastIndex) return
   if (!state.log.commitTo(index)) return
@@ -192,6 +198,7 @@ export function countOwnDisk(state: RaftState): void {
 /** Confirms the reads of every round that a majority of each half has answered. */
 export function confirmReads(state: RaftState): void {
   if (!state.reads.pending) return
+  assert(state.role === 'leader', 'pending reads do not outlive leadership')
   const own = state.progress.get(state.id)
   if (own !== undefined) own.round = state.reads.round
   state.reads.confirm(jointValue(state.voters, state.outgoing, roundOf), state.confirmed)
@@ -290,10 +297,6 @@ export function handleAppendAnswer(state: RaftState, answer: MessageOf<'appendAn
     member.rejectedAt(answer.index, hint)
     return
   }
-  if (answer.index > state.log.lastIndex) {
-    const { from, index } = answer
-    assert(false, 'followers acknowledge only entries that were sent', { from, index })
-  }
   const moved = member.accepted(answer.index)
   const confirmsProbe = member.state === 'probe' && member.match === answer.index
   if (!moved && !confirmsProbe) return
@@ -327,10 +330,6 @@ export function handleHeartbeatAnswer(
     state.pumpDue = true
   }
   if (answer.round > member.round) {
-    assert(answer.round <= state.reads.round, 'answers refer to rounds that have begun', {
-      from: answer.from,
-      round: answer.round
-    })
     member.round = answer.round
     confirmReads(state)
   }

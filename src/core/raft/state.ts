@@ -221,6 +221,7 @@ export class RaftState {
       vote: this.vote,
       candidate
     })
+    assert(this.quarantine === undefined, 'a quarantined replica never votes')
     this.vote = candidate
   }
 

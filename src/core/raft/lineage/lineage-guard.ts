@@ -60,6 +60,7 @@ export class LineageGuard {
   /** The peers whose logs have diverged from this one, and whether each of those logs is idle. */
   readonly #diverged: Map<ReplicaId, boolean>
   #askAtMs = 0
+  #violationTerm = -1
 
   constructor(ports: GuardPorts) {
     this.#ports = ports
@@ -115,6 +116,14 @@ export class LineageGuard {
    */
   review(): void {
     for (const [peer, lineage] of [...this.#differing]) this.#updateRivals(peer, lineage)
+  }
+
+  /** Logs that Raft has rejected an admitted message. Peers retry, so it logs once per term. */
+  reportViolation(peer: ReplicaId, rule: string): void {
+    const term = this.#ports.term()
+    if (term === this.#violationTerm) return
+    this.#violationTerm = term
+    this.#ports.log.error('raft_rule_violated', { peer, rule, term })
   }
 
   /** Forgets all peers, because this replica has refounded the group or discarded its log. */

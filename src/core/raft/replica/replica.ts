@@ -451,7 +451,11 @@ class Replica implements ReplicaApi {
     }
     if (this.#receiver.finishing) return
     this.#raft.lateTicks = this.#grid.behind(this.#options.clock.nowMs())
-    this.#raft.step(message)
+    const rule = this.#raft.step(message)
+    if (rule !== undefined) {
+      this.#guard.reportViolation(message.from, rule)
+      return
+    }
     this.#evacuation.stepped(message, this.#role === 'leader')
     if (message.type !== 'snapshot') return
     // Earlier decisions of the core must reach the disk before the log is replaced.

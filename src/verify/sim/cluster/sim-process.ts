@@ -1,3 +1,4 @@
+import { assert } from '@ringset/core/base/errors.ts'
 import type { Log, Metrics } from '@ringset/core/base/ports.ts'
 import { Prng } from '@ringset/core/base/prng.ts'
 import type { CarryMode } from '@ringset/core/protocol/carrier.ts'
@@ -349,7 +350,12 @@ export class SimProcess<C extends ProcessContext = ProcessContext> {
       world.replicaWatch.logged(event, facts, this)
       world.trace.tell(world.kernel.nowMs(), this.nodeId, () => `${event} ${JSON.stringify(facts)}`)
     }
-    return { debug: () => {}, info: tell, warn: tell, error: tell }
+    const error: Log['error'] = (event, facts) => {
+      tell(event, facts)
+      // A node survives a faulty peer, but here all peers run this code, so it is a bug.
+      assert(event !== 'raft_rule_violated', `${facts?.rule}`)
+    }
+    return { debug: () => {}, info: tell, warn: tell, error }
   }
 
   get metrics(): Metrics {

@@ -19,6 +19,18 @@ export const slotStates = ['none', 'owned', 'sealed', 'importing', 'gone', 'impo
 export type SlotState = (typeof slotStates)[number]
 
 const stateNumbers = { none: 0, owned: 1, sealed: 2, importing: 3, gone: 4, imported: 5 } as const
+/**
+ * The legal transitions. A slot with partial rows (`importing`, `gone`) is never served directly. A
+ * slot created by a split inherits any state, and a resumption makes any slot arrive or leave.
+ */
+const nextStates: Readonly<Record<SlotState, readonly SlotState[]>> = {
+  none: slotStates,
+  owned: ['owned', 'sealed', 'importing', 'gone'],
+  sealed: ['owned', 'importing', 'gone'],
+  importing: ['imported', 'importing', 'gone'],
+  imported: ['owned', 'importing', 'gone'],
+  gone: ['none', 'importing', 'gone']
+}
 /** This bit is set in the byte of a state if the epoch of a move follows. */
 const moveBit = 0x80
 
@@ -382,7 +394,15 @@ export class Ownership implements RowCache {
   }
 
   #set(slot: number, state: SlotState, slotEpoch: number, move: number): true {
-    this.#counts[this.#states[slot]!]!--
+    const from = slotStates[this.#states[slot]!]
+    assert(from !== undefined, 'a slot with a state is in the table')
+    assert(nextStates[from].includes(state), 'a slot skips no step of a move', {
+      slot,
+      from,
+      state
+    })
+    assert(this.#counts[stateNumbers[from]]! > 0, 'each slot is counted in its state')
+    this.#counts[stateNumbers[from]]!--
     this.#states[slot] = stateNumbers[state]
     this.#counts[stateNumbers[state]]!++
     this.#epochs[slot] = slotEpoch

@@ -17,6 +17,7 @@
 
 import type { ByteReader, ByteWriter } from '#base/bytes.ts'
 import type { ErrorCode } from '#base/error-codes/error-codes.ts'
+import { assert } from '#base/errors.ts'
 import { optional, struct, uint } from '#base/fields.ts'
 import { platformBytes } from '#base/platform-bytes.ts'
 import { messageTypes } from '#protocol/content/message-check.ts'
@@ -560,6 +561,7 @@ export function appendBreak(
   const made = breakMessage(era, row.latest, entry.wallMs)
   const stored = timelineRow(encodeMessage(made))
   applyMessage(state, entry, row, row.localMembers, made.msgid, stored)
+  assert(row.latest >= era * eraMessages, 'the msgids of an earlier era are never reassigned')
   announce(state, entry, row, stored, targetSets)
   if (!isGroup(row.session)) return
   for (const body of rosterParts({ groups: state.groups, rows: entry.rows, group: row })) {

@@ -13,7 +13,9 @@
  * the callers ensure. Any new effect of a message belongs in one of the two steps.
  */
 
+import { assert } from '#base/errors.ts'
 import { decodeMessage } from '#protocol/content/stored-message.ts'
+import { isNext } from '#protocol/eras.ts'
 import type { Message } from '#protocol/packets/layouts.ts'
 import { isContent, type MessageHeader, messageKinds } from '#protocol/packets/message-header.ts'
 import { disappearanceIn, expiryIn } from '#protocol/packets/retention-kinds.ts'
@@ -46,6 +48,8 @@ export function applyMessage(
   stored: Buffer
 ): void {
   const decoded = messageIn(stored)
+  assert(decoded.msgid === msgid, 'a message is stored under its own msgid')
+  assert(isNext(decoded, row.latest), 'msgids are contiguous, except across a break')
   const isPlain = isContent(decoded) && decoded.header?.thread === undefined
   storeMessage(state, entry, row, msgid, stored, isPlain)
   publishMessage(state, entry, row, localMembers, msgid, decoded)
@@ -207,6 +211,7 @@ export function advanceSession(
   row: SessionRow,
   latest: number
 ): void {
+  assert(latest > row.latest, 'a msgid is published once')
   if (row.latest === 0) state.counters.add(rows, 'sessions', 1)
   row.first ||= 1
   row.latest = latest
