@@ -51,9 +51,9 @@ async function converse(cluster: TestCluster, entry: string, photo: Buffer): Pro
   const clients = uids.map(uid => cluster.client(uid, { entry }))
   await Promise.all(clients.map(client => client.connect()))
   const as = (uid: Uid) => clients[uids.indexOf(uid)]!
-  const createGroup = async (owner: Uid, name: string, title: string) => {
+  const createGroup = async (owner: Uid, name: string, title: string, description: string) => {
     const members = uids.filter(uid => uid !== owner)
-    await as(owner).group(name).create({ title, members })
+    await as(owner).group(name).create({ title, description, members })
     return { group: name }
   }
 
@@ -62,7 +62,7 @@ async function converse(cluster: TestCluster, entry: string, photo: Buffer): Pro
   await as('ann').send({ to: 'noah' }, 'Thank you!')
   await as('mei').send({ to: 'ann' }, 'Lunch at noon?')
 
-  const release = await createGroup('bob', 'release', 'Release 2.4')
+  const release = await createGroup('bob', 'release', 'Release 2.4', 'Ships today')
   await as('bob').send(release, 'The last test is green. Can we ship today?')
   const notes = new File([new Uint8Array(184_000)], 'release-notes.pdf')
   const files = [await new Files(as('mei')).upload(release, notes)]
@@ -73,7 +73,7 @@ async function converse(cluster: TestCluster, entry: string, photo: Buffer): Pro
   await as('carla').send(release, 'When can I tell our customers?')
   await as('noah').send(release, 'I start at **14:00** :rocket:\n```sh\ndeploy --canary "2.4"\n```')
 
-  const trip = await createGroup('ann', 'trip', 'Team trip')
+  const trip = await createGroup('ann', 'trip', 'Team trip', 'Plans for our day out on Friday')
   for (const starred of [trip, release, { to: 'mei' }, { to: 'noah' }])
     await as('ann').updateSettings(starred, { pinned: true })
   const blob = new File([new Uint8Array(photo)], 'lake.webp', { type: 'image/webp' })

@@ -10,8 +10,8 @@ const titles: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   },
   entry: {
     publicUrl: 'Public address',
-    administrators: 'Administrators',
-    viewers: 'Read-only administrators',
+    administrators: 'Additional administrators',
+    viewers: 'Additional read-only administrators',
     tokenMs: 'Connect token lifetime',
     renewalMs: 'Session length',
     requestsPerMinutePerAddress: 'Anonymous requests per minute and address',

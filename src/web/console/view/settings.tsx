@@ -5,6 +5,27 @@ import { ActionButton, ask } from './actions.tsx'
 import { Field, FormButton, FormDialog } from './forms.tsx'
 import { Badge, Card, Loaded, Prose, Table, useRead } from './parts.tsx'
 
+type Setting = SettingsFacts['settings'][number]
+
+/** The headings in display order, each with the configuration sections that it covers. */
+const sectionsByHeading: Readonly<Record<string, readonly string[]>> = {
+  Team: ['directory'],
+  'Sign-in and access': ['entry', 'console', 'cluster', 'devices'],
+  Attachments: ['files'],
+  'Retention and storage': ['retention', 'storage'],
+  Integrations: ['api', 'hook', 'handlers', 'events'],
+  Limits: ['limits', 'presence'],
+  'Monitoring and scaling': ['watermarks', 'autoscale', 'log']
+}
+const coreHeadings = Object.keys(sectionsByHeading)
+const headings = ['Changed', ...coreHeadings, 'Features']
+
+function headingOf({ name, fileValue }: Setting): string {
+  if (fileValue !== null) return 'Changed'
+  const section = name.split('.')[0]!
+  return coreHeadings.find(heading => sectionsByHeading[heading]!.includes(section)) ?? 'Features'
+}
+
 const words: Record<string, string> = { true: 'On', false: 'Off', null: 'Not set', '[]': 'None' }
 
 function Value({ name, value }: { readonly name: string; readonly value: string }) {
@@ -13,7 +34,7 @@ function Value({ name, value }: { readonly name: string; readonly value: string 
   return <bdi>{name.endsWith('Percent') ? `${value} %` : value.replace(/^"(.*)"$/, '$1')}</bdi>
 }
 
-function settingRow({ name, title, about, value, fileValue }: SettingsFacts['settings'][number]) {
+function settingRow({ name, title, about, value, fileValue }: Setting) {
   const form = (
     <FormDialog
       title={title}
@@ -58,6 +79,30 @@ function settingRow({ name, title, about, value, fileValue }: SettingsFacts['set
   ]
 }
 
+function SettingGroups(props: { readonly settings: readonly Setting[]; readonly filter: string }) {
+  const shown = props.settings.filter(
+    setting =>
+      setting.name !== 'events.webhooks' &&
+      `${headingOf(setting)} ${setting.title} ${setting.name}`.toLowerCase().includes(props.filter)
+  )
+  if (shown.length === 0) return <p class="empty">No settings found.</p>
+  return headings.map(heading => {
+    const rows = shown.filter(setting => headingOf(setting) === heading).map(settingRow)
+    if (rows.length === 0) return null
+    return (
+      <div key={heading} class="setting-group">
+        <h3>{heading}</h3>
+        <Table
+          label={`settings: ${heading}`}
+          columns={['Name', 'Value', '#']}
+          empty=""
+          rows={rows}
+        />
+      </div>
+    )
+  })
+}
+
 export function SettingsPage() {
   const answer = useRead('settings', 5_000)
   const [filter, setFilter] = useState('')
@@ -77,18 +122,7 @@ export function SettingsPage() {
               />
             }
           >
-            <Table
-              label="settings"
-              columns={['Name', 'Value', '#']}
-              empty="No settings found."
-              rows={settings
-                .filter(
-                  ({ name, title }) =>
-                    name !== 'events.webhooks' && `${title} ${name}`.toLowerCase().includes(filter)
-                )
-                .sort((a, b) => Number(a.fileValue === null) - Number(b.fileValue === null))
-                .map(settingRow)}
-            />
+            <SettingGroups settings={settings} filter={filter} />
           </Card>
           <Card title="History">
             <Table

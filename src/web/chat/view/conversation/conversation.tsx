@@ -4,7 +4,7 @@ import { useLayoutEffect, useRef } from 'preact/hooks'
 import { t } from '../../language/language.ts'
 import { nameOf, profileOf } from '../../model/people/names.ts'
 import { callStepOf } from '../../text/call-text.ts'
-import { limitTexts, namesText } from '../../text/event-text.ts'
+import { isolated, limitTexts, namesText } from '../../text/event-text.ts'
 import { Avatar, Name } from '../avatar.tsx'
 import { CallButtons } from '../calls/call-buttons.tsx'
 import { Lock } from '../group/audience.tsx'
@@ -66,8 +66,9 @@ function ConversationHeader({ chat, open }: ConversationProps) {
   const isTyping = typing.length > 0
   const typists = t.conversation.typists(namesText(typing.map(nameOf)), typing.length)
   const members = group?.memberCount ? t.group.memberCount(group.memberCount) : ''
+  const topic = group?.description && isolated(group.description)
   const typingText = peer ? t.conversation.typing : `${typists}…`
-  const facts = peer ? [online && t.conversation.online, profileOf(peer)?.status] : [members]
+  const facts = peer ? [online && t.conversation.online, profileOf(peer)?.status] : [members, topic]
   const about = peer === chat.uid ? t.list.notes : facts.filter(Boolean).join(' · ')
   const status = isTyping ? typingText : about
   const lastCall = open.snapshot.value.items.findLast(

@@ -161,6 +161,7 @@ function OwnLists({ chat }: { readonly chat: Chat }) {
         onClick={() => catchUp(chat)}
       >
         {t.catchUp.start}
+        <BackIcon />
       </button>
     </p>
   )
@@ -262,7 +263,6 @@ function FinderField({ chat, isHidden }: { readonly chat: Chat; readonly isHidde
   }, [])
   return (
     <form class="finder" hidden={isHidden} onSubmit={onSubmit}>
-      <SearchIcon />
       <input
         ref={field}
         type="text"
