@@ -294,6 +294,7 @@ const layers = {
     'operations/launch'
   ],
   'operations/backup': [
+    'operations/launch',
     'server/services/health',
     'operations/deploy',
     'operations/operators',

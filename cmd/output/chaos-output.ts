@@ -2,6 +2,7 @@ import { counted, grouped } from '@ringset/core/base/counted.ts'
 import { cutLine } from '@ringset/operations/cli/live-view.ts'
 import {
   type Cells,
+  canRedraw,
   clean,
   noteText,
   paint,
@@ -77,7 +78,7 @@ export function showProgress(progress: ChaosProgress): void {
     eraseLine()
     noteText(`  ${clean(event)}`)
   }
-  if (!process.stderr.isTTY) return
+  if (!canRedraw(process.stderr)) return
   const words = [
     phase === 'load' ? `${Math.ceil(secondsLeft)} s left` : phase,
     `${grouped(acked)} acked`,
@@ -90,7 +91,7 @@ export function showProgress(progress: ChaosProgress): void {
 }
 
 export function eraseLine(): void {
-  if (process.stderr.isTTY) process.stderr.write('\r\u001b[K')
+  if (canRedraw(process.stderr)) process.stderr.write('\r\u001b[K')
 }
 
 const findingIndent = ' '.repeat('unknown  '.length)

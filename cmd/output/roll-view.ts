@@ -1,6 +1,6 @@
 import { counted, grouped } from '@ringset/core/base/counted.ts'
 import { LiveView } from '@ringset/operations/cli/live-view.ts'
-import { clean, durationText, note, paint } from '@ringset/operations/cli/terminal.ts'
+import { canRedraw, clean, durationText, note, paint } from '@ringset/operations/cli/terminal.ts'
 import type { RolledNode, RollProgress } from '@ringset/operations/roll/roll.ts'
 import type { Probe, Proof } from '@ringset/verify/traffic/probe.ts'
 import { drainProgressText } from './drain-progress.ts'
@@ -10,7 +10,7 @@ import { drainProgressText } from './drain-progress.ts'
  * present one.
  */
 export class RollView {
-  readonly #view = process.stderr.isTTY ? new LiveView(process.stderr) : undefined
+  readonly #view = canRedraw(process.stderr) ? new LiveView(process.stderr) : undefined
   #stopping = false
   #shown = ''
 

@@ -1,5 +1,5 @@
 import { grouped } from '@ringset/core/base/counted.ts'
-import { clean, paint, print } from '@ringset/operations/cli/terminal.ts'
+import { canRedraw, clean, paint, print } from '@ringset/operations/cli/terminal.ts'
 import type { CoveragePoint } from '@ringset/verify/sim/coverage-points.ts'
 import { type SimOptions, type SimVerdict, simulate } from '@ringset/verify/sim/simulate.ts'
 
@@ -96,13 +96,13 @@ export function printCoverage({ marks, missing }: SimSummary): void {
 }
 
 export function showProgress(summary: SimSummary): void {
-  if (!process.stderr.isTTY) return
+  if (!canRedraw(process.stderr)) return
   const { failures } = summary
   process.stderr.write(`\r\u001b[K${totalsText(summary)}, ${failures.length} failed`)
 }
 
 function eraseProgress(): void {
-  if (process.stderr.isTTY) process.stderr.write('\r\u001b[K')
+  if (canRedraw(process.stderr)) process.stderr.write('\r\u001b[K')
 }
 
 function totalsText({ seeds, virtualSeconds, realSeconds }: SimSummary): string {

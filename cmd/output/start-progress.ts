@@ -1,12 +1,12 @@
 import { LiveView } from '@ringset/operations/cli/live-view.ts'
-import { note } from '@ringset/operations/cli/terminal.ts'
+import { canRedraw, note } from '@ringset/operations/cli/terminal.ts'
 import type { Readiness } from '@ringset/operations/launch/readiness.ts'
 
 const barWidth = 30
 
 /** Shows the progress of a start: a bar on a terminal, otherwise a line for each change. */
 export class StartProgress {
-  readonly #view = process.stderr.isTTY ? new LiveView(process.stderr) : undefined
+  readonly #view = canRedraw(process.stderr) ? new LiveView(process.stderr) : undefined
   #lastDone = -1
 
   show({ done, total, waitingFor }: Readiness): void {

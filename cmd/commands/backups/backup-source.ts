@@ -1,8 +1,9 @@
-import { existsSync, readFileSync, rmSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { openObjectStore } from '@ringset/operations/backup/repository/object-store.ts'
 import { Repository } from '@ringset/operations/backup/repository/repository.ts'
 import { scratchFolder } from '@ringset/operations/backup/repository/run-backup.ts'
 import { pathsOf } from '@ringset/operations/deploy/deploy-folder.ts'
+import { removeAtExit } from '@ringset/operations/launch/at-exit.ts'
 import { repositoryOnMachines } from '@ringset/operations/machines/repositories.ts'
 import {
   type BackupSource,
@@ -58,9 +59,10 @@ export async function withBackupFolder<T>(
 ): Promise<T> {
   if (!isBackupName(backup)) return await work(backupFolder(backup))
   const scratch = scratchFolder(options.data)
+  const cleanUp = removeAtExit(scratch)
   try {
     return await work(await obtainBackup(backupSourceOf(options), backup, scratch))
   } finally {
-    rmSync(scratch, { recursive: true, force: true })
+    cleanUp()
   }
 }

@@ -15,6 +15,7 @@ import {
   printText
 } from '@ringset/operations/cli/terminal.ts'
 import { keepKeyText } from '@ringset/operations/deploy/recovery-key.ts'
+import { atExit } from '@ringset/operations/launch/at-exit.ts'
 import { secretsFolder } from '@ringset/operations/launch/supervised.ts'
 import { isDeployment } from '@ringset/operations/restore/draft.ts'
 import { type Journal, readJournal, removeUnusedWork } from '@ringset/operations/restore/journal.ts'
@@ -149,11 +150,13 @@ async function restore(backup: string, options: RestoreOptions): Promise<void> {
   await withLockedSite(data, options, async site => {
     const run = { site, source, request, choices, startsOver: options.again ?? false }
     removeUnusedWork(data)
+    const cancelCleanup = atExit(() => removeUnusedWork(data))
     try {
       if (label === undefined) await complete(run, await planRestore(run), options)
       else if (node !== undefined) await restoreMachine(run, node, options)
       else await complete(run, installedRestore(run, machineOf(options)), options)
     } finally {
+      cancelCleanup()
       removeUnusedWork(data)
     }
   }).finally(() => isCreated && readdirSync(data).length === 0 && rmdirSync(data))

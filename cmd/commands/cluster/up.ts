@@ -14,6 +14,7 @@ import {
 } from '@ringset/operations/cli/options.ts'
 import { StopSignals } from '@ringset/operations/cli/stop-signals.ts'
 import {
+  canRedraw,
   durationText,
   note,
   paint,
@@ -69,7 +70,7 @@ export function configureUp(command: Command): void {
 }
 
 async function up(options: UpOptions): Promise<void> {
-  const signals = new StopSignals()
+  const signals = new StopSignals({ exitsOnHurry: false })
   const progress = new StartProgress()
   const startMs = performance.now()
   const config = options.config ?? usualConfig(options.data)
@@ -129,7 +130,7 @@ function defaultConfig(): string {
 
 /** Runs until a stop is requested or all nodes were stopped by another command. */
 async function watch(cluster: RunningCluster, stop: AbortSignal, json: boolean): Promise<void> {
-  const view = process.stdout.isTTY && !json ? new LiveView(process.stdout) : undefined
+  const view = canRedraw(process.stdout) && !json ? new LiveView(process.stdout) : undefined
   let picture: Picture | undefined
   const isAlive = () =>
     !cluster.isStartedElsewhere() && cluster.processes().some(({ id }) => cluster.isRunning(id))

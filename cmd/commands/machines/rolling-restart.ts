@@ -151,8 +151,6 @@ export class RollingRestart {
       this.#stop.abort()
       this.#view.stopping()
     })
-    // The second Ctrl-C exits immediately. The node that is being restarted may stay down.
-    signals.hurry.addEventListener('abort', () => process.exit(exitCodes.refused))
     try {
       this.#probe = await Probe.start(this.#cluster)
       await this.#probe.pace(this.#options.rate)

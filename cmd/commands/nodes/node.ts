@@ -16,6 +16,7 @@ import {
 import { StopSignals } from '@ringset/operations/cli/stop-signals.ts'
 import { print, printJson } from '@ringset/operations/cli/terminal.ts'
 import { openCluster } from '@ringset/operations/launch/launch.ts'
+import { refuseOtherOwner } from '@ringset/operations/launch/node-process.ts'
 import { checkRepository } from '@ringset/operations/launch/repository-check.ts'
 import type { RunningCluster, StopReport } from '@ringset/operations/launch/running-cluster.ts'
 import {
@@ -122,6 +123,8 @@ async function runHere(id: string, options: RunOptions): Promise<void> {
       `${options.config} has no node ${id}; its nodes are ${known}`
     )
   }
+  // A supervisor may run the node as root on purpose, for example on a container's volume.
+  if (process.env.SUDO_UID !== undefined) refuseOtherOwner(dataFolder(options.data))
   const { tuneV8 } = await import('@ringset/server/node/v8-flags.ts')
   const { runNode } = await import('@ringset/server/node/run-node.ts')
   let exitCode = 0
@@ -156,9 +159,8 @@ async function runHere(id: string, options: RunOptions): Promise<void> {
   // V8 accepts cached code only with the flags with which it was compiled.
   tuneV8()
   recordStart(dataFolder(options.data), own, options.config, options.secrets)
-  const { stop, hurry } = new StopSignals()
+  const { stop } = new StopSignals()
   stop.addEventListener('abort', () => void node.stop().catch(() => {}))
-  hurry.addEventListener('abort', () => process.exit(exitCodes.refused))
   // Exits even if something keeps the event loop busy after the node has stopped or failed.
   await node.stopped.catch(error => process.exit(reportFailure(error, false)))
   process.exit(exitCode)

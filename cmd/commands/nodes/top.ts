@@ -9,7 +9,7 @@ import {
 } from '@ringset/operations/cli/options.ts'
 import { StopSignals } from '@ringset/operations/cli/stop-signals.ts'
 import { withControl } from '@ringset/operations/cli/target.ts'
-import { paint, print, printJsonLine } from '@ringset/operations/cli/terminal.ts'
+import { canRedraw, paint, print, printJsonLine } from '@ringset/operations/cli/terminal.ts'
 import type {
   ClusterControl,
   ClusterSample
@@ -40,7 +40,7 @@ export function configureTop(command: Command): void {
 async function top(control: ClusterControl, options: TopOptions): Promise<void> {
   const { json, interval, count = Number.POSITIVE_INFINITY } = options
   const signals = new StopSignals()
-  const live = process.stdout.isTTY && !json ? new LiveView(process.stdout) : undefined
+  const live = canRedraw(process.stdout) && !json ? new LiveView(process.stdout) : undefined
   try {
     let picture = pictureOf(await firstLook(control))
     for (let looks = 0; looks < count; looks++) {

@@ -64,8 +64,7 @@ class Autoscaler {
 
   async run(): Promise<void> {
     const { apply, once } = this.#options
-    const { stop: signal, hurry } = this.#signals
-    hurry.addEventListener('abort', () => process.exit(1))
+    const { stop: signal } = this.#signals
     if (!apply || once) return await this.#turn()
     // A wrong option or credential fails at once. Failures of the cluster may pass.
     await withSetTarget(this.#options, ({ control }) => sampleOf(control), true).catch(error => {

@@ -8,7 +8,14 @@ import {
   withJson
 } from '@ringset/operations/cli/options.ts'
 import { StopSignals } from '@ringset/operations/cli/stop-signals.ts'
-import { note, paint, print, printJson, tableLines } from '@ringset/operations/cli/terminal.ts'
+import {
+  coloured,
+  note,
+  paint,
+  print,
+  printJson,
+  tableLines
+} from '@ringset/operations/cli/terminal.ts'
 import { processLayouts, setsMax } from '@ringset/operations/deploy/processes.ts'
 import type { BenchOptions, BenchReport, BenchRun } from '@ringset/verify/bench/bench.ts'
 import { closeBenchClusters } from '@ringset/verify/bench/bench-cluster.ts'
@@ -175,10 +182,10 @@ async function bench<O extends BenchOptions>(
   const startedMs = performance.now()
   const onProgress = (text: string): void => {
     const at = `${Math.round((performance.now() - startedMs) / 1_000)} s`.padStart(6)
-    note(paint(`${at}  ${text}`, 'dim', process.stderr.isTTY === true))
+    note(paint(`${at}  ${text}`, 'dim', coloured(process.stderr)))
   }
   let stopping: Promise<void> | undefined
-  const signals = new StopSignals()
+  const signals = new StopSignals({ exitsOnHurry: false })
   signals.stop.addEventListener('abort', () => {
     note('stopping')
     stopping = closeBenchClusters().finally(() => process.exit(exitCodes.unreachable))

@@ -482,7 +482,7 @@ async function stoppable<T>(
   work: (signal: AbortSignal) => Promise<T>,
   rest = 'removing faults and cleaning up'
 ): Promise<T> {
-  const signals = new StopSignals()
+  const signals = new StopSignals({ exitsOnHurry: false })
   signals.stop.addEventListener('abort', () => {
     eraseLine()
     noteText(`stopping: ${rest}; press Ctrl-C again to exit immediately`)

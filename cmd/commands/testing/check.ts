@@ -3,7 +3,14 @@ import { grouped } from '@ringset/core/base/counted.ts'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { exitCodes } from '@ringset/operations/cli/failure.ts'
 import { type JsonOptions, withExample, withJson } from '@ringset/operations/cli/options.ts'
-import { type Colour, clean, paint, print, printJson } from '@ringset/operations/cli/terminal.ts'
+import {
+  type Colour,
+  canRedraw,
+  clean,
+  paint,
+  print,
+  printJson
+} from '@ringset/operations/cli/terminal.ts'
 import { type Judgement, type JudgeName, judge, judgeNames } from '@ringset/verify/check/check.ts'
 import { parseHistory } from '@ringset/verify/check/history.ts'
 import { type Command, InvalidArgumentError } from 'commander'
@@ -67,13 +74,13 @@ function* chunksOf(file: string): Generator<Uint8Array> {
       if (count === 0) break
       yield buffer.subarray(0, count)
       done += count
-      if (process.stderr.isTTY) {
+      if (canRedraw(process.stderr)) {
         process.stderr.write(`\rreading ${Math.min(100, Math.round((100 * done) / size))} %`)
       }
     }
   } finally {
     closeSync(handle)
-    if (process.stderr.isTTY) process.stderr.write('\r\u001b[K')
+    if (canRedraw(process.stderr)) process.stderr.write('\r\u001b[K')
   }
 }
 

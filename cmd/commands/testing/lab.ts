@@ -8,6 +8,6 @@ export function configureLab(command: Command): void {
   command.action(async ({ data }: DataOptions) => {
     // Test users may still wait for a cluster that has stopped. The delay lets an error be printed.
     const exitSoon = () => setTimeout(() => process.exit(), 100).unref()
-    await runLab(data, new StopSignals().stop).finally(exitSoon)
+    await runLab(data, new StopSignals({ exitsOnHurry: false }).stop).finally(exitSoon)
   })
 }

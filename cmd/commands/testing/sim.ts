@@ -141,6 +141,7 @@ async function sim(options: SimCommandOptions): Promise<void> {
   }
   const summary = summaryOf()
   if (failures.length > 0) process.exitCode = exitCodes.refused
+  else if (stopped) process.exitCode = exitCodes.unreachable
   if (options.json) printJson(summary)
   else printSummary(summary)
   if (options.verbose && !options.json) printCoverage(summary)

@@ -33,7 +33,7 @@ export function configureSoak(command: Command): void {
   command.action(async ({ minutes, report: reportDirectory, json }: SoakCommandOptions) => {
     const { runSoak } = await import('@ringset/verify/soak/soak.ts')
     if (reportDirectory !== undefined) makeReportFolder(reportDirectory)
-    const report = await withProgress('', (line, signal) =>
+    const report = await withProgress('Ctrl-C cancels', (line, signal) =>
       runSoak({
         durationMs: minutes * 60_000,
         reportDirectory,

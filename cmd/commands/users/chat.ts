@@ -9,7 +9,7 @@ import {
   staleNote
 } from '@ringset/operations/cli/message-text.ts'
 import { withExample, withTarget } from '@ringset/operations/cli/options.ts'
-import { note, paint, print } from '@ringset/operations/cli/terminal.ts'
+import { canRedraw, note, paint, print } from '@ringset/operations/cli/terminal.ts'
 import {
   type ConversationOptions,
   sessionOf,
@@ -112,7 +112,7 @@ function unescaped(line: string): string {
 
 /** Prints above the input line. */
 function above(screen: Interface | undefined, line: string): void {
-  if (process.stdout.isTTY) process.stdout.write('\r\u001b[K')
+  if (canRedraw(process.stdout)) process.stdout.write('\r\u001b[K')
   print(line)
   if (process.stdout.isTTY) screen?.prompt(true)
 }

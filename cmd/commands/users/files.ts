@@ -1,4 +1,4 @@
-import { openAsBlob, statSync } from 'node:fs'
+import { openAsBlob, rmSync, statSync } from 'node:fs'
 import { mkdir, open, rm } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
@@ -14,6 +14,7 @@ import {
   withClient,
   withConversation
 } from '@ringset/operations/cli/user-options.ts'
+import { atExit } from '@ringset/operations/launch/at-exit.ts'
 import type { Attachment, BasicClient } from '@ringset/sdk/client/api.ts'
 import { Files } from '@ringset/sdk/client/files/files.ts'
 import { safeName, typeOfName } from '@ringset/server/services/files/file-types.ts'
@@ -98,10 +99,14 @@ async function download(client: BasicClient, session: string, msgid: number, dir
 export async function saveFile(directory: string, name: string, body: ReadableStream) {
   const { path, handle } = await createFile(directory, name)
   const output = handle.createWriteStream()
-  await pipeline(body, output).catch(async cause => {
-    await rm(path)
-    throw new RingsetError('UNREACHABLE', `the download of ${path} has failed`, {}, cause)
-  })
+  // A partial file would look like a complete one.
+  const cancelRemoval = atExit(() => rmSync(path))
+  await pipeline(body, output)
+    .finally(cancelRemoval)
+    .catch(async cause => {
+      await rm(path)
+      throw new RingsetError('UNREACHABLE', `the download of ${path} has failed`, {}, cause)
+    })
   return { path, sizeBytes: output.bytesWritten }
 }
 

@@ -2,6 +2,7 @@ import type { ClusterControl } from '@ringset/server/services/control/cluster-co
 import type { Command } from 'commander'
 import { withMaintenanceLease } from '#roll/maintenance-lease.ts'
 import { reportFailure } from './failure.ts'
+import { requestStop } from './stop-signals.ts'
 
 export interface MaintenanceOptions {
   readonly dryRun?: boolean | undefined
@@ -25,7 +26,7 @@ export function inMaintenance<T>(
 ): Promise<T> {
   if (dryRun) return work()
   const onLost = (error: Error): void => {
-    if (process.emit('SIGTERM', 'SIGTERM')) return
+    if (requestStop()) return
     process.exit(reportFailure(error, process.argv.includes('--json')))
   }
   return withMaintenanceLease(control, { purpose, withoutArbiters, onLost }, work)

@@ -1,13 +1,12 @@
-import { exitCodes } from './failure.ts'
 import { LiveView } from './live-view.ts'
 import { StopSignals } from './stop-signals.ts'
-import { note } from './terminal.ts'
+import { canRedraw, note } from './terminal.ts'
 
 const everyMs = 1_000
 
 /** Shows progress: in place on a terminal, otherwise at most one line per second. */
 export class ProgressLine {
-  readonly #view = process.stderr.isTTY ? new LiveView(process.stderr) : undefined
+  readonly #view = canRedraw(process.stderr) ? new LiveView(process.stderr) : undefined
   readonly #hint: string
   #shown = ''
   #shownMs = Number.NEGATIVE_INFINITY
@@ -41,7 +40,6 @@ export async function withProgress<T>(
   work: (line: ProgressLine, stop: AbortSignal) => Promise<T>
 ): Promise<T> {
   const signals = new StopSignals()
-  signals.hurry.addEventListener('abort', () => process.exit(exitCodes.refused))
   const line = new ProgressLine(hint)
   try {
     return await work(line, signals.stop)

@@ -7,7 +7,7 @@ describe('stop signals', () => {
   beforeEach(() => {
     nowMs = 5_000
     vi.spyOn(performance, 'now').mockImplementation(() => nowMs)
-    signals = new StopSignals()
+    signals = new StopSignals({ exitsOnHurry: false })
   })
   afterEach(() => {
     signals.release()

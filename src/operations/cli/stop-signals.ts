@@ -1,10 +1,19 @@
-const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
+import { stopSignalNames } from '#launch/at-exit.ts'
 
 /**
  * npm forwards signals that the terminal has already sent to both processes. Signals within this
  * time count as one.
  */
 const onceMs = 500
+
+const activeStops = new Set<AbortController>()
+
+/** Asks the running command to shut down gracefully. Returns false if it does not support that. */
+export function requestStop(): boolean {
+  const stops = [...activeStops]
+  for (const stop of stops) stop.abort()
+  return stops.length > 0
+}
 
 /**
  * The first Ctrl-C requests a stop, the second one an immediate exit. A closed terminal or output
@@ -23,8 +32,11 @@ export class StopSignals {
     this.#askedMs = Math.min(this.#askedMs, nowMs)
   }
 
-  constructor() {
-    for (const signal of signals) process.on(signal, this.#listener)
+  /** @param exitsOnHurry false if the command handles the second Ctrl-C itself, through `hurry`. */
+  constructor({ exitsOnHurry = true } = {}) {
+    if (exitsOnHurry) this.hurry.addEventListener('abort', () => process.exit(1))
+    activeStops.add(this.#stop)
+    for (const signal of stopSignalNames) process.on(signal, this.#listener)
   }
 
   get stop(): AbortSignal {
@@ -37,6 +49,7 @@ export class StopSignals {
 
   /** Restores the default effect of the signals. */
   release(): void {
-    for (const signal of signals) process.off(signal, this.#listener)
+    activeStops.delete(this.#stop)
+    for (const signal of stopSignalNames) process.off(signal, this.#listener)
   }
 }

@@ -2,15 +2,20 @@
 
 import { hidden, visibleJson } from '@ringset/core/base/visible-json.ts'
 import { withProgram } from './invocation.ts'
+import { requestStop } from './stop-signals.ts'
 import { columnsOf, longestWord, widthOf, wrap, wrapLines } from './wrap.ts'
 
 const codes = { bold: 1, dim: 2, red: 31, green: 32, yellow: 33, cyan: 36 } as const
 export type Colour = keyof typeof codes
 
+/** Whether a stream is a terminal that understands escape sequences. */
+export function canRedraw(stream: NodeJS.WriteStream): boolean {
+  return stream.isTTY === true && process.env.TERM !== 'dumb'
+}
+
 /** Uses colours only on a terminal that supports them. https://no-color.org turns them off. */
 export function coloured(stream: NodeJS.WriteStream = process.stdout): boolean {
-  const { NO_COLOR, TERM } = process.env
-  return stream.isTTY === true && (NO_COLOR ?? '') === '' && TERM !== 'dumb'
+  return canRedraw(stream) && !process.env.NO_COLOR
 }
 
 export function paint(text: string, colour: Colour, on = coloured()): string {
@@ -50,6 +55,9 @@ function write(stream: NodeJS.WriteStream, text: string, isWrapped = stream.isTT
   stream.write(`${isWrapped ? wrapLines(shown, columnsOf(stream)).join('\n') : shown}\n`)
 }
 
+/** What a shell reports after SIGPIPE. The command may be unfinished, so it must not be 0. */
+const brokenPipeExitCode = 141
+
 let hasOutputFailed = false
 
 /**
@@ -66,8 +74,7 @@ export function outliveTerminal(): void {
       note(`error: cannot write the output: ${error.message}`)
       process.exitCode = 1
     }
-    if (process.listenerCount('SIGHUP') > 0) process.emit('SIGHUP', 'SIGHUP')
-    else process.exit()
+    if (!requestStop()) process.exit(process.exitCode || brokenPipeExitCode)
   })
 }
 

@@ -14,9 +14,10 @@ import type { ClusterConfig, ClusterConfigInput } from '@ringset/server/config/s
 import { textOf } from '@ringset/server/config/text-of.ts'
 import type { NodePlace } from '@ringset/server/services/control/cluster-control.ts'
 import { prepareSecrets } from '@ringset/server/services/pki/prepare-secrets.ts'
+import { atExit } from './at-exit.ts'
 import { readRecord, removeRecord } from './cluster-record.ts'
 import { withLaunchLock } from './launch-lock.ts'
-import { isRunning, refuseOtherOwner } from './node-process.ts'
+import { isRunning, refuseOtherOwner, signalNode } from './node-process.ts'
 import { placesOf, RunningCluster, type SpawnOptions, type WaitOptions } from './running-cluster.ts'
 import { nodesOf } from './set-change.ts'
 import { supervisedNodes } from './supervised.ts'
@@ -30,6 +31,8 @@ export interface StartOptions extends WaitOptions, SpawnOptions {
   readonly onStarted?: (cluster: RunningCluster) => void
   /** Aborted during the cleanup after a failed start: kill the remaining processes immediately. */
   readonly hurry?: AbortSignal
+  /** Kill any nodes that are still running when this process exits. */
+  readonly isTemporary?: boolean
 }
 
 /**
@@ -51,6 +54,7 @@ export async function startCluster(options: StartOptions): Promise<RunningCluste
     await refuseUsedPorts(checkConfigText(text).config!, folder.configFile)
     removeRecord(folder)
     const cluster = new RunningCluster(folder.root, options)
+    if (options.isTemporary) atExit(() => killNodes(folder))
     try {
       cluster.spawnAll()
       return { cluster }
@@ -119,6 +123,10 @@ function refuseDeployment({ root, connectFile }: DataFolder): void {
   ) {
     throw new RingsetError('DEPLOYED', `${root} belongs to a deployment`, { folder: root })
   }
+}
+
+function killNodes(folder: DataFolder): void {
+  for (const node of readRecord(folder)?.nodes ?? []) signalNode(node, folder, 'SIGKILL')
 }
 
 function notRunning({ root }: DataFolder): RingsetError {

@@ -1,5 +1,6 @@
 import { execFile } from 'node:child_process'
 import { parseJson } from '@ringset/core/base/parse-json.ts'
+import { terminateAtExit } from './at-exit.ts'
 import { programArguments } from './entry.ts'
 
 const timeoutMs = 25_000
@@ -30,6 +31,7 @@ export function checkRepository(configFile: string, clusterId: string): Promise<
         else resolve(atMs)
       }
     )
+    terminateAtExit(child)
     const timer = setTimeout(() => {
       child.kill('SIGKILL')
       reject(new Error('the repository does not respond'))

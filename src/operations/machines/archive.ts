@@ -1,11 +1,12 @@
 import { execFileSync } from 'node:child_process'
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { existsSync, mkdtempSync, readdirSync, readFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { installed } from '@ringset/server/config/data-folder.ts'
 import { packagePath } from '@ringset/server/config/package-path.ts'
 import { z } from 'zod'
+import { removeAtExit } from '#launch/at-exit.ts'
 import { type Shell, send } from './shell.ts'
 
 /** The file `archive.json`, which `npm run pack:archive` writes (ADR 216). */
@@ -33,10 +34,11 @@ export async function withArchive<T>(
 ): Promise<T> {
   if (file === undefined) return work(archiveIn(packagePath()))
   const folder = mkdtempSync(join(tmpdir(), 'ringset-archive-'))
+  const cleanUp = removeAtExit(folder)
   try {
     return await work(unpack(file, folder))
   } finally {
-    rmSync(folder, { recursive: true, force: true })
+    cleanUp()
   }
 }
 

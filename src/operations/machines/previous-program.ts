@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { text as readAll } from 'node:stream/consumers'
 import { RingsetError } from '@ringset/core/base/errors.ts'
+import { terminateAtExit } from '#launch/at-exit.ts'
 
 /** The exit code for a timeout or an unreachable node. */
 const timeoutExitCode = 3
@@ -44,6 +45,7 @@ export class PreviousProgram {
     const child = spawn(this.path, words, {
       stdio: ['inherit', 'ignore', isQuiet ? 'pipe' : 'inherit']
     })
+    terminateAtExit(child)
     const [output, [code]] = await Promise.all([
       child.stderr ? readAll(child.stderr) : '',
       once(child, 'close')

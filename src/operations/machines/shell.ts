@@ -5,6 +5,7 @@ import { PassThrough, type Readable, type Writable } from 'node:stream'
 import { text as readAll } from 'node:stream/consumers'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { isLoopback } from '@ringset/core/base/host-port.ts'
+import { terminateAtExit } from '#launch/at-exit.ts'
 import { quoted } from '../deploy/templates.ts'
 import { isHere } from '../doctor/port-checks.ts'
 
@@ -34,6 +35,7 @@ export function openShell(ssh: string, onWarning: (text: string) => void): Shell
     const command = `$([ "$(id -u)" = 0 ] || echo sudo) sh -ec ${whole}`
     const line = (await isThisMachine(host)) ? command : `${ssh} ${quoted(host)} ${quoted(command)}`
     const child = spawn(line, { shell: true })
+    terminateAtExit(child)
     child.stdin.on('error', () => {})
     if (typeof input === 'string') child.stdin.end(input)
     else input.pipe(child.stdin)

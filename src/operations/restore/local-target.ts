@@ -9,6 +9,7 @@ import { syncFolder } from '@ringset/server/config/whole-file.ts'
 import { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import { hostsOf } from '#deploy/deploy-folder.ts'
 import { isLaunched, openCluster, startCluster } from '#launch/launch.ts'
+import { refuseOtherOwner } from '#launch/node-process.ts'
 import { placesOf } from '#launch/running-cluster.ts'
 import { supervisedNodes } from '#launch/supervised.ts'
 import { refuseUsedPorts } from '#launch/used-ports.ts'
@@ -31,6 +32,7 @@ export function localTarget({ directory, timeoutMs }: Site, draft: string): Rest
           'the nodes run under a supervisor or on other machines: restore each machine with --node and --label, or name another --config and --data'
         throw new RingsetError('USAGE', text)
       }
+      refuseOtherOwner(folder)
       if (!isLaunched(root)) await refuseUsedPorts(config, 'the configuration')
     },
     list: async () => readdirSync(root),

@@ -1,5 +1,6 @@
 import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
+import { atExit } from '#launch/at-exit.ts'
 
 /**
  * Waits for a detached child, and resolves with its exit code and signal. Its whole process group
@@ -12,11 +13,11 @@ export async function superviseProcessGroup(
 ): Promise<unknown[]> {
   const kill = (): void => void process.kill(-child.pid!, 'SIGKILL')
   const timer = setTimeout(kill, timeoutMs)
-  process.once('exit', kill)
+  const cancelKill = atExit(kill)
   try {
     return await once(child, 'exit')
   } finally {
     clearTimeout(timer)
-    process.off('exit', kill)
+    cancelKill()
   }
 }

@@ -1,8 +1,9 @@
 import { existsSync, readFileSync } from 'node:fs'
-import { mkdtemp, rm } from 'node:fs/promises'
+import { mkdtemp } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { RingsetError } from '@ringset/core/base/errors.ts'
+import { removeAtExit } from '@ringset/operations/launch/at-exit.ts'
 import { programArguments } from '@ringset/operations/launch/entry.ts'
 import { freePorts } from '@ringset/operations/launch/free-ports.ts'
 import { startCluster } from '@ringset/operations/launch/launch.ts'
@@ -171,21 +172,20 @@ async function start(
 ): Promise<BenchCluster> {
   const { signal } = interrupted
   const directory = kept ?? (await mkdtemp(join(tmpdir(), 'ringset-bench-')))
-  const removeFolder = async (): Promise<void> => {
-    if (kept === undefined) await rm(directory, { recursive: true, force: true })
-  }
+  const removeFolder = kept === undefined ? removeAtExit(directory) : undefined
   try {
     if (signal.aborted) throw new RingsetError('CANCELLED', 'stopped')
     const cluster = await startCluster({
       config,
       dataDirectory: directory,
+      isTemporary: true,
       signal,
       ...(program && { program })
     })
     const stop = async (): Promise<void> => {
       await cluster.stopAll({ timeoutMs: 5_000 })
       cluster.close()
-      await removeFolder()
+      removeFolder?.()
     }
     let closing: Promise<void> | undefined
     const close = (): Promise<void> => {
@@ -200,7 +200,7 @@ async function start(
       isClosing: () => closing !== undefined
     }
   } catch (error) {
-    await removeFolder()
+    removeFolder?.()
     throw error
   }
 }

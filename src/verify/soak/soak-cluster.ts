@@ -93,6 +93,7 @@ export async function startSoakCluster(
   writeFileSync(probe, probeScript(dataDirectory))
   const NODE_OPTIONS = `${process.env.NODE_OPTIONS ?? ''} --require ${JSON.stringify(probe)}`
   return await startCluster({
+    isTemporary: true,
     ...options,
     config: await soakConfig(sink),
     dataDirectory,

@@ -4,10 +4,11 @@
  * see the same phase. docs/operate/chaos.md describes it for users.
  */
 
-import { copyFileSync, rmSync, writeFileSync } from 'node:fs'
+import { copyFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { pause } from '@ringset/core/base/wait.ts'
+import { removeAtExit } from '@ringset/operations/launch/at-exit.ts'
 import type { RunningCluster } from '@ringset/operations/launch/running-cluster.ts'
 import { drillFolder, sweepFolders } from '#chaos/cluster/dead-drills.ts'
 import { LogKeeper } from '#chaos/cluster/log-keeper.ts'
@@ -58,6 +59,7 @@ export async function runSoak(options: SoakOptions): Promise<SoakReport> {
   const { reportDirectory, signal } = options
   await sweepFolders()
   const directory = drillFolder()
+  const cleanUp = removeAtExit(directory)
   const receiver = new EventReceiver()
   let cluster: RunningCluster | undefined
   let load: SoakLoad | undefined
@@ -84,7 +86,7 @@ export async function runSoak(options: SoakOptions): Promise<SoakReport> {
     cluster?.close()
     receiver.close()
     if (cluster && reportDirectory) new LogKeeper(directory).keep(reportDirectory)
-    rmSync(directory, { recursive: true, force: true })
+    cleanUp()
   }
 }
 

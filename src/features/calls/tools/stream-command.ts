@@ -11,7 +11,9 @@ import {
 } from '@ringset/core/protocol/calls/call-types.ts'
 import { withEntry } from '@ringset/operations/cli/im-session.ts'
 import { type TargetOptions, withExample, withTarget } from '@ringset/operations/cli/options.ts'
+import { StopSignals } from '@ringset/operations/cli/stop-signals.ts'
 import { clean, note } from '@ringset/operations/cli/terminal.ts'
+import { terminateAtExit } from '@ringset/operations/launch/at-exit.ts'
 import type { Command } from 'commander'
 
 type Post = <T>(name: string, fields: object) => Promise<T>
@@ -56,7 +58,7 @@ class Encoder {
 
   async run(): Promise<void> {
     const { signal } = this.#end
-    for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.once(name, () => this.#end.abort())
+    new StopSignals().stop.addEventListener('abort', () => this.#end.abort())
     while (!signal.aborted) {
       await this.#step().catch(error => this.#onError(error))
       await pause(syncMs, signal)
@@ -85,6 +87,7 @@ class Encoder {
     )
       .on('error', ({ message }) => fail(`ffmpeg cannot be started: ${message}`))
       .on('exit', code => (code === 0 ? this.#end.abort() : fail('ffmpeg has failed')))
+    terminateAtExit(this.#child)
   }
 
   #onError(error: RingsetError): void {

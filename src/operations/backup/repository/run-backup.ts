@@ -13,6 +13,7 @@ import type { BackupSettings } from '@ringset/server/config/schema/backup-schema
 import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import { clusterStatus } from '@ringset/server/services/control/cluster-status.ts'
 import { bundleName } from '#deploy/recovery-key.ts'
+import { removeAtExit } from '#launch/at-exit.ts'
 import { filesName, type NamedFile } from '../backup-files.ts'
 import { type BackupOptions, type CreatedBackup, createBackup } from '../create-backup.ts'
 import { verifyBackup } from '../verify-backup.ts'
@@ -68,6 +69,7 @@ export async function runBackup(
   if (newest && Math.abs(atMs - newest.atMs) < unlessWithinMs) return newest.name
   const upload = new Upload(repository, backupName(atMs, clusterId), clusterId, options)
   const folder = scratchFolder(options.spareDirectory)
+  const cleanUp = removeAtExit(folder)
   try {
     await upload.start()
     const created = await createBackup(control, folder, {
@@ -82,7 +84,7 @@ export async function runBackup(
     await upload.abandon().catch(() => {})
     throw error
   } finally {
-    rmSync(folder, { recursive: true, force: true })
+    cleanUp()
   }
 }
 

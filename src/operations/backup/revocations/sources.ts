@@ -1,6 +1,6 @@
 /* Reads revocation logs from backups, running clusters and data directories. It changes nothing. */
 
-import { constants, cpSync, existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { constants, cpSync, existsSync, mkdtempSync, readdirSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { ignoring, RingsetError } from '@ringset/core/base/errors.ts'
 import { noMetrics, silentLog } from '@ringset/core/base/ports.ts'
@@ -12,6 +12,7 @@ import { cachedTableIn } from '@ringset/server/node/table-cache.ts'
 import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import { clusterStatus, listedSets } from '@ringset/server/services/control/cluster-status.ts'
 import { type Database, openDatabase } from '@ringset/server/storage'
+import { removeAtExit } from '#launch/at-exit.ts'
 import { BackupReader, groupFileName } from '../backup-folder.ts'
 import { repeated, unanswered } from '../cut.ts'
 import { tableIn } from '../verify-backup.ts'
@@ -161,6 +162,7 @@ export async function readNodeFolders(
 async function readDatabase(folder: string, sets: readonly string[]) {
   // /tmp is often in memory.
   const directory = mkdtempSync(join(process.env.TMPDIR ?? '/var/tmp', 'ringset-folders-'))
+  const cleanUp = removeAtExit(directory)
   let database: Database | undefined
   let node = ''
   const read = async (onFatal: (error: RingsetError) => void): Promise<ReplicaData[]> => {
@@ -193,6 +195,6 @@ async function readDatabase(folder: string, sets: readonly string[]) {
     return { node, replicas }
   } finally {
     await database?.close()
-    rmSync(directory, { recursive: true, force: true })
+    cleanUp()
   }
 }

@@ -1,0 +1,58 @@
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { existsSync, mkdtempSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, it } from 'vitest'
+import { superviseGroup } from '#roll/process-group.ts'
+
+/** Runs a command with a temporary directory, a child and a supervised process group. */
+async function start(setup = '') {
+  const directory = mkdtempSync(join(tmpdir(), 'ringset-at-exit-'))
+  const script = `
+    import { spawn } from 'node:child_process'
+    import { StopSignals } from '@ringset/operations/cli/stop-signals.ts'
+    import { outliveTerminal } from '@ringset/operations/cli/terminal.ts'
+    import { removeAtExit, terminateAtExit } from '@ringset/operations/launch/at-exit.ts'
+    import { superviseGroup } from '@ringset/operations/roll/process-group.ts'
+    const stdio = ['ignore', 'ignore', 'inherit']
+    outliveTerminal()
+    removeAtExit(${JSON.stringify(directory)})
+    terminateAtExit(spawn('sleep', ['600'], { stdio }))
+    superviseGroup(spawn('sleep 600 & wait', { shell: true, detached: true, stdio }), 600_000)
+    ${setup}
+    setInterval(() => process.stdout.write('.'), 10)`
+  const child = spawn(process.execPath, ['--import=tsx', '--input-type=module', '-e', script])
+  // The descendants share stderr, so `close` also proves that they have exited.
+  const closed = once(child, 'close')
+  await once(child.stdout, 'data')
+  const outcome = async () => ({ status: await closed, hasFiles: existsSync(directory) })
+  return { child, outcome }
+}
+
+it.each(['SIGINT', 'SIGTERM', 'SIGHUP'] as const)('%s leaves nothing behind', async signal => {
+  const { child, outcome } = await start()
+  child.kill(signal)
+  expect(await outcome()).toEqual({ status: [null, signal], hasFiles: false })
+})
+
+it('a command that a closed pipe interrupts does not report success', async () => {
+  const { child, outcome } = await start()
+  child.stdout.destroy()
+  expect(await outcome()).toEqual({ status: [141, null], hasFiles: false })
+})
+
+it('another Ctrl-C aborts a graceful shutdown that hangs', async () => {
+  const { child, outcome } = await start(`new StopSignals().stop.onabort = () =>
+    setInterval(() => process.kill(process.pid, 'SIGINT'), 100)`)
+  child.kill('SIGINT')
+  expect(await outcome()).toEqual({ status: [1, null], hasFiles: false })
+})
+
+it('a supervised process group is killed after its timeout', async () => {
+  const child = spawn('sleep 600 & echo started; wait', { shell: true, detached: true })
+  const closed = once(child, 'close')
+  await once(child.stdout, 'data')
+  expect(await superviseGroup(child, 1)).toEqual([null, 'SIGKILL'])
+  await closed
+})

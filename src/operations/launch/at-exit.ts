@@ -1,0 +1,68 @@
+/*
+ * Cleanup for interrupted commands. Neither a fatal signal nor `process.exit` runs `finally`
+ * blocks, so temporary files and child processes are registered here as well.
+ */
+
+import type { ChildProcess } from 'node:child_process'
+import { rmSync } from 'node:fs'
+import { constants } from 'node:os'
+
+/** The signals that ask a command to stop. */
+export const stopSignalNames = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
+
+const cleanups = new Set<() => void>()
+let isListening = false
+
+/**
+ * Runs a synchronous cleanup when the process exits or a stop signal terminates it. Cleanups run in
+ * reverse order of registration.
+ * @returns a function that cancels the cleanup.
+ */
+export function atExit(cleanup: () => void): () => void {
+  // The listeners are never removed, because that would discard a pending signal.
+  if (!isListening) {
+    isListening = true
+    process.once('exit', runCleanups)
+    for (const signal of stopSignalNames) process.prependListener(signal, onSignal)
+  }
+  cleanups.add(cleanup)
+  return () => void cleanups.delete(cleanup)
+}
+
+/** Deletes a file or directory at exit. @returns a function that deletes it now. */
+export function removeAtExit(path: string): () => void {
+  const remove = (): void => {
+    cancel()
+    rmSync(path, { recursive: true, force: true, maxRetries: 3 })
+  }
+  const cancel = atExit(remove)
+  return remove
+}
+
+/** Terminates a child process that is still running at exit. */
+export function terminateAtExit(child: ChildProcess): void {
+  const cancel = atExit(() => child.kill())
+  child.once('close', cancel)
+}
+
+function onSignal(signal: NodeJS.Signals): void {
+  // Another listener means that the command shuts down gracefully.
+  if (process.listenerCount(signal) > 1) return
+  runCleanups()
+  // A shell aborts its script only if the signal itself has terminated the command.
+  process.off(signal, onSignal)
+  process.kill(process.pid, signal)
+  // The first process of a container ignores unhandled signals.
+  process.exit(128 + constants.signals[signal])
+}
+
+function runCleanups(): void {
+  for (const cleanup of [...cleanups].reverse()) {
+    cleanups.delete(cleanup)
+    try {
+      cleanup()
+    } catch (error) {
+      process.stderr.write(`warning: cleanup failed: ${error}\n`)
+    }
+  }
+}
