@@ -1,5 +1,6 @@
 import { randomBytes, randomInt } from 'node:crypto'
 import { RingsetError } from '@ringset/core/base/errors.ts'
+import { fileIdsOf } from '@ringset/core/protocol/content/attachments.ts'
 import { decodeBody, type Encoded, workOfDecoding } from '@ringset/core/protocol/content/content.ts'
 import type { Content } from '@ringset/core/protocol/content/content-types.ts'
 import type { RecordChange } from '@ringset/core/protocol/packets/record-kinds.ts'
@@ -97,6 +98,18 @@ export class ScheduleStore {
     const items: StoredItem[] = []
     for await (const item of this.items.all(uid)) if (!hasEnded(item.value)) items.push(item)
     return items
+  }
+
+  /**
+   * Resolves with a test for whether an open item other than `exceptId` may have a file. An item
+   * without content is being changed, so it may have any.
+   */
+  async fileUse(uid: string, session: string, exceptId?: string): Promise<(id: string) => boolean> {
+    const items = await this.openItems(uid)
+    const contents = await this.contents(
+      items.filter(({ key, value }) => key !== exceptId && value.session === session)
+    )
+    return id => contents.some(content => !content || fileIdsOf(content.files ?? []).includes(id))
   }
 
   /** The contents of items of one user. That of an item which has changed may be undefined. */

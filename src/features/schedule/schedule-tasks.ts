@@ -5,11 +5,12 @@ import type { Content } from '@ringset/core/protocol/content/content-types.ts'
 import { scheduleNotices } from '@ringset/core/protocol/content/schedule-types.ts'
 import { firstKeyId } from '@ringset/core/protocol/message-key.ts'
 import { plainHeader } from '@ringset/core/protocol/packets/message-header.ts'
+import { fileRecords } from '@ringset/core/protocol/records/file-records.ts'
 import {
   type ScheduledRecord,
   scheduleLimits
 } from '@ringset/core/protocol/records/schedule-records.ts'
-import { p2pSession } from '@ringset/core/protocol/session.ts'
+import { p2pSession, parseSession } from '@ringset/core/protocol/session.ts'
 import { isSuspended } from '@ringset/core/protocol/table/access/access-rules.ts'
 import {
   credentialRefusal,
@@ -145,7 +146,7 @@ export class ScheduleTasks {
     }
   }
 
-  async #send(due: StoredItem, body: Content): Promise<void> {
+  async #send(due: StoredItem, content: Content): Promise<void> {
     const { asUser, clock } = this.#context
     const [hold] = await holdsOf(this.#context, due.owner, [due])
     if (hold) return await this.#fail(due, hold)
@@ -158,12 +159,38 @@ export class ScheduleTasks {
     const { session } = due.value
     await this.#attempt(
       due,
-      permit => asUser(due.owner).append({ session, body, deferred: true }, { permit }),
+      async permit => {
+        const body = await this.#withOwnFiles(due, content)
+        return await asUser(due.owner).append({ session, body, deferred: true }, { permit })
+      },
       (item, code) =>
         code === 'HOOK_FAILED' && lateMs < hookPatienceMs
           ? this.#pause(item)
           : this.#fail(item, code)
     )
+  }
+
+  /**
+   * A file belongs to one message, and is deleted with it. So a message gets a copy of each file
+   * that another item still needs, or that was sent in the meantime. The copies of a failed attempt
+   * expire like any unused upload.
+   */
+  async #withOwnFiles({ owner, key, value: { session } }: StoredItem, content: Content) {
+    if (!content.files?.length) return content
+    const { records, copyFile } = this.#context
+    const { routingKey } = parseSession(session)
+    const isShared = await this.#store.fileUse(owner, session, key)
+    const own = async <File extends { readonly id: string }>(file: File): Promise<File> => {
+      const { id } = file
+      const state = (await records.collection(fileRecords.file).get(routingKey, id))?.value.state
+      const isTaken = state === 'attached' || (state === 'ready' && isShared(id))
+      return isTaken ? { ...file, id: await copyFile(owner, { session, id }) } : file
+    }
+    const files = []
+    for (const { thumbnail, ...file } of content.files) {
+      files.push({ ...(await own(file)), ...(thumbnail && { thumbnail: await own(thumbnail) }) })
+    }
+    return { ...content, files }
   }
 
   /** Adds a notice to the user's own notes. For a banned user, it waits until the ban ends. */

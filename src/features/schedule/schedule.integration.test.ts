@@ -110,6 +110,26 @@ it('a message takes its files along', async () => {
   expect(await (await new Files(eve).download(session, file)).text()).toBe('a')
 })
 
+it('messages that share a file each get their own', async () => {
+  const hal = await online('hal')
+  const session = 'p2p/hal/hal'
+  const [files, schedule] = [new Files(hal), new Schedule(hal)]
+  const body = { text: '', files: [await files.upload(session, new Blob(['a']), { name: 'a' })] }
+  const sendNow = async ({ id }: { id: string }) => {
+    await schedule.change(id, { time: now() })
+    const item = async () => (await schedule.list()).find(one => one.id === id)
+    await poll(async () => (await item())?.state).not.toBe('waiting')
+    expect((await item())?.error).toBeUndefined()
+    const sent = (await messagesIn(hal, session)).at(-1)!
+    expect(await (await files.download(session, sent.content.files![0]!)).text()).toBe('a')
+    return sent
+  }
+  const first = await schedule.send(session, body, tomorrow())
+  const second = await schedule.send(session, body, tomorrow())
+  await api().recallMessage({ from: 'hal', session, msgid: (await sendNow(first)).msgid })
+  await sendNow(second)
+})
+
 it('the server API takes local times, and an erasure deletes the schedule', async () => {
   const uid = 'fay'
   const localTime = `${new Date(Date.now() + 2 * 86_400_000).toISOString().slice(0, 10)}T09:00`

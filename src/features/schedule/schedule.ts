@@ -221,13 +221,6 @@ export class Schedule {
     return true
   }
 
-  /** Whether an open item may have this file. An item without content is being changed. */
-  async #isInUse(uid: string, session: string, fileId: string): Promise<boolean> {
-    const items = (await this.#store.openItems(uid)).filter(item => item.value.session === session)
-    const contents = await this.#store.contents(items)
-    return contents.some(content => !content || fileIdsOf(content.files ?? []).includes(fileId))
-  }
-
   /**
    * Postpones the deletion of the uploads of a content, which no message has yet. Rejects with
    * FILE_NOT_ATTACHABLE.
@@ -247,7 +240,7 @@ export class Schedule {
         const { value, version, dueAtMs: beforeMs = 0 } = (await files.get(owner, id)) ?? {}
         if (value?.state !== 'ready' || value.uid !== uid || value.session !== session)
           throw new RingsetError('FILE_NOT_ATTACHABLE')
-        if (untilMs === 'release' && (await this.#isInUse(uid, session, id))) return undefined
+        if (untilMs === 'release' && (await this.#store.fileUse(uid, session))(id)) return undefined
         const dueAtMs =
           untilMs === 'release'
             ? clock.wallMs() + config.files.unsentMs

@@ -2,6 +2,7 @@ import { isDrained } from '@ringset/core/protocol/table/zones.ts'
 import { postSignal } from '@ringset/core/roles/route'
 import { hookWants } from '#config/schema/hook-schema.ts'
 import type { HookService } from '#services/adapters/hooks/hooks.ts'
+import type { Files } from '#services/files/files.ts'
 import { Accounts } from '#services/foundation/accounts/accounts.ts'
 import { uncharged } from '#services/foundation/budgets/call-work.ts'
 import { GuestScopes } from '#services/foundation/callers/guest-scopes.ts'
@@ -17,10 +18,11 @@ import type { RouteHandler } from '../control/route-handler.ts'
 import type { NodeParts } from '../node-parts.ts'
 
 export function openContext(
-  { config, clock, features, keeper, log, metrics, node }: NodeParts,
+  parts: NodeParts,
   routes: RouteHandler,
   hookService: () => Promise<HookService | undefined>
 ): ServiceContext {
+  const { config, clock, features, keeper, log, metrics, node } = parts
   const { records, budgets, link } = routes
   const backend = new NodeBackend(link, (name, kind, payload) => routes.call(name, kind, payload))
   const signal: ServiceContext['signal'] = payload =>
@@ -42,6 +44,7 @@ export function openContext(
   const tenants = () => keeper.view().table?.tenants
   const splits = () => keeper.view().table?.splits
   let userKeys: Promise<UserKeys> | undefined
+  let files: Promise<Files> | undefined
   const context: ServiceContext = {
     config,
     clock,
@@ -64,6 +67,10 @@ export function openContext(
     asUser: uid => new UserCalls(gateway, uid),
     isDrained: () => isDrained(keeper.view().table, node.id),
     asBackend: () => backend,
+    async copyFile(uid, file) {
+      files ??= import('./open-files.ts').then(({ openFiles }) => openFiles(parts, routes))
+      return await (await files).copy(uid, file, file.session)
+    },
     signal,
     enabledFeatures: () => enabledFeatures(config, keeper.view(), features),
     async userKeys() {

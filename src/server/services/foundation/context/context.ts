@@ -34,6 +34,8 @@ export interface ServiceContext extends Instruments {
   asUser(uid: string): UserCalls
   /** Calls with all permissions. Use them only for what an operator or the cluster itself does. */
   asBackend(): NodeBackend
+  /** Copies a file that the user may read to a new upload in its conversation. Returns the id. */
+  copyFile(uid: string, file: { session: string; id: string }): Promise<string>
   /** Without an answer, and without retries. */
   signal(payload: PayloadOf<'SIGNAL'>): void
 }
