@@ -45,7 +45,10 @@ export function statusLines(picture: Picture, withRates: boolean): string[] {
       ...(health ? attentionLines(health) : []),
       headline(status),
       ...(health ? [serviceLine(health)] : []),
-      ...entryLine(status)
+      ...entryLine(status),
+      ...(status.maintenance
+        ? [`The maintenance lease is held by ${clean(status.maintenance)}.`]
+        : [])
     ]),
     ...wrapped(upgradeLines(status)),
     '',

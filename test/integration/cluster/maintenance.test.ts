@@ -82,6 +82,12 @@ it('the holder excludes other maintenance, but neither a recovery nor its own ch
   expect(await changeLease('other', true)).toBeUndefined()
 })
 
+it('the status names the holder', async () => {
+  const status = async () => (await ringset.run('status', ...connect)).stdout
+  expect(await leased(status)).toContain('The maintenance lease is held by a test, started by')
+  expect(await status()).not.toContain('maintenance lease')
+})
+
 it('a holder that has lost the lease stops no node', async () => {
   await leased(async () => {
     await changeLease(leaseEnvironment().RINGSET_MAINTENANCE_LEASE!, true)

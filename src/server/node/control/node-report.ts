@@ -78,6 +78,7 @@ export class NodeReport {
           epoch,
           tableHash: contentHash,
           stateLost: role.stateLost,
+          maintenance: replica.leading() ? role.changes.leaseHolder()?.description : undefined,
           history: role.history()
         }
       }),

@@ -197,6 +197,8 @@ export interface ClusterStatus {
   /** The name of that level for operators, such as `3.0`. */
   readonly clusterVersion: string
   readonly arbiter: RaftGroupView
+  /** Who holds the maintenance lease. Missing if it is free, or the arbiters have no leader. */
+  readonly maintenance?: string | undefined
   readonly sets: readonly SetView[]
   /** Slots that are moving between sets, ascending. */
   readonly moves: readonly MoveView[]
@@ -250,6 +252,8 @@ export function clusterStatus(sample: ClusterSample): ClusterStatus {
       table?.arbiters ?? [],
       stopped.get('')
     ),
+    maintenance: answered.flatMap(({ arbiters }) => arbiters).find(one => one.maintenance)
+      ?.maintenance,
     sets: [...setIds].sort().map(id => setView(id, answered, listed, zones, stopped.get(id))),
     moves: table === undefined ? [] : moveViews(table),
     ...(table?.drainedZones && { drainedZones: table.drainedZones.map(({ zone }) => zone) }),
