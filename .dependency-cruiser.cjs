@@ -6,7 +6,7 @@ const foldersIn = parent =>
     .map(({ name }) => `${parent}/${name}`)
 const foundation = foldersIn('server/services/foundation')
 /** The services for users that every program has. Of the services, they import the foundation. */
-const userServices = ['files', 'saved', 'team'].map(name => `server/services/${name}`)
+const userServices = ['files', 'team'].map(name => `server/services/${name}`)
 const forUserServices = [
   'core/base',
   'core/protocol/table',

@@ -74,10 +74,22 @@ export const removedCommands: Readonly<Record<string, readonly string[]>> = {
   'bench rooms': ['bench population'],
   'bench router': ['bench messages'],
   conversation: ['api list-conversations', 'api update-conversation', 'api mark-read'],
+  'conversation notify-default': ['api update-privacy'],
+  'conversation retention': ['api update-retention'],
   'deploy restore': ['restore'],
   message: ['api edit-message', 'api recall-message', 'api add-reaction'],
+  'message mentions': ['api list-mentions'],
+  'message pin': ['api pin-message'],
+  'message pins': ['api list-pins'],
+  'message save': ['api save-message'],
+  'message saved': ['api list-saved'],
+  'message unpin': ['api pin-message pinned=false'],
+  'message unreact': ['api remove-reaction'],
+  'message unsave': ['api save-message isSaved=false'],
   open: ['restore', 'recover'],
-  privacy: ['api update-conversation'],
+  privacy: ['api update-privacy'],
+  'privacy block': ['api update-conversation settings.blocked=true'],
+  'privacy unblock': ['api update-conversation settings.blocked=false'],
   profile: ['api get-profiles', 'api update-profile', 'api find-profiles'],
   resume: ['recover'],
   'set recover': ['recover'],
@@ -104,8 +116,11 @@ export function currentWords(
   given: readonly string[],
   onRenamed: (text: string) => void
 ): string[] {
+  // A subcommand sorts after its parent, so the most specific entry wins.
   const find = (table: object, words = given): string =>
-    Object.keys(table).find(command => beginsWith(words, command)) ?? ''
+    Object.keys(table)
+      .sort()
+      .findLast(command => beginsWith(words, command)) ?? ''
   const [moved, removed] = [find(movedCommands), find(removedCommands)]
   if (removed.length > moved.length) {
     const replacements = removedCommands[removed]!.map(command => `\`ringset ${command}\``)

@@ -151,12 +151,19 @@ describe('a command of version 3.0', () => {
   it('names its replacement if it is gone', () => {
     expect(() => translated('arbiter recover')).toThrow('`ringset recover`')
     expect(() => translated('message edit 1 a')).toThrow('`ringset api edit-message`')
+    expect(() => translated('conversation retention')).toThrow('`ringset api update-retention`')
   })
 
   it('has a replacement that exists', () => {
     const below = (name: string) => leaves.filter(([leaf]) => beginsWith(leaf.split(' '), name))
     for (const name of [movedCommands, removedCommands].flatMap(Object.values).flat()) {
       expect(below(name.replace(/^api .*/, 'api')), name).not.toEqual([])
+      const [program, method, ...pairs] = name.split(' ')
+      if (program !== 'api') continue
+      const found = ServerApi.methods.find(
+        one => one.name.toLowerCase() === method!.replaceAll('-', '')
+      )
+      expect(() => bodyOf(found!.input, pairs), name).not.toThrow()
     }
     for (const [name, options] of Object.entries(renamedOptions)) {
       const exists = (option: string) => below(name).some(([, command]) => has(command, option))

@@ -21,7 +21,11 @@ import { loadMethods } from '@ringset/server/services/api/methods/methods.ts'
 import { statusCodes } from '@ringset/server/services/api/problem.ts'
 
 const implemented = await loadMethods(nodeFeatures)
-const ownFieldOf = (method: DescMethod) => implemented.find(method)?.users?.ownField ?? ''
+
+function ownFieldOf(method: DescMethod): string {
+  const users = implemented.find(method)?.users
+  return users?.principals.length ? users.ownField : ''
+}
 
 const root = join(import.meta.dirname, '../..')
 

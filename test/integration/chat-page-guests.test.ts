@@ -111,7 +111,7 @@ it('the members see which people are guests, and which groups have some', async 
   await ann.page.locator('main .user-name', { hasText: /Kim Park\s+Guest/ }).waitFor()
   expect(await ann.listed(/Has guests/).count()).toBe(1)
   await inspect(ann, 'group')
-  await kim.page.route('**/v1/groups-with-guests', route => route.abort())
+  await kim.page.route('**/v1/find-groups-with-guests', route => route.abort())
   await kim.page.reload()
   await header(kim).getByText('Has guests').waitFor()
 })

@@ -133,7 +133,7 @@ it('people find each other by name, and appear with name, handle and picture', a
     expect(await page.locator('body').textContent()).not.toMatch(/id\|/)
 
   // Without the entry point, the page has the names that it has stored.
-  await ann.route('**/v1/profile*', route => route.abort())
+  await ann.route('**/v1/*profile*', route => route.abort())
   await ann.reload()
   await ann
     .getByRole('navigation')

@@ -181,7 +181,7 @@ it('quiet hours are stored for the user', async () => {
   await openSettings(ann.page, 'Notifications')
   await ann.page.getByRole('switch', { name: 'Quiet hours' }).click()
   await ann.page.getByLabel('Until').fill('08:30')
-  const stored = ann.page.waitForResponse('**/quiet-hours')
+  const stored = ann.page.waitForResponse('**/set-quiet-hours')
   await ann.page.getByLabel('Sat', { exact: true }).check()
   await ann.choose('Save')
   expect(await (await stored).json()).toEqual({
@@ -264,7 +264,9 @@ it('Esc asks before it discards an edit, and the finder hands over to the compos
 })
 
 it('an error names its cause, and "Today" ends at midnight', async () => {
-  await ann.page.route('**/v1/saved', route => route.fulfill({ status: 502, body: 'Bad Gateway' }))
+  await ann.page.route('**/v1/list-saved', route =>
+    route.fulfill({ status: 502, body: 'Bad Gateway' })
+  )
   await ann.choose('Saved')
   await ann.view.getByText(/502/).waitFor()
   await ann.choose('Close')

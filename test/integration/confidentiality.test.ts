@@ -86,7 +86,7 @@ function textOf(writer: Caller): string {
   return texts.get(writer)!
 }
 
-const hasLowRateLimit = /webhooks\/create|calls\/start|add-preview/
+const hasLowRateLimit = /create-webhook|calls\/start|add-preview/
 
 /** A user also claims to be the victim, and uses the ids of a place in an own conversation. */
 function scenesOf(caller: Caller, operation: Operation, places: Place[], joins: boolean): Scene[] {
@@ -148,8 +148,7 @@ const mayJoin = ({ caller, place }: Scene): boolean =>
   isActive(place) &&
   !['removed', 'guest'].includes(caller.relation)
 
-const readingRoutes =
-  /^GET |\/(profiles|profile-picture|find-\w+|streams|commands|list(-guests|-scheduled|-team-links)?|sync|groups-with-guests)$/
+const readingRoutes = /^GET |\/((get|find|list)-[\w-]+|sync)$/
 const changingKinds = /^(SEND|ROOM_SEND|GROUP_CHANGE|RETENTION|SETTINGS|PRIVACY|VISIBILITY)$/
 
 function onlyReads(operation: Operation): boolean {

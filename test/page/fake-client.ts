@@ -125,14 +125,14 @@ export class FakeClient {
     const all = [...this.profiles.values()]
     const { text = '', handle, uids } = body
     if (path === 'find-groups') return { groups: [], isPartial: false }
-    if (path === 'profiles')
+    if (path === 'get-profiles')
       return { profiles: all.filter(profile => uids!.includes(profile.uid)), unavailable: [] }
-    if (path === 'find-people') {
+    if (path === 'find-profiles' && handle)
+      return { profiles: all.filter(profile => `@${profile.handle}` === handle) }
+    if (path === 'find-profiles') {
       return { profiles: all.filter(({ name }) => ` ${name}`.toLowerCase().includes(` ${text}`)) }
     }
-    const wanted = all.find(profile =>
-      path === 'profile' ? profile.uid === this.uid : `@${profile.handle}` === handle
-    )
+    const wanted = all.find(profile => path.endsWith('profile') && profile.uid === this.uid)
     if (!wanted) throw new RingsetError('USER_UNKNOWN')
     return { ...wanted, isListed: true, canSearch: true, namePrefix: '' }
   }
@@ -150,7 +150,7 @@ export class FakeClient {
   }
 
   async request(_method: string, path: string, { body = {} } = {}): Promise<unknown> {
-    if (/^(profile|find-)/.test(path)) return this.#directory(path, body)
+    if (/profile|^find-groups$/.test(path)) return this.#directory(path, body)
     if (path !== 'devices') throw new RingsetError('NO_ENTRY_POINT')
     const devices = ['Firefox, Linux', 'Safari, iPhone', ''].map((name, id) => {
       const use = { lastUsedAtMs: Date.now() - id * 86_400_000, isOnline: id < 2 }

@@ -10,7 +10,10 @@ import { type EntryServer, startEntryServer } from '../../src/server/services/en
 import { accountService } from '../../src/server/services/foundation/accounts/account-service.ts'
 import { Accounts } from '../../src/server/services/foundation/accounts/accounts.ts'
 import { Budgets } from '../../src/server/services/foundation/budgets/budgets.ts'
-import type { EntryService } from '../../src/server/services/foundation/routes/service.ts'
+import type {
+  EntryContext,
+  EntryService
+} from '../../src/server/services/foundation/routes/service.ts'
 import { imTable } from './fake-im-table.ts'
 import { MemoryRecords } from './memory-records.ts'
 
@@ -30,6 +33,7 @@ export class EntryHarness {
   /** Of the next entry point; by default a free one. */
   port = 0
   services: readonly EntryService[] = []
+  callMethod: EntryContext['callMethod'] = async (call, name, request) => ({ call, name, request })
   limits: HttpLimits = {
     connections: 100,
     connectionsPerAddress: 10,
@@ -69,7 +73,7 @@ export class EntryHarness {
     const tokenKeys = { value: this.tokenKeys, onChange: () => {} }
     const log = { ...silentLog, info: this.#record, warn: this.#record, error: this.#record }
     const server = await startEntryServer({
-      callMethod: async (call, name, request) => ({ call, name, request }),
+      callMethod: this.callMethod,
       at: { host: '127.0.0.1', port: this.port },
       certificate,
       pages: { origins, loopback: parsed.signIn === 'demo', entryPoints: [] },

@@ -13,12 +13,20 @@ export interface Survivors {
   invited(uid: string, fields?: object): Promise<string>
   readonly password: string
   api(method: string, body?: object, tenant?: string, idempotencyKey?: string): Promise<Json>
-  /** @param operation such as `PUT quiet-hours`. Without a method, it is POST if it has a body. */
+  /** @param operation such as `DELETE devices/1`. Without a method, it is POST if it has a body. */
   atEntry(operation: string, body?: object, token?: string): Promise<Json>
 }
 
 /** A random id falls into each of two sets. With this many, the chance to miss one is small. */
 export const randomIds = 8
+
+/** Returns a function that calls a method with the user's token, and then with a key. */
+export const atBothPorts =
+  ({ api, atEntry }: Pick<Survivors, 'api' | 'atEntry'>, uid: string, token: string) =>
+  async (method: string, body: object = {}): Promise<Json> => {
+    await atEntry(method, body, token)
+    return await api(method, { ...body, uid })
+  }
 
 export const refused = (call: Promise<unknown>, code: string) =>
   expect(call).rejects.toMatchObject({ code })
@@ -42,8 +50,12 @@ export const isolationCalls: Record<string, (survivors: Survivors) => Promise<vo
     await api('list-messages', { uid, to })
     await api('search-messages', { uid, words: 'ibises' })
     for (const method of ['list-threads', 'list-conversations']) await api(method, { uid })
-    await atEntry('saved', { session, msgid, isSaved: true }, token)
-    await atEntry('saved', undefined, token)
+    const both = atBothPorts({ api, atEntry }, uid, token)
+    await both('save-message', { session, msgid })
+    await both('list-saved')
+    await api('pin-message', { uid, to, msgid })
+    for (const method of ['list-pins', 'update-retention']) await api(method, { uid, to })
+    for (const method of ['list-mentions', 'update-privacy']) await api(method, { uid })
     await api('recall-message', { from: uid, to, msgid })
     await api('get-room', { room: uid })
     await api('update-room', { room: uid, keep: 1 })
@@ -71,10 +83,11 @@ export const isolationCalls: Record<string, (survivors: Survivors) => Promise<vo
     await api('get-key')
     await api('get-users', { uids: [uid] })
     await api('get-profiles', { uids: [uid] })
-    await api('find-profiles', { text: 'ola' })
-    await api('update-profile', { uid, name: 'Ola' })
-    await atEntry('profiles', { uids: [uid] }, token)
-    await atEntry('profile-picture', { uid }, token)
+    const both = atBothPorts({ api, atEntry }, uid, token)
+    await both('find-profiles', { text: 'ola' })
+    await both('update-profile', { name: 'Ola' })
+    await atEntry('get-profiles', { uids: [uid] }, token)
+    await both('get-profile-picture', { uid })
     for (const method of ['issue-token', 'check-user', 'get-erasure']) await api(method, { uid })
 
     const { code } = await atEntry('admin/invite-account', { uid: nameOf('pam') }, token)
@@ -103,7 +116,7 @@ export const isolationCalls: Record<string, (survivors: Survivors) => Promise<vo
     await atEntry('admin/update-guest', { uid: guests[1], untilMs: 0 }, token)
     await api('list-guests')
     await atEntry('admin/list-guests', {}, token)
-    await atEntry('groups-with-guests', { groups }, token)
+    await both('find-groups-with-guests', { groups })
     await api('demote-member', { uid: guests[0], groups })
     await atEntry('admin/demote-member', { uid: guests[1], groups }, token)
     await api('promote-guest', { uid: guests[0] })
@@ -152,7 +165,7 @@ export const isolationCalls: Record<string, (survivors: Survivors) => Promise<vo
     }
     await api('list-group-readers', { group, msgid: 1 })
     await api('list-groups')
-    await atEntry('find-groups', { text: 'club' }, token)
+    await atBothPorts({ api, atEntry }, owner, token)('find-groups', { text: 'club' })
     await api('dissolve-group', { group })
   }
 }

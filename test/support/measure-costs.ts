@@ -32,7 +32,7 @@ const worst = [
   'gateway SEARCH: plain in chatter',
   'gateway HISTORY: limit 1000 in chatter',
   'gateway SEND reply: plain in amended',
-  'entry POST /v1/find-people: text 256 bytes scripts',
+  'entry POST /v1/find-profiles: text 256 bytes scripts',
   'mqtt SUBSCRIBE: N'
 ]
 const bystanders = { users: 20, perSecond: 200 }

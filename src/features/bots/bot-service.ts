@@ -1,46 +1,45 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
-import { Limiter, limiterEnv } from '@ringset/core/limits'
-import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
-import { isBotUid, isUid, parseSession, readSession } from '@ringset/core/protocol/session.ts'
+import { limiterEnv } from '@ringset/core/limits'
+import { isBotUid } from '@ringset/core/protocol/session.ts'
 import type { ServiceContext } from '@ringset/server/services/foundation/context/context.ts'
 import {
   ParserThread,
   parserProgram
 } from '@ringset/server/services/foundation/parsing/parser-thread.ts'
-import { readAvailable } from '@ringset/server/services/foundation/records/sets.ts'
-import type {
-  EntryContext,
-  EntryService
-} from '@ringset/server/services/foundation/routes/service.ts'
+import {
+  onlyField,
+  type ServedMethods,
+  serveMethods
+} from '@ringset/server/services/foundation/routes/method-routes.ts'
+import type { EntryService } from '@ringset/server/services/foundation/routes/service.ts'
 import { ServiceRoutes } from '@ringset/server/services/foundation/routes/service-routes.ts'
 import { z } from 'zod'
 import { BotWebhook } from './bot-webhook.ts'
-import { Bots } from './bots.ts'
 import { IncomingWebhooks, webhookLimits } from './incoming-webhooks.ts'
 import type { PostParser } from './parsers.ts'
-import { rateLimits } from './rate-limits.ts'
-import { botCommand, botRecords } from './records.ts'
+import { botRecords } from './records.ts'
 import { Streams } from './streams.ts'
 
-const ofSession = z.object({
-  session: z
-    .string()
-    .max(hardLimits.sessionBytes)
-    .refine(id => readSession(id) !== undefined, { error: 'is not the id of a conversation' })
-})
-const ofGroup = z.object({
-  group: z.string().refine(isUid, { error: 'is not the name of a group' })
-})
-const webhook = z.object({
-  id: z.string(),
-  name: z.string(),
-  createdBy: z.string(),
-  createdAtMs: z.number(),
-  managedBy: z.string().describe('The creator, or the admin who has taken it over.'),
-  isActive: z.boolean().describe('False while it is suspended.')
-})
-/** Bots of one group whose commands are offered. */
-const botsMax = 50
+const reads: ServedMethods = {
+  listStreams: { fields: ['session'], alias: 'POST /streams', viaAlias: onlyField('streams') },
+  listCommands: { fields: ['session'], alias: 'POST /commands', viaAlias: onlyField('commands') }
+}
+const management: ServedMethods = {
+  listWebhooks: {
+    fields: ['group'],
+    alias: 'POST /webhooks/list',
+    viaAlias: onlyField('webhooks')
+  },
+  createWebhook: {
+    fields: ['group', 'name'],
+    complete: (request, _, { protocol, host }) => ({
+      ...request,
+      entryUrl: `${protocol}://${host}`
+    }),
+    alias: 'POST /webhooks/create'
+  },
+  removeWebhook: { fields: ['group', 'id'], alias: 'POST /webhooks/remove' }
+}
 
 /** The routes of docs/build/bots.md. The entry point also calls the webhooks of bots. */
 export function botService(context: ServiceContext): EntryService {
@@ -57,109 +56,17 @@ export function botService(context: ServiceContext): EntryService {
     })
     const parser: PostParser = new ParserThread(parserProgram('bots'), limiterEnv(context))
     routes.app.addHook('onClose', () => parser.close())
-    const webhooks = new IncomingWebhooks(context, parser)
-    addReads(entry, context)
-    addManagement(entry, webhooks, context)
-    routes.app.register(async scope => addPosts(new ServiceRoutes(scope, entry.callers), webhooks))
+    const webhooks = new IncomingWebhooks(context)
+    new Streams(context).handleTasks()
+    serveMethods(entry, { access: 'guest' }, reads)
+    serveMethods(entry, { access: 'user' }, management)
+    routes.app.register(async scope =>
+      addPosts(new ServiceRoutes(scope, entry.callers), webhooks, parser)
+    )
   }
 }
 
-function addReads({ routes }: EntryContext, context: ServiceContext): void {
-  const bots = new Bots(context)
-  const streams = new Streams(context)
-  streams.handleTasks()
-  routes.add(
-    {
-      method: 'POST',
-      path: '/streams',
-      access: 'guest',
-      summary: 'The messages that bots are writing in a conversation',
-      body: ofSession,
-      answer: z.array(
-        z.object({
-          id: z.string(),
-          from: z.string(),
-          text: z.string(),
-          thread: z.number().optional()
-        })
-      )
-    },
-    ({ caller, body }) => streams.of(caller.uid, body.session)
-  )
-  // Each request may read all members of a large group.
-  const commandReads = new Limiter(rateLimits.commandReads, limiterEnv(context), 60)
-  routes.add(
-    {
-      method: 'POST',
-      path: '/commands',
-      access: 'guest',
-      summary: 'The slash commands of the bots in a conversation',
-      body: ofSession,
-      answer: z.array(botCommand.extend({ bot: z.string() }))
-    },
-    async ({ caller: { uid }, body }) => {
-      commandReads.of(uid).take()
-      const parts = parseSession(body.session)
-      const ofGroup = () =>
-        context.asUser(uid).group(parts.routingKey).members({ only: 'bots', limit: botsMax })
-      const members = parts.type === 'p2p' ? parts.members : (await ofGroup()).map(bot => bot.uid)
-      const { found } = await readAvailable(
-        members.filter(isBotUid),
-        async bot =>
-          (await context.directory.profile(bot, uid)) &&
-          (await bots.commands(bot)).map(command => ({ ...command, bot }))
-      )
-      return found.flat()
-    }
-  )
-}
-
-function addManagement(
-  { routes }: EntryContext,
-  webhooks: IncomingWebhooks,
-  { config }: ServiceContext
-): void {
-  const common = { method: 'POST', access: 'user' } as const
-  routes.add(
-    {
-      ...common,
-      path: '/webhooks/list',
-      summary: 'The incoming webhooks of a group, for its admins',
-      body: ofGroup,
-      answer: z.array(webhook)
-    },
-    ({ caller, body }) => webhooks.list(caller.uid, body.group)
-  )
-  routes.add(
-    {
-      ...common,
-      path: '/webhooks/create',
-      summary: 'Create an incoming webhook',
-      body: ofGroup.extend({ name: z.string().max(1_024) }),
-      answer: z.object({
-        id: z.string(),
-        url: z.string().describe('A secret. It is shown only once.')
-      })
-    },
-    async ({ caller, body, request }) => {
-      const { id, path } = await webhooks.create(caller.uid, body.group, body.name)
-      const base = config.entry.publicUrl ?? `${request.protocol}://${request.host}`
-      return { id, url: base.replace(/(?<!\/)\/+$/, '') + path }
-    }
-  )
-  routes.add(
-    {
-      ...common,
-      path: '/webhooks/remove',
-      summary: 'Remove an incoming webhook',
-      body: ofGroup.extend({ id: z.string().max(64) }),
-      answer: z.object({})
-    },
-    ({ caller, body }) => webhooks.remove(caller.uid, body.group, body.id).then(() => ({}))
-  )
-}
-
-function addPosts(routes: ServiceRoutes, webhooks: IncomingWebhooks): void {
+function addPosts(routes: ServiceRoutes, webhooks: IncomingWebhooks, parser: PostParser): void {
   // Like Slack, this route ignores the media type: `curl -d` sends JSON as a form.
   routes.app.removeAllContentTypeParsers()
   routes.app.addContentTypeParser('*', { parseAs: 'buffer' }, (_, body, done) => done(null, body))
@@ -191,7 +98,8 @@ function addPosts(routes: ServiceRoutes, webhooks: IncomingWebhooks): void {
         ? [params.group, params.secret]
         : params.secret.split('.')
       const body = (request.body as Buffer | undefined) ?? Buffer.alloc(0)
-      const unreached = await webhooks.post(group, secret, body, request.headers['content-type'])
+      const type = request.headers['content-type']
+      const unreached = await webhooks.post(parser, { group, secret }, body, type)
       // Programs compare the body with `ok`.
       if (unreached.length > 0) {
         const names = unreached.map(name => encodeURIComponent(name.slice(0, 64).toWellFormed()))

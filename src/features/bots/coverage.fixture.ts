@@ -1,7 +1,7 @@
 import { p2pSession } from '@ringset/core/protocol/session.ts'
 import { victimBot } from '@ringset/test/support/confidentiality/world.ts'
 import type { FeatureCoverage } from '@ringset/test/support/feature-coverage.ts'
-import { randomIds } from '@ringset/test/support/isolation-calls.ts'
+import { atBothPorts, randomIds } from '@ringset/test/support/isolation-calls.ts'
 import { expect } from 'vitest'
 
 export const coverage: FeatureCoverage = {
@@ -40,6 +40,8 @@ export const coverage: FeatureCoverage = {
 
   requestValues: {
     'SetBotCommands.uid': ({ caller }) => [caller.relation === 'bot' ? caller.uid : victimBot],
+    'RemoveWebhook.id': ({ place }) => [place.webhookId],
+    'CreateWebhook.entryUrl': () => [undefined],
     'CreateBot.uid': () => ['acme-new:bot'],
     'UpdateBot.uid': () => [victimBot],
     'DeleteBot.uid': () => [victimBot]
@@ -55,19 +57,21 @@ export const coverage: FeatureCoverage = {
     const token = await invited(to)
     await api('stream-message', { from: uid, to, id: 'a', index: 0, text: 'a', last: true })
     const session = p2pSession(uid, to)
-    for (const route of ['streams', 'commands']) await atEntry(route, { session }, token)
+    const both = atBothPorts({ api, atEntry }, to, token)
+    for (const method of ['list-streams', 'list-commands']) await both(method, { session })
     await api('list-bots')
     await api('delete-bot', { uid })
 
     const group = nameOf('alerts')
     await api('create-group', { group, owner: to })
     for (let i = 0; i < randomIds; i++) {
-      const { id, url } = await atEntry('webhooks/create', { group, name: 'alerts' }, token)
+      const { id, url } = await atEntry('create-webhook', { group, name: 'alerts' }, token)
       for (const address of [url, url.replace(/\/([^/]+)$/, '.$1')]) {
         expect((await fetch(address, { method: 'POST', body: '{"text":"a"}' })).status).toBe(200)
       }
-      expect(await atEntry('webhooks/list', { group }, token)).toMatchObject([{ id }])
-      await atEntry('webhooks/remove', { group, id }, token)
+      expect((await both('list-webhooks', { group })).webhooks).toMatchObject([{ id }])
+      await both('remove-webhook', { group, id })
     }
+    await api('create-webhook', { uid: to, group, name: 'alerts' })
   }
 }

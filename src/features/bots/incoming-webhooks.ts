@@ -27,15 +27,13 @@ const idOf = (secretHash: string): string => secretHash.slice(0, 12)
 /** Secret addresses that post to one group. Each has its own member, a bot without a key. */
 export class IncomingWebhooks {
   readonly #context: ServiceContext
-  readonly #parser: PostParser
   readonly #webhooks: Collection<StoredWebhook>
   readonly #creations: Limiter
   readonly #posts: Limiter
   readonly #postsOfUser: Limiter
 
-  constructor(context: ServiceContext, parser: PostParser) {
+  constructor(context: ServiceContext) {
     this.#context = context
-    this.#parser = parser
     this.#webhooks = context.records.collection(botRecords.incoming)
     this.#creations = new Limiter(
       rateLimits.webhookCreations,
@@ -118,8 +116,8 @@ export class IncomingWebhooks {
    * @returns the mentions that notify no one. The message is stored without them.
    */
   async post(
-    encodedGroup: string,
-    secret: string,
+    parser: PostParser,
+    { group: encodedGroup, secret }: { group: string; secret: string },
     request: Buffer,
     contentType = ''
   ): Promise<string[]> {
@@ -142,7 +140,7 @@ export class IncomingWebhooks {
       )
     }
     const session = groupSession(group)
-    const { text, ...wanted } = await this.#parser.parse(
+    const { text, ...wanted } = await parser.parse(
       createdBy,
       'slackPostText',
       request,

@@ -1,19 +1,27 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
+import { Limiter, limiterEnv } from '@ringset/core/limits'
 import { groupLimits } from '@ringset/core/protocol/packets/group-layouts.ts'
-import { botSuffix, isBotUid, isUid } from '@ringset/core/protocol/session.ts'
+import { botSuffix, isBotUid, isUid, parseSession } from '@ringset/core/protocol/session.ts'
 import {
+  type ApiExtension,
   inRange,
   type Methods,
   namesAt,
   requireIsolation,
   sessionAt
 } from '@ringset/server/services/api/method.ts'
+import { onBehalf } from '@ringset/server/services/api/methods/on-behalf.ts'
 import { pageCursorOf, pageTokenOf } from '@ringset/server/services/api/page-token.ts'
+import { readAvailable } from '@ringset/server/services/foundation/records/sets.ts'
 import { Bots } from './bots.ts'
+import { IncomingWebhooks } from './incoming-webhooks.ts'
+import { rateLimits } from './rate-limits.ts'
 import { Streams, streamLimits } from './streams.ts'
 
 /** A piece counts as one further call for this number of members. */
 const membersPerCall = 100
+/** Bots of one group whose commands are offered. */
+const botsMax = 50
 
 const names = ({ uid }: { readonly uid: string }): string[] => [uid]
 
@@ -23,7 +31,7 @@ function resolve<Request extends { readonly uid: string }>(request: Request): Re
   return { ...request, uid: name + botSuffix }
 }
 
-export const botMethods = {
+const botMethods = {
   createBot: {
     audit: { of: 'all', title: ({ uid }) => `Create the bot ${uid}` },
     resolve,
@@ -116,3 +124,43 @@ export const botMethods = {
     }
   }
 } satisfies Partial<Methods>
+
+export const botApi: ApiExtension<{ webhooks: IncomingWebhooks; commandReads: Limiter }> = {
+  open: context => ({
+    webhooks: new IncomingWebhooks(context),
+    commandReads: new Limiter(rateLimits.commandReads, limiterEnv(context), 60)
+  }),
+  methods: {
+    ...botMethods,
+    listStreams: onBehalf(async ({ uid, ...place }, call) => ({
+      streams: await new Streams(call).of(uid, sessionAt(uid, place))
+    })),
+    listCommands: onBehalf(async ({ uid, ...place }, call, { commandReads }) => {
+      // Each request may read all members of a large group.
+      commandReads.of(uid).take()
+      const parts = parseSession(sessionAt(uid, place))
+      const ofGroup = () =>
+        call.asUser(uid).group(parts.routingKey).members({ only: 'bots', limit: botsMax })
+      const members = parts.type === 'p2p' ? parts.members : (await ofGroup()).map(bot => bot.uid)
+      const { found } = await readAvailable(
+        members.filter(isBotUid),
+        async bot =>
+          (await call.directory.profile(bot, uid)) &&
+          (await new Bots(call).commands(bot)).map(command => ({ ...command, bot }))
+      )
+      return { commands: found.flat() }
+    }),
+    listWebhooks: onBehalf(async ({ uid, group }, _, { webhooks }) => ({
+      webhooks: await webhooks.list(uid, group)
+    })),
+    createWebhook: onBehalf(async ({ uid, group, name, entryUrl }, { config }, { webhooks }) => {
+      inRange('the length of name', name.length, 0, 1_024)
+      const { id, path } = await webhooks.create(uid, group, name)
+      return { id, url: (config.entry.publicUrl ?? entryUrl).replace(/(?<!\/)\/+$/, '') + path }
+    }, 'Create an incoming webhook'),
+    removeWebhook: onBehalf(async ({ uid, group, id }, _, { webhooks }) => {
+      await webhooks.remove(uid, group, id)
+      return {}
+    }, 'Remove an incoming webhook')
+  }
+}

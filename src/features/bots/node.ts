@@ -9,6 +9,6 @@ export const bots: NodeFeature = {
   errors,
   records: botRecords,
   entry: async context => (await import('./bot-service.ts')).botService(context),
-  api: async () => ({ methods: (await import('./methods.ts')).botMethods }),
+  api: async () => (await import('./methods.ts')).botApi,
   userKeys: async context => (await import('./bots.ts')).botKeys(context)
 }

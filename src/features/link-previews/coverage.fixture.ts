@@ -1,5 +1,6 @@
 import { p2pSession } from '@ringset/core/protocol/session.ts'
 import type { FeatureCoverage } from '@ringset/test/support/feature-coverage.ts'
+import { atBothPorts } from '@ringset/test/support/isolation-calls.ts'
 
 export const coverage: FeatureCoverage = {
   async duringOutage({ api, atEntry, invited, nameOf }) {
@@ -8,7 +9,8 @@ export const coverage: FeatureCoverage = {
     const [token] = await Promise.all([invited(uid), invited(to)])
     const session = p2pSession(uid, to)
     const { msgid } = await api('send-message', { from: uid, to, text: 'cranes' })
-    await atEntry('add-preview', { session, msgid, link: 'https://example.org' }, token)
+    const both = atBothPorts({ api, atEntry }, uid, token)
+    await both('add-preview', { session, msgid, link: 'https://example.org' })
     await atEntry('link-preview', { url: 'https://example.org' }, token)
   }
 }

@@ -8,7 +8,6 @@ import {
 } from '@ringset/server/services/foundation/parsing/parser-thread.ts'
 import { EntryHarness, post } from '@ringset/test/support/entry-harness.ts'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import type { LinkPreviews } from './link-previews.ts'
 import { PageFetcher } from './page-fetcher.ts'
 import type { PageParser } from './parsers.ts'
 import { addPreviewRoutes } from './routes.ts'
@@ -45,8 +44,7 @@ let base = ''
 beforeAll(async () => {
   await once(site.listen(0, '127.0.0.1'), 'listening')
   origin = `http://127.0.0.1:${(site.address() as AddressInfo).port}`
-  const unused = { close() {} } as LinkPreviews
-  entry.services = [context => addPreviewRoutes(context, unused)]
+  entry.services = [addPreviewRoutes]
   base = `${await entry.start({})}/v1`
 })
 afterAll(async () => {

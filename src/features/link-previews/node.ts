@@ -6,5 +6,6 @@ export const linkPreviews: NodeFeature = {
   name: 'link-previews',
   settings,
   offers: config => ({ linkPreviews: config.linkPreviews.enabled }),
-  entry: async context => (await import('./routes.ts')).previewService(context)
+  entry: async () => (await import('./routes.ts')).addPreviewRoutes,
+  api: async () => (await import('./methods.ts')).previewApi
 }

@@ -1,4 +1,5 @@
 import type { FeatureCoverage } from '@ringset/test/support/feature-coverage.ts'
+import { atBothPorts } from '@ringset/test/support/isolation-calls.ts'
 
 export const coverage: FeatureCoverage = {
   storedKeys: ['s/push-address/', 'u/push-claim/', 's/push-keys/', 's/local-push-keys/'],
@@ -17,10 +18,20 @@ export const coverage: FeatureCoverage = {
     'They are content or bookkeeping, and admit nobody.': ['push-keys', 'local-push-keys']
   },
 
-  async duringOutage({ atEntry, invited, nameOf }) {
-    const token = await invited(nameOf('pia'))
-    for (const route of ['quiet-hours', 'push/subscriptions'])
-      await atEntry(route, undefined, token)
-    for (const route of ['PUT quiet-hours', 'push/test']) await atEntry(route, {}, token)
+  requestValues: {
+    'SubscribePush.endpoint': ({ world, caller }) => [world.push.subscription(caller.uid).endpoint],
+    'SubscribePush.keys': ({ world, caller }) => [world.push.subscription(caller.uid).keys],
+    'SubscribePush.service': () => [undefined],
+    'SubscribePush.token': () => [undefined]
+  },
+
+  async duringOutage({ api, atEntry, invited, nameOf }) {
+    const uid = nameOf('pia')
+    const both = atBothPorts({ api, atEntry }, uid, await invited(uid))
+    for (const method of ['get-quiet-hours', 'set-quiet-hours', 'list-push-devices', 'test-push'])
+      await both(method)
+    await both('unsubscribe-push', { deviceId: 'a' })
+    const keys = { p256dh: (await both('get-push-key')).key, auth: 'A'.repeat(22) }
+    await both('subscribe-push', { deviceId: 'a', endpoint: `https://push.invalid/${uid}`, keys })
   }
 }

@@ -30,6 +30,7 @@ export const push: NodeFeature = {
   }),
   offers: config => ({ push: config.push.enabled }),
   entry: async (context, node) => (await import('./push-service.ts')).pushService(context, node),
+  api: async () => (await import('./methods.ts')).pushApi,
   notifications: config => ({
     ...config.push,
     services: (['apns', 'fcm'] as const).filter(service => config.push[service].keyFile),

@@ -1,41 +1,72 @@
 import { isFrom, pushEndpoint } from '@ringset/core/protocol/endpoint.ts'
 import { answer } from '@ringset/core/protocol/packets/packet.ts'
+import { credentialRefusal } from '@ringset/core/protocol/table/access/credentials.ts'
 import { isProduction } from '@ringset/core/protocol/table/lineage.ts'
 import type { NodeContext } from '@ringset/server/host/node-context.ts'
 import type { ServiceContext } from '@ringset/server/services/foundation/context/context.ts'
-import type { EntryService } from '@ringset/server/services/foundation/routes/service.ts'
+import {
+  onlyField,
+  type ServedMethods,
+  serveMethods
+} from '@ringset/server/services/foundation/routes/method-routes.ts'
+import type {
+  EntryContext,
+  EntryService
+} from '@ringset/server/services/foundation/routes/service.ts'
 import { PushService } from './push.ts'
-import { addQuietRoutes } from './quiet-hours-routes.ts'
 
-/** Push notifications. The entry points of a node share one sender, to which the leaders send. */
-export function pushService({ directory }: ServiceContext, node: NodeContext): EntryService {
-  let service: PushService | undefined
-  const { config, clock, log, metrics } = node
-  return entry => {
-    service ??= listen(
-      node,
-      new PushService(
-        {
-          config,
-          clock,
-          log,
-          metrics,
-          nameOf: uid => directory.displayName(uid),
-          isProduction: () => isProduction(node.table().table),
-          reread: async ref => (await node.call(ref.uid, 'NOTIFICATION_READ', ref)).notification
-        },
-        entry
-      )
-    )
-    service.serve(entry)
-    addQuietRoutes(entry)
-  }
+const methods: ServedMethods = {
+  getQuietHours: { fields: [], alias: 'GET /quiet-hours' },
+  setQuietHours: { fields: ['hours'], alias: 'PUT /quiet-hours' },
+  getPushKey: { fields: [], alias: 'GET /push/key' },
+  subscribePush: {
+    fields: ['deviceId', 'endpoint', 'keys', 'service', 'token', 'showsText'],
+    alias: 'PUT /push/subscriptions/:deviceId',
+    // These clients send a browser's whole `PushSubscription`.
+    viaAlias: (call, { expirationTime: _, ...body }) => call(body)
+  },
+  unsubscribePush: { fields: ['deviceId'], alias: 'DELETE /push/subscriptions/:deviceId' },
+  listPushDevices: { fields: [], alias: 'GET /push/subscriptions', viaAlias: onlyField('devices') },
+  testPush: { fields: [], alias: 'POST /push/test', viaAlias: onlyField('devices') }
 }
 
-function listen(node: NodeContext, service: PushService): PushService {
+const services = new WeakMap<ServiceContext['records'], PushService>()
+
+/** The entry points and the methods of a node share one sender. */
+export function serviceOf(context: ServiceContext): PushService {
+  const { asBackend, directory, records, table } = context
+  const service =
+    services.get(records) ??
+    new PushService({
+      ...context,
+      nameOf: uid => directory.displayName(uid),
+      isProduction: () => isProduction(table().table),
+      reread: async ref =>
+        (await asBackend().request(ref.uid, 'NOTIFICATION_READ', ref)).notification,
+      async validSignIns(uid) {
+        const [access] = (await asBackend().request(uid, 'LOOKUP', { uids: [uid] })).users
+        return issuedAtMs => !credentialRefusal({ uid, issuedAtMs }, table().table, access!)
+      }
+    })
+  services.set(records, service)
+  return service
+}
+
+/** Receives the notifications of the leaders, and serves the methods at each entry point. */
+export function pushService(context: ServiceContext, node: NodeContext): EntryService {
+  const service = serviceOf(context)
   node.serve(pushEndpoint(node.nodeId), (from, received) => {
     if (received.kind !== 'WEB_PUSH' || !isFrom(from, 'router')) return undefined
     return answer(received, 'WEB_PUSH_OK', { backlog: service.notify(received.payload.items) })
   })
-  return service
+  return entry => servePush(entry, service)
+}
+
+/** Serves the methods, and ends each subscription with its sign-in. */
+export function servePush(entry: EntryContext, service: PushService): void {
+  entry.signIns.onEnd(({ uid, signInId }) =>
+    service.unsubscribe(uid, one => one.signInId === signInId)
+  )
+  entry.routes.app.addHook('onClose', async () => service.close())
+  serveMethods(entry, { access: 'guest' }, methods)
 }

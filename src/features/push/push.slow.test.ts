@@ -13,7 +13,9 @@ import { allowLoopback, PushEndpoint } from '@ringset/test/support/push-endpoint
 import { until } from '@ringset/test/support/until.ts'
 import fc from 'fast-check'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
+import { pushApi } from './methods.ts'
 import { PushService } from './push.ts'
+import { servePush } from './push-service.ts'
 import { push as pushSchema } from './settings.ts'
 import { subscriptionsPerUser } from './subscriptions.ts'
 
@@ -78,16 +80,22 @@ describe('the push service', () => {
     const ports = {
       reread: async () => reread,
       nameOf: async () => 'Ann A.',
+      validSignIns: async () => () => true,
+      records: harness.store.records,
       log: silentLog,
       metrics: noMetrics
     }
     harness.services = [
       given => {
         context = given
-        service = new PushService({ config, clock, isProduction, ...ports }, given)
-        service.serve(given)
+        service = new PushService({ config, clock, isProduction, ...ports })
+        servePush(given, service)
       }
     ]
+    harness.callMethod = ({ uid, signInId }, name, request) => {
+      const call = { clock, caller: { actsAs: uid, signInId } }
+      return pushApi.methods[name]!.run({ ...request, uid } as never, call as never, service)
+    }
     entry = await harness.start({})
   })
   afterEach(async () => {

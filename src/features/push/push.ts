@@ -1,14 +1,14 @@
 import { ECDH } from 'node:crypto'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { Limiter, limiterEnv } from '@ringset/core/limits'
-import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
 import type { Notification } from '@ringset/core/protocol/push/notification-kinds.ts'
 import type { Subscription } from '@ringset/core/protocol/records/device-records.ts'
 import { PublicHttpClient } from '@ringset/net/http-client.ts'
 import { sinksOf } from '@ringset/server/config/schema/events-schema.ts'
 import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
 import type { Caller } from '@ringset/server/services/foundation/callers/callers.ts'
-import type { EntryContext } from '@ringset/server/services/foundation/routes/service.ts'
+import type { Records } from '@ringset/server/services/foundation/records/records.ts'
+import { parse } from '@ringset/server/services/foundation/routes/service-routes.ts'
 import { z } from 'zod'
 import { ApnsClient } from './apns-client.ts'
 import { FcmClient } from './fcm-client.ts'
@@ -37,10 +37,10 @@ const address = z
   .string()
   .max(addressLength)
   .regex(/^[!#-[\]-~]+$/)
-const showsText = z.boolean().default(true).describe('Whether notifications contain the message.')
+const showsText = z.boolean().default(true)
 const newSubscription = z.union([
   z.object({
-    endpoint: address.describe('Of Web Push or UnifiedPush: a public HTTPS address.'),
+    endpoint: address,
     keys: z.object({
       p256dh: base64url(65).refine(isPublicKey, 'must be a point of P-256'),
       auth: base64url(16)
@@ -49,26 +49,6 @@ const newSubscription = z.union([
   }),
   z.object({ service: z.enum(['apns', 'fcm']), token: address, showsText })
 ])
-const ofDevice = z.object({
-  deviceId: z
-    .string()
-    .min(1)
-    .refine(
-      id => id.isWellFormed() && Buffer.byteLength(id) <= hardLimits.deviceIdBytes,
-      'is too long'
-    )
-})
-const described = z.object({
-  deviceId: z.string(),
-  service: z.enum(['web', 'apns', 'fcm']),
-  host: z.string().describe('Of the endpoint; empty for APNs and FCM.'),
-  showsText: z.boolean(),
-  expiresAtMs: z.number()
-})
-const tested = described.extend({
-  result: z.enum(['sent', 'ended', 'failed', 'skipped']),
-  detail: z.string()
-})
 
 function isPublicKey(text: string): boolean {
   try {
@@ -86,6 +66,9 @@ function describe({ deviceId, service, address, showsText, expiresAtMs }: Subscr
 export interface PushOptions
   extends Pick<SenderOptions, 'reread' | 'isProduction' | 'nameOf' | 'clock' | 'log' | 'metrics'> {
   readonly config: Pick<ClusterConfig, 'push' | 'cluster' | 'outbound' | 'events'>
+  readonly records: Records
+  /** Resolves with a test for whether a sign-in of this user is still valid. */
+  validSignIns(uid: string): Promise<(signInId: number) => boolean>
 }
 
 /**
@@ -94,7 +77,6 @@ export interface PushOptions
  */
 export class PushService {
   readonly #options: PushOptions
-  readonly #callers: EntryContext['callers']
   readonly #http: PublicHttpClient
   readonly #subscriptions: Subscriptions
   readonly #client: WebPushClient
@@ -102,13 +84,12 @@ export class PushService {
   readonly #sender: PushSender
   readonly #tests: Limiter
 
-  constructor(options: PushOptions, { records, callers }: EntryContext) {
-    const { config, clock } = options
+  constructor(options: PushOptions) {
+    const { config, clock, records } = options
     const http = new PublicHttpClient(config.outbound)
     const subscriptions = new Subscriptions(records, () => options.clock.wallMs())
     const client = new WebPushClient({ config, records, http, clock })
     this.#options = options
-    this.#callers = callers
     this.#http = http
     this.#subscriptions = subscriptions
     this.#client = client
@@ -127,85 +108,32 @@ export class PushService {
     return this.#sender.backlog
   }
 
-  /** Adds the routes to an entry point. */
-  serve({ routes, signIns }: EntryContext): void {
-    const subscriptions = this.#subscriptions
-    const access = 'guest'
-    const ofOne = { path: '/push/subscriptions/:deviceId', access, params: ofDevice } as const
-    signIns.onEnd(({ uid, signInId }) =>
-      subscriptions.remove(uid, one => one.signInId === signInId)
-    )
-    routes.app.addHook('onClose', async () => {
-      this.#sender.close()
-      this.#http.close()
-    })
-    routes.add(
-      {
-        method: 'GET',
-        path: '/push/key',
-        access,
-        answer: z.object({ key: z.string() }),
-        summary: 'The public VAPID key, with which a browser subscribes'
-      },
-      async () => {
-        this.#checkEnabled()
-        return { key: (await this.#client.keys()).publicKey }
-      }
-    )
-    routes.add(
-      {
-        method: 'GET',
-        path: '/push/subscriptions',
-        access,
-        answer: z.array(described),
-        summary: 'The push subscriptions of the user'
-      },
-      async ({ caller }) => (await this.#inForce(caller.uid)).map(describe)
-    )
-    routes.add(
-      {
-        ...ofOne,
-        method: 'PUT',
-        summary: 'Subscribes a device',
-        body: newSubscription,
-        answer: described
-      },
-      async ({ caller, params, body }) =>
-        describe(await this.#subscribe(caller, params.deviceId, body))
-    )
-    routes.add(
-      {
-        ...ofOne,
-        method: 'DELETE',
-        summary: 'Ends the subscription of a device',
-        answer: z.object({})
-      },
-      async ({ caller, params }) => {
-        await subscriptions.remove(caller.uid, one => one.deviceId === params.deviceId)
-        return {}
-      }
-    )
-    routes.add(
-      {
-        method: 'POST',
-        path: '/push/test',
-        access,
-        answer: z.array(tested),
-        summary: 'Sends a test notification to the devices of the user'
-      },
-      ({ caller }) => this.#test(caller.uid)
-    )
+  close(): void {
+    this.#sender.close()
+    this.#http.close()
+  }
+
+  /** The public VAPID key. Rejects with PUSH_DISABLED. */
+  async key(): Promise<string> {
+    this.#checkEnabled()
+    return (await this.#client.keys()).publicKey
+  }
+
+  async devices(uid: string) {
+    return (await this.#inForce(uid)).map(describe)
+  }
+
+  unsubscribe(uid: string, matches: (subscription: Subscription) => boolean): Promise<void> {
+    return this.#subscriptions.remove(uid, matches)
   }
 
   #checkEnabled(): void {
     if (!this.#options.config.push.enabled) throw new RingsetError('PUSH_DISABLED')
   }
 
-  async #subscribe(
-    { uid, signInId }: Caller,
-    deviceId: string,
-    body: z.output<typeof newSubscription>
-  ): Promise<Subscription> {
+  /** Rejects with BAD_REQUEST, ADDRESS_FORBIDDEN and PUSH_DISABLED. */
+  async subscribe({ uid, signInId }: Caller, deviceId: string, target: object) {
+    const body = parse(newSubscription, target, 'subscription')
     const { config, clock } = this.#options
     this.#checkEnabled()
     const expiresAtMs = Math.ceil(clock.wallMs() + subscriptionMs)
@@ -223,18 +151,17 @@ export class PushService {
       subscription = { ...common, service: body.service, address: body.token }
     } else throw new RingsetError('PUSH_DISABLED', `\`push.${body.service}\` is not configured`)
     await this.#subscriptions.add(uid, subscription)
-    return subscription
+    return describe(subscription)
   }
 
   async #inForce(uid: string): Promise<Subscription[]> {
     const all = await this.#subscriptions.of(uid)
-    const ended = await Promise.all(
-      all.map(({ signInId }) => this.#callers.hasEnded({ uid, signInId }))
-    )
-    return all.filter((_, i) => !ended[i])
+    const isValid = await this.#options.validSignIns(uid)
+    return all.filter(({ signInId }) => isValid(signInId))
   }
 
-  async #test(uid: string): Promise<z.input<typeof tested>[]> {
+  /** Sends a notification to each device of a user, bypassing the queue. */
+  async test(uid: string) {
     this.#checkEnabled()
     if (!this.#options.isProduction()) throw new RingsetError('NOT_IN_PRODUCTION')
     this.#tests.of(uid).take()

@@ -84,11 +84,14 @@ const placeFields = {
   session: rules.optional(rules.session)
 }
 const reactionFields = rules.fields({ ...placeFields, uid: rules.uid, msgid: later, emoji: later })
+const targetFields = rules.fields({ ...placeFields, msgid: later })
 const amendFields = {
   react: reactionFields,
   unreact: reactionFields,
   edit: rules.fields({ ...placeFields, msgid: later, body: later }),
-  recall: rules.fields({ ...placeFields, msgid: later })
+  recall: targetFields,
+  pin: targetFields,
+  unpin: targetFields
 }
 const appendFields = rules.fields({
   ...placeFields,

@@ -645,7 +645,7 @@ export class Node implements RunningNode {
     await this.#entryPoints.close()
     await this.#parts.requestLog.flush()
     this.#exports?.close()
-    this.#administration?.audit.close()
+    this.#administration?.close()
     await this.#roles?.close()
     this.#parts.certificate?.close()
     this.#parts.secrets.close()

@@ -504,6 +504,29 @@ describe('administration', () => {
     }
   })
 
+  it('changes pins, timers and privacy settings with the permissions of a user', async () => {
+    const at = { uid: 'pat', group: 'pinboard' }
+    await call('create-group', { group: at.group, owner: 'pat', members: ['pia'] })
+    const content = { text: 'x', mentions: ['pat'] }
+    const { msgid } = await call('send-message', { from: 'pia', group: at.group, content })
+    await expect
+      .poll(() => call('list-mentions', { uid: 'pat' }))
+      .toMatchObject({ messages: [{ msgid }] })
+    for (const pinned of [true, false]) {
+      await call('pin-message', { ...at, msgid, pinned })
+      await expect.poll(() => call('list-pins', at)).toEqual({ msgids: pinned ? [msgid] : [] })
+    }
+    const policy = { maxAgeMs: 60_000, maxCount: 0 }
+    expect(await codeOf('update-retention', { ...at, uid: 'pia', policy }, admin)).toBe('NOT_ADMIN')
+    await call('update-retention', { ...at, policy })
+    expect(await call('update-retention', at)).toMatchObject({ policy })
+    await call('update-privacy', { uid: 'pat', firstMessage: 'request' })
+    const privacy = await call('update-privacy', { uid: 'pat', notify: 'mentions' })
+    expect(privacy).toMatchObject({ firstMessage: 'request', notify: 'mentions', blocked: [] })
+    await call('ban-user', { uid: 'pat', exact: true })
+    expect(await codeOf('list-webhooks', at, admin)).toBe('BANNED')
+  })
+
   it('adds, lists and removes reactions', async () => {
     const { msgid, session } = await call('send-message', { from: 'rita', to: 'rob', text: 'x' })
     const reaction = { uid: 'rob', session, msgid, emoji: '👍' }

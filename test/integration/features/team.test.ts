@@ -2,6 +2,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type ApiCalls, pagesOf } from '@ringset/net/rpc/api-calls.ts'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { operationsOf } from '../../fuzz/openapi-requests.ts'
 import { CommandLine } from '../../support/command-line.ts'
 import { get, post } from '../../support/entry-harness.ts'
 import { teamPassword as password, startTeamCluster } from '../../support/team.ts'
@@ -301,12 +302,18 @@ describe('a tenant that is removed', () => {
 })
 
 describe('the methods at the entry point', () => {
+  const read = async (path: string) =>
+    (await get(`${url}/v1/${path}`, { authorization: `Bearer ${root}` })).body
+
   it('refuse the fields that only the server API accepts', async () => {
     for (const [path, request] of [
       ['admin/invite-account', { uid: 'eve', role: 'administrator' }],
       ['admin/invite', { user: 'eve', role: 'administrator' }],
       ['admin/invite-account', { uid: 'eve', ttl_seconds: 5 }],
       ['admin/create-team-link', { limit: 1, prefix: 'acme-' }],
+      ['list-saved', { uid: 'viewer' }],
+      ['profile', { uid: 'viewer', name: 'Eve' }],
+      ['create-webhook', { group: 'all', name: 'a', entryUrl: 'https://evil.invalid' }],
       ['list-scheduled', { uid: 'viewer' }]
     ] as const) {
       expect((await call(path, request, root)).code, path).toBe('BAD_REQUEST')
@@ -314,8 +321,6 @@ describe('the methods at the entry point', () => {
   })
 
   it('keep the paths and answers of version 3.0', async () => {
-    const read = async (path: string) =>
-      (await get(`${url}/v1/${path}`, { authorization: `Bearer ${root}` })).body
     const item = { id: 'a', session: 'group/all', atMs: Date.now() + 3_600_000 }
     await call('scheduled/messages', { ...item, text: 'one' }, root)
     await call('schedule-message', { ...item, text: 'a retry' }, root)
@@ -332,5 +337,43 @@ describe('the methods at the entry point', () => {
     expect([listed.includes(id), listed.includes(foreign.id)]).toEqual([true, false])
     expect(await call('admin/team-links/revoke', { id }, root)).toEqual({})
     expect(await call('admin/guests/list', {}, root)).toMatchObject({ guests: [] })
+  })
+
+  it('keep those of saved messages, profiles and push', async () => {
+    const save = (msgid: number, isSaved: boolean) =>
+      call('saved', { session: 'group/all', msgid, isSaved }, root)
+    for (const msgid of [5, 9, 7, 5]) await save(msgid, true)
+    await save(9, false)
+    expect(await read('saved')).toMatchObject([{ msgid: 7 }, { msgid: 5 }])
+    expect((await api.listSaved({ uid: 'viewer' })).messages).toEqual([])
+
+    const { uid, handle } = await read('profile')
+    expect(await call('find-handle', { handle }, root)).toMatchObject({ uid })
+    expect((await call('find-handle', { handle: 'nobody' }, root)).code).toBe('USER_UNKNOWN')
+    expect(await call('profiles', { uids: [] }, root)).toEqual({ profiles: [], unavailable: [] })
+
+    const send = async (method: string, path: string, body?: object) => {
+      const headers = {
+        authorization: `Bearer ${root}`,
+        ...(body && { 'content-type': 'application/json' })
+      }
+      return (
+        await fetch(`${url}/v1/${path}`, { method, headers, body: JSON.stringify(body) })
+      ).json()
+    }
+    const keys = { p256dh: (await read('push/key')).key, auth: 'A'.repeat(22) }
+    const target = { endpoint: 'https://push.invalid/a', keys, expirationTime: null }
+    await send('PUT', 'push/subscriptions/http%3Aa', target)
+    expect(await read('push/subscriptions')).toMatchObject([{ deviceId: 'http:a' }])
+    await send('DELETE', 'push/subscriptions/http%3Aa')
+    expect(await send('POST', 'push/test')).toEqual([])
+    const hours = { from: '22:00', to: '07:00', timeZone: 'UTC', days: ['sat'] }
+    await send('PUT', 'quiet-hours', { hours })
+    expect(await read('quiet-hours')).toEqual({ hours })
+  })
+
+  it('describe their aliases to the fuzzer', async () => {
+    const routes = operationsOf(await read('openapi.json')).map(one => `${one.method} ${one.path}`)
+    expect(routes).toEqual(expect.arrayContaining(['GET /v1/saved', 'POST /v1/admin/invite']))
   })
 })

@@ -131,28 +131,17 @@ const values: Readonly<Record<string, Values>> = {
   'TOKEN.token': ({ world, caller }) => [caller.uid && world.token(caller.uid)],
 
   'POST /v1/login.room': always(undefined),
-  'POST /v1/find-handle.handle': always('vera', 'vera@acme', 'acme-vera'),
-  'POST /v1/find-people.text': always('vera', 'finn', 'helper'),
-  'POST /v1/find-people.limit': always(undefined),
-  'POST /v1/find-groups.text': optional(always(commonWord)),
-  'POST /v1/profile.handle': always(undefined),
-  'POST /v1/profile.name': text,
+  'FindGroups.text': optional(always(commonWord)),
+  'POST /v1/update-profile.name': text,
   'POST /v1/files.name': text,
   'POST /v1/files/{id}/copies.to': ({ caller }) => [ownSession(caller)],
   'POST /v1/second-factor/remove.id': always('totp'),
   'POST /v1/link-preview.url': always('http://127.0.0.1:1/'),
-  'POST /v1/add-preview.link': always('https://example.org/'),
+  'AddPreview.link': always('https://example.org/'),
   'DELETE /v1/devices/{id}.id': ({ world }) => [world.ids.signIn],
   'POST /v1/admin/invite-account.uid': always(victim),
   'POST /v1/admin/invite-guest.uid': always(victim),
   'POST /v1/admin/revoke-team-link.id': ({ world }) => [world.ids.teamLink],
-  'POST /v1/webhooks/remove.id': ({ place }) => [place.webhookId],
-  'PUT /v1/push/subscriptions/{deviceId}.endpoint': ({ world, caller }) => [
-    world.push.subscription(caller.uid).endpoint
-  ],
-  'PUT /v1/push/subscriptions/{deviceId}.keys': ({ world, caller }) => [
-    world.push.subscription(caller.uid).keys
-  ],
   ...Object.fromEntries(
     ['answer', 'decline', 'leave', 'sync', 'media'].map((route): [string, Values] => [
       `POST /v1/calls/${route}.id`,
@@ -203,7 +192,7 @@ const plainFields = new Set(
   number hasEncoder hasFailed pieces received action generation feed sdp showsText type
   disposition expires reader deviceClass poller passive typing clientId knownChecksum
   deferred localTime timeZone ringSeconds maxDurationSeconds days until format allowPartial
-  digest`.split(/\s+/)
+  digest pinned policy groupAdds notify`.split(/\s+/)
 )
 
 /** The holder of such a secret is no outsider, so the requests have a wrong one or none. */
@@ -231,8 +220,12 @@ function plainValue(shape: Shape): unknown {
 const fieldsOf = ({ shape }: Operation): [string, Shape][] =>
   shape.type === 'object' ? Object.entries(shape.fields) : []
 
+/** `POST /v1/find-profiles` serves `FindProfiles`, and shares its values. */
+const methodOf = (name: string): string =>
+  name.replaceAll(/(?:^POST \/v1\/|-)(\w)/g, (_, letter) => letter.toUpperCase())
+
 const valuesOf = ({ name }: Operation, field: string): Values | undefined =>
-  values[`${name}.${field}`] ?? values[field]
+  values[`${name}.${field}`] ?? values[`${methodOf(name)}.${field}`] ?? values[field]
 
 /** The fields for which this file has no rule, as `operation.field`. */
 export function unknownFields(operation: Operation): string[] {
@@ -267,7 +260,7 @@ export function requestsOf(operation: Operation, scene: Scene): Record<string, u
     plain[field] = first ?? (isOmitted ? undefined : (others.shift() ?? plainValue(fieldShape)))
     variations.push(...others.map((value): [string, unknown] => [field, value]))
   }
-  const isMethod = operation.family === 'api' || /schedule/.test(operation.name)
+  const isMethod = operation.family === 'api' || /schedule|find-profiles/.test(operation.name)
   const without = (request: Record<string, unknown>, kept?: string) => {
     for (const all of isMethod ? alternatives : []) {
       const chosen = all.includes(kept ?? '') ? kept : all.find(one => request[one] !== undefined)

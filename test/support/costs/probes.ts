@@ -184,7 +184,7 @@ export class Attack {
           const json = encoder(input, jsonBytes)
           probes.push(probeOf('entry', operation, input.name, () => send(json())))
         }
-        for (const [name, body] of template === '/v1/profiles' ? rawBodies(32 * 1024) : []) {
+        for (const [name, body] of template === '/v1/get-profiles' ? rawBodies(32 * 1024) : []) {
           probes.push(probeOf('entry', operation, name, () => send(body)))
         }
       }

@@ -50,22 +50,22 @@ export class Bots {
 
   /** The commands of the bots in a conversation. */
   commands(session: string): Promise<SlashCommand[]> {
-    return this.#post('commands', { session })
+    return this.#list('commands', { session })
   }
 
   /** Rejects with FORBIDDEN unless the user is an admin of the group, like the next two. */
   webhooks(group: string): Promise<IncomingWebhook[]> {
-    return this.#post('webhooks/list', { group })
+    return this.#list('webhooks', { group })
   }
 
   /** `url` is a secret that cannot be read again. @param name is shown as the sender. */
   createWebhook(group: string, name: string): Promise<{ id: string; url: string }> {
-    return this.#post('webhooks/create', { group, name }, false)
+    return this.#post('create-webhook', { group, name }, false)
   }
 
   /** Its messages stay. */
   removeWebhook(group: string, id: string): Promise<unknown> {
-    return this.#post('webhooks/remove', { group, id })
+    return this.#post('remove-webhook', { group, id })
   }
 
   /**
@@ -90,7 +90,7 @@ export class Bots {
       if (waiting) return
       const signals: Signal[] = []
       waiting = signals
-      const found = await this.#post<StreamedMessage[]>('streams', { session }).catch(() => {})
+      const found = await this.#list<StreamedMessage>('streams', { session }).catch(() => {})
       if (found) streams = new Map(found.map(message => [message.id, message]))
       waiting = undefined
       apply(signals, !!found)
@@ -109,6 +109,10 @@ export class Bots {
       clearTimeout(timer)
       for (const stop of stops) stop()
     }
+  }
+
+  async #list<T>(items: 'commands' | 'streams' | 'webhooks', body: object): Promise<T[]> {
+    return (await this.#post<Record<typeof items, T[]>>(`list-${items}`, body))[items]
   }
 
   #post<T>(path: string, body: object, idempotent = true): Promise<T> {

@@ -22,8 +22,8 @@ export class Personal {
   }
 
   /** The last one saved first. */
-  saved(options?: CallOptions): Promise<SavedMessage[]> {
-    return this.#client.request('GET', 'saved', options)
+  async saved(options?: CallOptions): Promise<SavedMessage[]> {
+    return (await this.#post<{ messages: SavedMessage[] }>('list-saved', {}, options)).messages
   }
 
   /** Saves a message, or removes it from the list. Rejects with BAD_REQUEST above 500. */
@@ -32,17 +32,20 @@ export class Personal {
     isSaved = true,
     options?: CallOptions
   ): Promise<void> {
-    await this.#client.request('POST', 'saved', { ...options, body: { session, msgid, isSaved } })
+    await this.#post('save-message', { session, msgid, isSaved }, options)
   }
 
   /** The cluster sends no push notifications in them. For the event `notify`, use `isQuiet`. */
   async quietHours(options?: CallOptions): Promise<QuietHours | undefined> {
-    return (await this.#client.request<{ hours?: QuietHours }>('GET', 'quiet-hours', options)).hours
+    const { hours } = await this.#post<{ hours?: QuietHours }>('get-quiet-hours', {}, options)
+    if (hours === undefined) return undefined
+    const { days, ...daily } = hours
+    return days?.length ? hours : daily
   }
 
   /** @param hours undefined removes them. */
   async setQuietHours(hours: QuietHours | undefined, options?: CallOptions): Promise<void> {
-    await this.#client.request('PUT', 'quiet-hours', { ...options, body: { hours } })
+    await this.#post('set-quiet-hours', { hours }, options)
   }
 
   /**
@@ -66,5 +69,9 @@ export class Personal {
     const request = { ...options, body: { url } }
     return (await this.#client.request<{ preview?: LinkPreview }>('POST', 'link-preview', request))
       .preview
+  }
+
+  #post<T>(path: string, body: object, options: CallOptions | undefined): Promise<T> {
+    return this.#client.request('POST', path, { ...options, body, idempotent: true })
   }
 }

@@ -156,8 +156,8 @@ export class Preferences {
   }
 }
 
-/** A flag that was never stored is false. */
-function hasValues<T extends object>(stored: T | undefined, patch: object): boolean {
+/** Whether a patch has been applied. A flag that was never stored is false. */
+export function hasValues<T extends object>(stored: T | undefined, patch: object): boolean {
   return Object.entries(patch).every(
     ([name, value]) => value === undefined || (stored?.[name as keyof T] ?? false) === value
   )

@@ -23,7 +23,7 @@ interface Picture {
 
 interface People {
   readonly profiles: Profile[]
-  readonly next?: string
+  readonly nextPageToken?: string
   readonly isPartial?: boolean
   readonly hasMore?: boolean
 }
@@ -76,7 +76,10 @@ export class Directory {
   async update(change: ProfileChange, options?: CallOptions): Promise<OwnProfile> {
     const bytes = change.picture && Array.from(change.picture, byte => String.fromCharCode(byte))
     const body = { ...change, picture: bytes && btoa(bytes.join('')) }
-    return this.#learn(await this.#post('profile', body, options))
+    // The read comes first, so that its failure cannot hide a change that was stored.
+    const own = await this.own(options)
+    const { profile } = await this.#post<{ profile: Profile }>('update-profile', body, options)
+    return this.#learn({ ...own, ...profile })
   }
 
   /**
@@ -91,7 +94,11 @@ export class Directory {
     { limit, ...options }: CallOptions & { readonly limit?: number | undefined } = {}
   ): Promise<Profile[] & { isPartial?: true; hasMore?: true }> {
     const body = { text, limit }
-    const { profiles, isPartial, hasMore } = await this.#post<People>('find-people', body, options)
+    const { profiles, isPartial, hasMore } = await this.#post<People>(
+      'find-profiles',
+      body,
+      options
+    )
     return Object.assign(
       profiles.map(profile => this.#learn(profile)),
       isPartial && { isPartial },
@@ -107,20 +114,22 @@ export class Directory {
     const { after, ...call } = options
     const {
       profiles,
-      next,
+      nextPageToken: next,
       isPartial = false
-    } = await this.#post<People>('list-people', { after }, call)
+    } = await this.#post<People>('find-profiles', { pageToken: after }, call)
     return { profiles: profiles.map(profile => this.#learn(profile)), next, isPartial }
   }
 
   /** The user with this handle, also if `search` would not find it. Rejects with USER_UNKNOWN. */
   async resolve(handle: string, options?: CallOptions): Promise<Profile> {
-    return this.#learn(await this.#post('find-handle', { handle }, options))
+    const [found] = (await this.#post<People>('find-profiles', { handle }, options)).profiles
+    if (found) return this.#learn(found)
+    throw new RingsetError('USER_UNKNOWN', `no user has the handle @${handle.replace(/^@/, '')}`)
   }
 
   /** The present picture of a user, if there is one. Keep it while `pictureId` is the same. */
   async picture(uid: string, options?: CallOptions): Promise<Blob | undefined> {
-    const found = await this.#post<Partial<Picture>>('profile-picture', { uid }, options)
+    const found = await this.#post<Partial<Picture>>('get-profile-picture', { uid }, options)
     if (found.data === undefined) return undefined
     const bytes = Uint8Array.from(atob(found.data), character => character.charCodeAt(0))
     return new Blob([bytes], { type: found.type ?? '' })
@@ -135,7 +144,7 @@ export class Directory {
       const uids: string[] = []
       const answer = new Promise(resolve => setTimeout(resolve)).then(() => {
         if (this.#batch?.uids === uids) this.#batch = undefined
-        return this.#post<Awaited<Batch['answer']>>('profiles', { uids })
+        return this.#post<Awaited<Batch['answer']>>('get-profiles', { uids })
       })
       this.#batch = { uids, answer }
     }

@@ -162,7 +162,7 @@ export class Team {
     groups: readonly string[],
     options?: CallOptions
   ): Promise<{ groups: string[]; isPartial: boolean }> {
-    return this.#client.request('POST', 'groups-with-guests', {
+    return this.#client.request('POST', 'find-groups-with-guests', {
       ...options,
       body: { groups },
       idempotent: true

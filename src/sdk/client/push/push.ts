@@ -29,7 +29,7 @@ export class Push {
 
   /** The `applicationServerKey` for `pushManager.subscribe` or UnifiedPush, in Base64url. */
   async key(options?: CallOptions): Promise<string> {
-    return (await this.#client.request<{ key: string }>('GET', 'push/key', options)).key
+    return (await this.#post<{ key: string }>('get-push-key', {}, options)).key
   }
 
   /**
@@ -38,27 +38,42 @@ export class Push {
    */
   async subscribe(target: PushTarget, options: SubscribeOptions = {}): Promise<PushDevice> {
     const { showsText, ...call } = options
-    const body = { ...target, showsText }
-    return await this.#client.request('PUT', pathOf(this.#client.deviceId), { ...call, body })
+    // A browser's subscription has more fields, which the method would refuse.
+    const { endpoint, keys, service, token }: Record<string, unknown> = target
+    const body = {
+      ...deviceField(this.#client.deviceId),
+      endpoint,
+      keys,
+      service,
+      token,
+      showsText
+    }
+    return await this.#post('subscribe-push', body, call)
   }
 
   /** Ends the subscription of a device of the user, by default of this one. */
   async unsubscribe(deviceId = this.#client.deviceId, options?: CallOptions): Promise<void> {
-    await this.#client.request('DELETE', pathOf(deviceId), options)
+    await this.#post('unsubscribe-push', deviceField(deviceId), options)
   }
 
-  devices(options?: CallOptions): Promise<PushDevice[]> {
-    return this.#client.request('GET', 'push/subscriptions', options)
+  async devices(options?: CallOptions): Promise<PushDevice[]> {
+    return (await this.#post<{ devices: PushDevice[] }>('list-push-devices', {}, options)).devices
   }
 
   /** Sends a notification to all devices of the user, also to those that are online. */
-  test(options?: CallOptions): Promise<PushTestResult[]> {
-    return this.#client.request('POST', 'push/test', { timeoutMs: testTimeoutMs, ...options })
+  async test(options?: CallOptions): Promise<PushTestResult[]> {
+    const request = { timeoutMs: testTimeoutMs, ...options, body: {} }
+    return (await this.#client.request<{ devices: PushTestResult[] }>('POST', 'test-push', request))
+      .devices
+  }
+
+  #post<T>(path: string, body: object, options: CallOptions | undefined): Promise<T> {
+    return this.#client.request('POST', path, { ...options, body, idempotent: true })
   }
 }
 
-function pathOf(deviceId: string): string {
-  if (deviceId !== '') return `push/subscriptions/${encodeURIComponent(deviceId)}`
+function deviceField(deviceId: string): { deviceId: string } {
+  if (deviceId !== '') return { deviceId }
   throw new RingsetError('INVALID_ARGUMENT', 'a client knows its device only after `connect`')
 }
 

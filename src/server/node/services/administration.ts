@@ -31,6 +31,11 @@ export class Administration {
     this.audit = new AuditLog(routes.records, parts.log)
   }
 
+  close(): void {
+    this.#dispatcher?.close()
+    this.audit.close()
+  }
+
   async context(): Promise<ServiceContext> {
     const { openContext } = await import('./open-context.ts')
     this.#context ??= openContext(this.#parts, this.#routes, () => this.#roles.hookService())

@@ -9,7 +9,6 @@ import type { ExamineField } from '#services/foundation/routes/examine-field.ts'
 import type { EntryService } from '#services/foundation/routes/service.ts'
 import { hasLinkSource } from '#services/foundation/users/link-sources.ts'
 import { currentUid } from '#services/foundation/users/retired-uids.ts'
-import { savedMessageService } from '#services/saved/saved-messages.ts'
 import { defaultGroups } from '#services/team/default-groups.ts'
 import type { ChangeSettings } from '#services/team/new-team.ts'
 import { applyGuestRole } from '#services/team/provider-guests.ts'
@@ -46,7 +45,6 @@ export function entryServices(
       tokenKeys: parts.secrets.tokenKeys
     }),
     teamService({ ...context, changeSettings }),
-    savedMessageService(clock.wallMs),
     fileService(
       openFiles(parts, routes),
       examine,

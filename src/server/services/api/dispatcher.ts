@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { type DescMethod, getOption } from '@bufbuild/protobuf'
 import { MethodOptions_IdempotencyLevel } from '@bufbuild/protobuf/wkt'
-import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
+import { assert, RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
 import type { Log, Metrics } from '@ringset/core/base/ports.ts'
 import type { RecordRequest } from '@ringset/core/protocol/handlers/request-record.ts'
 import { probePrefix } from '@ringset/core/protocol/records/directory-records.ts'
@@ -192,8 +192,8 @@ export class Dispatcher {
     }
     const caller = this.#userCallers.of(uid, signInId)
     const { users } = this.#options.methods.get(method)
-    requirePermission(caller, method, users)
-    const own = users?.ownField ? { [users.ownField]: uid } : {}
+    assert(users !== undefined, `${name} can act as a user`)
+    const own = users.ownField ? { [users.ownField]: uid } : {}
     return await this.#answer(caller, method, () => read(own), idempotencyKey)
   }
 

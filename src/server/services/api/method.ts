@@ -111,6 +111,7 @@ export type Principal = 'user' | 'bot'
 
 /** Opens a method to callers who act as a user (`Call.actor`). */
 export interface UserRule {
+  /** Who may call it at an API server. For entry points, `serveMethods` decides. */
   readonly principals: readonly Principal[]
   /** The field of the request that names the acting user; empty if it has none. */
   readonly ownField: 'from' | 'uid' | 'owner' | ''

@@ -48,7 +48,10 @@ const rules: {
   revokeGroupInvitation: [user, ''],
   dissolveGroup: [user, ''],
 
-  // Users have routes of the entry point for profiles and uploads.
+  // Users access profiles and upload files only at an entry point.
+  findProfiles: [[], 'uid'],
+  updateProfile: [[], 'uid'],
+  getProfilePicture: [[], ''],
   getProfiles: [bot, ''],
   createUpload: [bot, 'from']
 }

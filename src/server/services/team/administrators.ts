@@ -15,12 +15,12 @@ export function administratorMethods(context: ServiceContext): ServedMethods {
     ...request,
     uid: uidInTenant(context, caller, request.uid)
   })
-  const inviting: Pick<ServedMethod, 'complete' | 'viaAlias'> = {
+  const inviting: Pick<ServedMethod, 'complete' | 'formerNames'> = {
     complete: (request, caller) => ({
       ...complete(request, caller),
       email: mailAddressOf(config, `${request.uid}`)
     }),
-    viaAlias: (call, { user, ...request }) => call({ ...request, uid: user })
+    formerNames: { uid: 'user' }
   }
   const access = ['uid', 'groups', 'untilMs']
   const ofGuests: ServedMethods = {
@@ -31,8 +31,8 @@ export function administratorMethods(context: ServiceContext): ServedMethods {
     listGuests: {
       fields: ['pageToken'],
       alias: 'POST /admin/guests/list',
-      viaAlias: (call, { after }) =>
-        call({ pageToken: after }).then(page => ({ ...page, next: page.nextPageToken }))
+      formerNames: { pageToken: 'after' },
+      viaAlias: (call, body) => call(body).then(page => ({ ...page, next: page.nextPageToken }))
     }
   }
   if (config.entry.signIn === 'oidc') return ofGuests

@@ -1,19 +1,20 @@
-import { RingsetError } from '@ringset/core/base/errors.ts'
 import { Limiter, limiterEnv } from '@ringset/core/limits'
-import { guestLimits } from '@ringset/core/protocol/guests/guest-kinds.ts'
-import { isUid } from '@ringset/core/protocol/session.ts'
 import { z } from 'zod'
 import { checkPassword } from '../foundation/accounts/passwords.ts'
 import { consoleIsOff } from '../foundation/callers/callers.ts'
 import type { ServiceContext } from '../foundation/context/context.ts'
-import { serveMethods } from '../foundation/routes/method-routes.ts'
+import {
+  onlyField,
+  type ServedMethod,
+  type ServedMethods,
+  serveMethods
+} from '../foundation/routes/method-routes.ts'
 import { attemptKey } from '../foundation/routes/route-schemas.ts'
 import type { EntryContext, EntryService } from '../foundation/routes/service.ts'
 import { Deactivations } from '../foundation/users/deactivations.ts'
 import { Guests } from '../foundation/users/guests.ts'
 import { administratorMethods } from './administrators.ts'
 import { type ChangeSettings, namingOf, prepareNewTeam } from './new-team.ts'
-import { findOpenGroups } from './open-groups.ts'
 import { TeamLinks } from './team-links.ts'
 
 interface TeamOptions extends ServiceContext {
@@ -25,22 +26,19 @@ interface TeamOptions extends ServiceContext {
 const groupSearchesPerMinute = 120
 
 const text = z.string().max(256)
-const group = text.refine(isUid, { error: 'is not the name of a group' })
-const openGroup = z.object({
-  name: text,
-  title: text,
-  description: z.string(),
-  memberCount: z.int(),
-  isMember: z.boolean()
-})
+
+const guestMethods: ServedMethods = {
+  findGroupsWithGuests: { fields: ['groups'], alias: 'POST /groups-with-guests' },
+  saveMessage: { fields: ['session', 'msgid', 'isSaved'], alias: 'POST /saved' },
+  listSaved: { fields: [], alias: 'GET /saved', viaAlias: onlyField('messages') }
+}
 
 /** The routes and tasks of docs/reference/rules.md. */
 export function teamService(options: TeamOptions): EntryService {
   return context => {
     new Deactivations(options).handleTasks()
     new Guests(options).handleTasks()
-    addGuestMarks(context, options)
-    addGroupDirectory(context, options)
+    serveUserMethods(context, options)
     const { signIn } = options.config.entry
     if (signIn === 'oidc' || signIn === 'accounts')
       serveMethods(context, { access: 'administrator' }, administratorMethods(options))
@@ -50,27 +48,17 @@ export function teamService(options: TeamOptions): EntryService {
   }
 }
 
-function addGroupDirectory({ routes }: EntryContext, options: TeamOptions): void {
+function serveUserMethods(context: EntryContext, options: TeamOptions): void {
   const searches = new Limiter('groupSearches', limiterEnv(options), groupSearchesPerMinute)
-  routes.add(
-    {
-      method: 'POST',
-      path: '/find-groups',
-      access: 'user',
-      summary: 'Up to 50 open groups, by name. A page may be empty although it has `next`',
-      body: z.strictObject({ text: text.optional(), after: z.string().max(128).optional() }),
-      answer: z.object({
-        groups: z.array(openGroup),
-        isPartial: z.boolean(),
-        next: text.optional()
-      })
-    },
-    async ({ caller, body }) => {
-      if (!options.config.directory.search) throw new RingsetError('DIRECTORY_SEARCH_OFF')
-      searches.of(caller.uid).take()
-      return await findOpenGroups(options, caller.uid, body.text ?? '', body.after)
+  const findGroups: ServedMethod = {
+    fields: ['text', 'after'],
+    complete(request, { uid }) {
+      searches.of(uid).take()
+      return request
     }
-  )
+  }
+  serveMethods(context, { access: 'user' }, { findGroups })
+  serveMethods(context, { access: 'guest' }, guestMethods)
 }
 
 function addJoining({ routes }: EntryContext, options: TeamOptions): void {
@@ -143,24 +131,5 @@ function addNaming({ routes }: EntryContext, options: TeamOptions): void {
       if (values) await changeSettings(uid, ifNew ? 'Set up the team' : 'Rename the team', values)
       return { isChanged: values !== undefined }
     }
-  )
-}
-
-/** The route with which members learn which of their groups have guests. */
-function addGuestMarks({ routes }: EntryContext, options: TeamOptions): void {
-  const guests = new Guests(options)
-  routes.add(
-    {
-      method: 'POST',
-      path: '/groups-with-guests',
-      access: 'guest',
-      summary: 'Those of these groups of the user that have a guest',
-      body: z.strictObject({ groups: z.array(group).max(guestLimits.examinedGroups) }),
-      answer: z.object({
-        groups: z.array(text),
-        isPartial: z.boolean().describe('Groups of a set that is down may be missing.')
-      })
-    },
-    ({ caller, body }) => guests.groupsWithGuests(body.groups, caller.uid)
   )
 }

@@ -75,12 +75,12 @@ final class KnownPeople implements People {
 
   @override
   Future<List<Profile>> search(String text) async =>
-      _calls.entry('POST', 'find-people', _profilesIn, {'text': text});
+      _calls.entry('POST', 'find-profiles', _profilesIn, {'text': text});
 
   @override
   Future<Uint8List?> picture(String uid) async => _calls.entry(
     'POST',
-    'profile-picture',
+    'get-profile-picture',
     (json) => json['data'] == null ? null : base64Decode(json['data'] as String),
     {'uid': uid},
   );
@@ -92,7 +92,8 @@ final class KnownPeople implements People {
     String? status,
     Uint8List? picture,
   }) async {
-    final profile = await _calls.entry('POST', 'profile', Profile.fromJson, {
+    Profile read(Json json) => Profile.fromJson(json['profile'] as Json);
+    final profile = await _calls.entry('POST', 'update-profile', read, {
       'name': ?name,
       'handle': ?handle,
       'status': ?status,
@@ -129,7 +130,7 @@ final class KnownPeople implements People {
         final uids = _wanted.take(_usersPerRequest).toList();
         final (found, unavailable) = await _calls.entry(
           'POST',
-          'profiles',
+          'get-profiles',
           (json) => (_profilesIn(json), json['unavailable'] as List<Object?>),
           {'uids': uids},
         );

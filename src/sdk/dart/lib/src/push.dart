@@ -29,7 +29,7 @@ interface class Push {
   /// Subscribes with the [token] of an application. Without [showsText], notifications lack the
   /// message.
   Future<void> subscribe(PushService service, String token, {bool showsText = true}) =>
-      _send('PUT', {'service': service.name, 'token': token, 'showsText': showsText});
+      _send('subscribe-push', {'service': service.name, 'token': token, 'showsText': showsText});
 
   /// Subscribes with an [endpoint] of UnifiedPush, and its keys in Base64url (RFC 8291).
   Future<void> subscribeEndpoint(
@@ -37,14 +37,15 @@ interface class Push {
     required String p256dh,
     required String auth,
     bool showsText = true,
-  }) => _send('PUT', {
+  }) => _send('subscribe-push', {
     'endpoint': endpoint,
     'keys': {'p256dh': p256dh, 'auth': auth},
     'showsText': showsText,
   });
 
   /// The public VAPID key of the cluster, which UnifiedPush may ask for.
-  Future<String> key() async => _calls.entry('GET', 'push/key', (json) => json['key'] as String);
+  Future<String> key() async =>
+      _calls.entry('POST', 'get-push-key', (json) => json['key'] as String, {});
 
   /// Reads the message of a notification from the server, also while the client is paused.
   ///
@@ -72,10 +73,10 @@ interface class Push {
   }
 
   /// Ends the subscription.
-  Future<void> unsubscribe() => _send('DELETE', null);
+  Future<void> unsubscribe() => _send('unsubscribe-push', {});
 
-  Future<void> _send(String method, Json? body) async {
-    final deviceId = Uri.encodeComponent('http:${_replica.device.name}');
-    await _calls.entry(method, 'push/subscriptions/$deviceId', (_) {}, body);
+  Future<void> _send(String method, Json body) async {
+    final deviceId = 'http:${_replica.device.name}';
+    await _calls.entry('POST', method, (_) {}, {...body, 'deviceId': deviceId});
   }
 }

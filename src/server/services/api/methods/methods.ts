@@ -10,6 +10,7 @@ import { conversationMethods } from './conversation-methods.ts'
 import { groupMethods } from './group-methods.ts'
 import { guestMethods } from './guest-methods.ts'
 import { messageMethods } from './message-methods.ts'
+import { personalMethods } from './personal-methods.ts'
 import { profileMethods } from './profile-methods.ts'
 import { roomMethods } from './room-methods.ts'
 import { syncMethods } from './sync-methods.ts'
@@ -23,6 +24,7 @@ const coreMethods: Partial<Methods> = {
   ...conversationMethods,
   ...syncMethods,
   ...groupMethods,
+  ...personalMethods,
   ...profileMethods,
   ...roomMethods
 }
@@ -38,7 +40,7 @@ export class MethodTable {
   constructor(extensions: readonly ApiExtension[]) {
     this.#extensions = extensions
     for (const [name, method] of Object.entries(coreMethods)) {
-      this.#methods.set(name, { ...(method as AnyMethod), users: coreUserRule(name) })
+      this.#methods.set(name, { users: coreUserRule(name), ...(method as AnyMethod) })
     }
     for (const [name, method] of extensions.flatMap(({ methods }) => Object.entries(methods))) {
       assert(!this.#methods.has(name), `${name} has one implementation`)
@@ -75,6 +77,7 @@ export class MethodTable {
   /** Ends the background work of the features' methods. */
   close(): void {
     for (const [extension, state] of this.#states) extension.close?.(state)
+    this.#states.clear()
   }
 
   #stateOf(extension: ApiExtension, context: ServiceContext): unknown {

@@ -1,7 +1,8 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { checkUid } from '@ringset/core/protocol/session.ts'
+import { directoryLimits } from '../../foundation/directory/directory.ts'
 import { refuseRetired } from '../../foundation/users/retired-uids.ts'
-import { type Methods, oneOf } from '../method.ts'
+import { inRange, type Methods, oneOf } from '../method.ts'
 import { ignoreUnknownUser } from '../mistaken-uids.ts'
 import { pageCursorOf, pageTokenOf } from '../page-token.ts'
 
@@ -9,9 +10,27 @@ export const profileMethods = {
   getProfiles: {
     names: ({ uids }) => uids,
     async run({ uids }, { caller, directory }) {
+      if (caller.actsAs !== undefined && caller.bot === undefined) {
+        // `Directory` shows a guest only the users within the guest's scope.
+        inRange('the number of uids', uids.length, 1, directoryLimits.batchUsers)
+        const reads = await Promise.allSettled(
+          uids.map(uid => directory.profile(uid, caller.actsAs))
+        )
+        return {
+          profiles: reads.flatMap(read => (read.status === 'fulfilled' && read.value) || []),
+          unavailable: uids.filter((_, i) => reads[i]!.status === 'rejected')
+        }
+      }
       const own = uids.filter(uid => caller.owns(uid))
       const profiles = await Promise.all(own.map(uid => directory.fullProfile(uid)))
-      return { profiles: profiles.filter(profile => profile !== undefined) }
+      return { profiles: profiles.filter(profile => profile !== undefined), unavailable: [] }
+    }
+  },
+  getProfilePicture: {
+    names: ({ uid }) => [uid],
+    async run({ uid }, { caller, directory }) {
+      const picture = await directory.picture(uid, caller.actsAs)
+      return { type: picture?.type, data: picture?.bytes }
     }
   },
   updateProfile: {
@@ -25,7 +44,7 @@ export const profileMethods = {
   },
   findProfiles: {
     names: ({ uid }) => [uid],
-    async run({ uid, text, handle, pageToken }, call) {
+    async run({ uid, text, handle, pageToken, limit = directoryLimits.searchResults }, call) {
       const { caller, directory } = call
       if (uid !== '') checkUid(uid)
       if (text === undefined && handle === undefined) {
@@ -36,7 +55,8 @@ export const profileMethods = {
       const wanted = oneOf({ text, handle })
       if (wanted.length > 256) throw new RingsetError('BAD_REQUEST', 'the text is too long')
       if (text !== undefined) {
-        return await directory.search(directory.prefixOf(uid), text)
+        inRange('limit', limit, 1, directoryLimits.searchResultsMax)
+        return await directory.search(directory.prefixOf(uid), text, limit)
       }
       const found = await directory.resolve(wanted, uid || undefined).catch(ignoreUnknownUser)
       return { profiles: found && caller.owns(found.uid) ? [found] : [], isPartial: false }

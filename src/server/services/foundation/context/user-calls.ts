@@ -58,6 +58,10 @@ export class UserCalls {
     return this.#amend('unreact', options)
   }
 
+  setPinned(options: Own<RecallOptions>, isPinned: boolean): Promise<void> {
+    return this.#amend(isPinned ? 'pin' : 'unpin', options)
+  }
+
   /** Sends a signal, such as `typing`. It may be lost. */
   async signal(session: string, name: string): Promise<void> {
     const uid = this.#uid
@@ -150,7 +154,7 @@ export class UserCalls {
   }
 
   async #amend(
-    kind: 'edit' | 'recall' | 'react' | 'unreact',
+    kind: 'edit' | 'recall' | 'react' | 'unreact' | 'pin' | 'unpin',
     options: Own<RecallOptions>,
     fields?: ServiceFields
   ): Promise<void> {

@@ -1,21 +1,29 @@
 import { createHash } from 'node:crypto'
+import { isDeepStrictEqual } from 'node:util'
 import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
 import type { Clock, Log } from '@ringset/core/base/ports.ts'
 import { within } from '@ringset/core/base/wait.ts'
 import { Limiter } from '@ringset/core/limits'
-import { recordLimits } from '@ringset/core/protocol/packets/record-kinds.ts'
-import type { Feature, OwnProfile, ProfileChange } from '@ringset/core/protocol/records/profile.ts'
+import type { Feature, OwnProfile } from '@ringset/core/protocol/records/profile.ts'
 import { p2pSession } from '@ringset/core/protocol/session.ts'
 import { FailureLog } from '@ringset/net/failure-log.ts'
 import type { HttpClient } from '@ringset/net/http-client.ts'
+import type { ApiResponse } from '@ringset/net/rpc/api-calls.ts'
 import { z } from 'zod'
 import { refusesUnknownUsers } from '#config/schema/directory-schema.ts'
 import type { ClusterConfig } from '#config/schema/schema.ts'
 import type { Caller } from '../callers/callers.ts'
 import type { ExamineField } from '../routes/examine-field.ts'
+import {
+  type Json,
+  type ServedMethod,
+  type ServedMethods,
+  serveMethods
+} from '../routes/method-routes.ts'
 import type { EntryContext, EntryService } from '../routes/service.ts'
+import { parse } from '../routes/service-routes.ts'
 import type { SigningIn } from '../sign-in/sign-in-hooks.ts'
-import { type Directory, directoryLimits, type FullProfile } from './directory.ts'
+import type { Directory, FullProfile } from './directory.ts'
 import { checkedHandle, checkedName, checkedStatus, nameFrom } from './names.ts'
 import { checkedPicture, type Picture, pictureLimits } from './pictures.ts'
 
@@ -43,50 +51,34 @@ export interface DirectoryServiceOptions {
   welcome?(uid: string): Promise<void>
 }
 
-const text = (description: string) => z.string().max(1_024).meta({ description })
-const uid = z.string().max(256)
-const profile = z.object({
-  uid,
-  name: text('Not unique: show it together with the handle.'),
-  handle: text('Unique, without `@`. That of another tenant ends with `@TENANT`.'),
-  status: text('Empty without one.'),
-  pictureId: text('Changes with the picture; empty without one.'),
-  state: z.enum(['invited', 'deactivated']).optional(),
-  isBot: z.boolean().optional(),
-  isGuest: z.boolean().optional()
-})
-const isListed = z.boolean().meta({ description: 'Whether a search finds the user.' })
-const isPartial = z.boolean().meta({ description: 'People of a set that is down may be missing.' })
-const ownProfile = profile.extend({
-  isListed,
-  canSearch: z.boolean(),
-  mayInvite: z.boolean().optional(),
-  mayManageGuests: z.boolean().optional(),
-  teamName: text('Missing unless an administrator has set it.').optional(),
-  features: z.array(z.string()).meta({ description: 'The features that are on.' }).optional(),
-  refusesUnknownUsers: z.boolean(),
-  namePrefix: text("The names of the user's groups and rooms must begin with it.")
-})
-const profileChange = z.strictObject({
-  name: text('1 to 64 characters.').optional(),
-  handle: text('1 to 32 letters and digits, with `.`, `_` or `-` between them.').optional(),
-  status: text('At most 140 characters.').optional(),
-  isListed: isListed.optional(),
-  picture: z.base64().meta({ description: 'PNG, JPEG or WebP. Empty removes it.' }).optional()
-})
+const text = (description: string) => z.string().meta({ description })
+const ownProfile = z
+  .looseObject({
+    canSearch: z.boolean(),
+    mayInvite: z.boolean().optional(),
+    mayManageGuests: z.boolean().optional(),
+    teamName: text('Missing unless an administrator has set it.').optional(),
+    features: z.array(z.string()).meta({ description: 'The features that are on.' }).optional(),
+    refusesUnknownUsers: z.boolean(),
+    namePrefix: text("The names of the user's groups and rooms must begin with it.")
+  })
+  .describe('Also has the fields of a profile, as `POST /v1/update-profile` returns them.')
+const profileText = z.string().max(1_024).optional()
 
 /** The routes of docs/reference/rules.md, and the profile at a sign-in. */
 export function directoryService(options: DirectoryServiceOptions): EntryService {
   return context => {
     addOwnProfile(context, options)
-    addReads(context, options)
+    const limits = { bodyLimit: 32 * 1024 }
+    serveMethods(context, { access: 'guest', options: limits }, profileReads(context, options))
     const signIns = new SignInProfiles(context, options)
     context.signIns.onBegin(user => signIns.begin(user))
     context.routes.app.addHook('onClose', async () => options.http.close())
   }
 }
 
-function addOwnProfile({ routes, callers }: EntryContext, options: DirectoryServiceOptions): void {
+function addOwnProfile(context: EntryContext, options: DirectoryServiceOptions): void {
+  const { routes, callers } = context
   const { directory, config } = options
   const changes = new Limiter(
     'profileChanges',
@@ -109,148 +101,86 @@ function addOwnProfile({ routes, callers }: EntryContext, options: DirectoryServ
     refusesUnknownUsers: refusesUnknownUsers(config),
     namePrefix: config.cluster.isolateTenants ? directory.prefixOf(full.uid) : ''
   })
-  const route = { path: '/profile', access: 'guest', answer: ownProfile } as const
-  routes.add(
-    { ...route, method: 'GET', summary: 'The own profile. It is created if it is missing' },
-    async ({ caller }) => own(caller, await directory.ensure({ uid: caller.uid }))
-  )
   routes.add(
     {
-      ...route,
-      method: 'POST',
-      summary: 'Changes the given fields of the own profile',
-      body: profileChange,
-      options: { bodyLimit: 2 * pictureLimits.bytes }
+      method: 'GET',
+      path: '/profile',
+      access: 'guest',
+      summary: 'The own profile, created if it is missing, and what this sign-in may do',
+      answer: ownProfile
     },
-    async ({ caller, body }) => {
-      changes.of(caller.uid).take()
-      if (body.handle !== undefined && (await callers.isGuest(caller))) {
-        // HANDLE_TAKEN would show which handles exist.
-        const present = await directory.fullProfile(caller.uid)
-        if (checkedHandle(body.handle) !== present?.handle) {
-          throw new RingsetError('FORBIDDEN', 'a guest cannot change the handle')
-        }
-      }
-      const picture = body.picture === undefined ? undefined : Buffer.from(body.picture, 'base64')
-      const change = await examined(options, caller.uid, { ...body, picture })
-      return own(caller, await directory.update(caller.uid, change))
-    }
+    async ({ caller }) => ({ ...(await own(caller, await directory.ensure({ uid: caller.uid }))) })
   )
+  const updateProfile: ServedMethod = {
+    fields: ['name', 'handle', 'status', 'isListed', 'picture'],
+    async complete(change, caller) {
+      changes.of(caller.uid).take()
+      return await examined(options, caller.uid, await callers.isGuest(caller), change)
+    },
+    alias: 'POST /profile',
+    viaAlias: async (call, body, caller) =>
+      own(caller, (await call<{ profile: FullProfile }>(body)).profile)
+  }
+  const limits = { bodyLimit: 2 * pictureLimits.bytes }
+  serveMethods(context, { access: 'guest', options: limits }, { updateProfile })
 }
 
 /** Passes the texts that change through the hook, in the form in which they would be stored. */
 async function examined(
   { directory, examine }: DirectoryServiceOptions,
   uid: string,
-  change: ProfileChange
-): Promise<ProfileChange> {
+  isGuest: boolean,
+  change: Json
+): Promise<Json> {
   const checks = { name: checkedName, handle: checkedHandle, status: checkedStatus }
   const before = await directory.fullProfile(uid)
   const place = p2pSession(uid, uid)
   const result = { ...change }
   for (const name of ['name', 'handle', 'status'] as const) {
-    const given = change[name]
+    const given = parse(profileText, change[name], name)
     if (given === undefined || given === before?.[name]) continue
-    result[name] = await examine({
-      field: `profile.${name}`,
-      uid,
-      place,
-      text: checks[name](given)
-    })
+    const text = checks[name](given)
+    // HANDLE_TAKEN would show which handles exist.
+    if (isGuest && name === 'handle' && text !== before?.handle) {
+      throw new RingsetError('FORBIDDEN', 'a guest cannot change the handle')
+    }
+    result[name] = await examine({ field: `profile.${name}`, uid, place, text })
   }
   return result
 }
 
-/** They use POST, so that the logs of proxies have no names. */
-function addReads({ routes }: EntryContext, { directory, config }: DirectoryServiceOptions): void {
-  // `Directory` shows a guest only the users within the scope.
-  const read = { method: 'POST', access: 'guest' } as const
-  routes.add(
-    {
-      ...read,
-      path: '/profiles',
-      summary: 'The profiles of those users who have one. The sets of `unavailable` did not answer',
-      body: z.strictObject({ uids: z.array(uid).max(directoryLimits.batchUsers) }),
-      answer: z.object({ profiles: z.array(profile), unavailable: z.array(uid) }),
-      options: { bodyLimit: 32 * 1024 }
+function profileReads(
+  { callers }: EntryContext,
+  { config }: DirectoryServiceOptions
+): ServedMethods {
+  return {
+    getProfiles: {
+      fields: ['uids'],
+      alias: 'POST /profiles',
+      viaAlias: async (call, body) =>
+        isDeepStrictEqual(body.uids, []) ? { profiles: [], unavailable: [] } : call(body)
     },
-    async ({ caller, body: { uids } }) => {
-      const reads = await Promise.allSettled(uids.map(uid => directory.profile(uid, caller.uid)))
-      return {
-        profiles: reads.flatMap(read => (read.status === 'fulfilled' && read.value) || []),
-        unavailable: uids.filter((_, i) => reads[i]!.status === 'rejected')
+    getProfilePicture: { fields: ['uid'], alias: 'POST /profile-picture' },
+    findProfiles: {
+      fields: ['text', 'handle', 'limit', 'pageToken'],
+      async complete(request, caller) {
+        // Everyone may look up an exact handle. `Directory` confines that to a guest's scope.
+        if (typeof request.handle === 'string') return request
+        if (await callers.isGuest(caller))
+          throw new RingsetError('FORBIDDEN', 'a guest cannot search the directory')
+        if (!config.directory.search) throw new RingsetError('DIRECTORY_SEARCH_OFF')
+        return request
+      },
+      alias: ['POST /find-people', 'POST /list-people', 'POST /find-handle'],
+      formerNames: { pageToken: 'after' },
+      async viaAlias(call, body) {
+        const { nextPageToken: next, ...page } = await call<ApiResponse<'findProfiles'>>(body)
+        if (body.handle === undefined) return { ...page, next }
+        if (page.profiles.length === 0) throw new RingsetError('USER_UNKNOWN')
+        return page.profiles[0]
       }
     }
-  )
-  routes.add(
-    {
-      ...read,
-      path: '/profile-picture',
-      summary: 'The picture of a user, in Base64. Without one the answer has no fields',
-      body: z.strictObject({ uid }),
-      answer: z.object({ type: z.string().optional(), data: z.string().optional() })
-    },
-    async ({ caller, body }) => {
-      const picture = await directory.picture(body.uid, caller.uid)
-      return picture ? { type: picture.type, data: picture.bytes.toString('base64') } : {}
-    }
-  )
-  routes.add(
-    {
-      ...read,
-      path: '/find-handle',
-      summary: 'The user with exactly this handle',
-      body: z.strictObject({ handle: z.string().max(256) }),
-      answer: profile
-    },
-    ({ caller, body }) => directory.resolve(body.handle, caller.uid)
-  )
-  routes.add(
-    {
-      ...read,
-      access: 'user',
-      path: '/find-people',
-      summary: 'People of the own tenant, by the beginning of their name or handle',
-      body: z.strictObject({
-        text: z.string().max(256),
-        limit: z
-          .int()
-          .min(1)
-          .max(directoryLimits.searchResultsMax)
-          .optional()
-          .describe('Default: 20.')
-      }),
-      answer: z.object({
-        profiles: z.array(profile),
-        isPartial,
-        hasMore: z.boolean().optional().describe('Further people match.')
-      })
-    },
-    async ({ caller, body }) => {
-      if (!config.directory.search) throw new RingsetError('DIRECTORY_SEARCH_OFF')
-      return await directory.search(directory.prefixOf(caller.uid), body.text, body.limit)
-    }
-  )
-  routes.add(
-    {
-      ...read,
-      access: 'user',
-      path: '/list-people',
-      summary: 'Up to 50 people of the own tenant, by name',
-      body: z.strictObject({
-        after: text('`next` of the previous page.').max(recordLimits.keyBytes).optional()
-      }),
-      answer: z.object({
-        profiles: z.array(profile),
-        isPartial,
-        next: text('Missing on the last page.').optional()
-      })
-    },
-    async ({ caller, body }) => {
-      if (!config.directory.search) throw new RingsetError('DIRECTORY_SEARCH_OFF')
-      return await directory.list(directory.prefixOf(caller.uid), body.after)
-    }
-  )
+  }
 }
 
 /** Creates and updates profiles at sign-ins. A failure does not keep the user out. */

@@ -7,6 +7,7 @@
 import { readFileSync } from 'node:fs'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { idempotencyHeader, type MethodName } from '@ringset/net/rpc/api-calls.ts'
+import type { FastifyRequest } from 'fastify'
 import { z } from 'zod'
 import { packagePath } from '#config/package-path.ts'
 import type { Caller } from '../callers/callers.ts'
@@ -14,54 +15,78 @@ import type { EntryContext } from './service.ts'
 
 export type Json = Record<string, unknown>
 
+type Alias = `${Verb} /${string}`
+type Verb = 'GET' | 'POST' | 'PUT' | 'DELETE'
+type CallMethod = <Answer = Json>(request: Json) => Promise<Answer>
+
 export interface ServedMethod {
   /** The request fields that callers may set. Others are refused. */
   readonly fields: readonly string[]
-  /** Adds the fields that depend on the caller. */
-  complete?(request: Json, caller: Caller): Json
-  /** The route that clients of version 3.0 call. */
-  readonly alias: `${'GET' | 'POST'} /${string}`
-  /** Converts the request and the answer of `alias`, if they differ from the method's. */
-  viaAlias?(call: <Answer = Json>(request: Json) => Promise<Answer>, body: Json): Promise<unknown>
+  /** Applies the rules of this port, and adds fields. The request has not been validated yet. */
+  complete?(request: Json, caller: Caller, http: FastifyRequest): Json | Promise<Json>
+  /** The routes that clients of version 3.0 call. Path parameters become request fields. */
+  readonly alias?: Alias | readonly Alias[]
+  /** The names that request fields have at `alias`, if they differ. */
+  readonly formerNames?: Readonly<Record<string, string>>
+  /** Converts the request and the answer of `alias`, if they differ in other ways. */
+  viaAlias?(call: CallMethod, body: Json, caller: Caller): Promise<unknown>
 }
 
 export type ServedMethods = Partial<Record<MethodName, ServedMethod>>
 
+/** The `viaAlias` of a route that answers with one field of the method's response. */
+export const onlyField = (field: string) => async (call: CallMethod, body: Json) =>
+  (await call(body))[field]
+
 /** The methods for administrators are below `/admin`, so that a proxy can restrict them. */
 export function serveMethods(
   { routes, callMethod }: EntryContext,
-  shared: { access: 'guest' | 'administrator'; options?: { bodyLimit: number } },
+  shared: { access: 'guest' | 'user' | 'administrator'; options?: { bodyLimit: number } },
   methods: ServedMethods
 ): void {
   const asAdministrator = shared.access === 'administrator'
   for (const { name, path, summary, input, output } of describe(methods)) {
-    const { fields, complete, alias, viaAlias } = methods[name]!
-    const run = (caller: Caller, given: Json, idempotencyKey?: string) => {
-      const refused = Object.keys(given).find(field => !fields.includes(field))
-      if (refused !== undefined)
+    const { fields, complete, alias = [], formerNames = {}, viaAlias } = methods[name]!
+    const run = async (caller: Caller, given: Json, http: FastifyRequest) => {
+      if (Object.keys(given).some(field => !fields.includes(field)))
         throw new RingsetError(
           'BAD_REQUEST',
           `the only fields at this port are: ${fields.join(', ')}`
         )
-      const request = complete?.(given, caller) ?? given
-      return callMethod({ ...caller, asAdministrator, idempotencyKey }, name, request)
+      const request = (await complete?.(given, caller, http)) ?? given
+      const idempotencyKey = http.headers[idempotencyHeader]?.toString()
+      return await callMethod({ ...caller, asAdministrator, idempotencyKey }, name, request)
     }
     const properties = Object.fromEntries(fields.map(field => [field, input.properties[field]]))
     const required = input.required?.filter(field => fields.includes(field)) ?? []
-    const body = z.looseObject({}).meta({ ...input, properties, required })
-    const route = { ...shared, summary, body, answer: z.unknown().meta(output) }
+    const aliases = [alias].flat()
     routes.add(
-      { ...route, method: 'POST', path: path.replace('/v1', asAdministrator ? '/admin' : '') },
-      ({ caller, body, request }) =>
-        run(caller, body, request.headers[idempotencyHeader]?.toString())
+      {
+        ...shared,
+        method: 'POST',
+        path: path.replace('/v1', asAdministrator ? '/admin' : ''),
+        summary,
+        body: z.looseObject({}).meta({ ...input, properties, required }),
+        answer: z.unknown().meta(output),
+        description: { 'x-aliases': aliases, 'x-former-names': formerNames }
+      },
+      ({ caller, body, request }) => run(caller, body, request)
     )
-    const [method, aliasPath] = alias.split(' ') as ['GET' | 'POST', string]
-    const former = { method, path: aliasPath, body: method === 'POST' ? body : undefined }
-    routes.add(
-      { ...route, ...former, answer: z.unknown(), isHidden: true },
-      ({ caller, body = {} }) =>
-        viaAlias?.(request => run(caller, request) as never, body) ?? run(caller, body)
-    )
+    const currentName = (given: string) => fields.find(one => formerNames[one] === given) ?? given
+    for (const route of aliases) {
+      const [method, path] = route.split(' ') as [Verb, string]
+      const body = method === 'GET' ? undefined : z.looseObject({}).optional()
+      const description = { hide: true }
+      routes.add(
+        { ...shared, method, path, summary, body, answer: z.unknown(), description },
+        ({ caller, body, request }) => {
+          const given = Object.entries({ ...body, ...(request.params as Json) })
+          const renamed = Object.fromEntries(given.map(([key, value]) => [currentName(key), value]))
+          const call: CallMethod = converted => run(caller, converted, request) as never
+          return viaAlias?.(call, renamed, caller) ?? call(renamed)
+        }
+      )
+    }
   }
 }
 

@@ -29,8 +29,8 @@ export interface Route<A, Body, Query, Params, Answer> {
   readonly path: string
   /** For the OpenAPI description, like the descriptions in the schemas. */
   readonly summary: string
-  /** Omits the route from that description. */
-  readonly isHidden?: boolean
+  /** Extension fields for that description, or `hide` to omit the route. */
+  readonly description?: { readonly hide?: boolean; readonly [name: `x-${string}`]: unknown }
   readonly access: A
   /** A user needs it to remove an intruder, so other devices cannot use up its limit. */
   readonly isRecovery?: boolean
@@ -97,7 +97,7 @@ export class ServiceRoutes {
       url: path,
       schema: {
         summary,
-        hide: route.isHidden === true,
+        ...route.description,
         ...(body && { body: jsonSchema(body) }),
         ...(query && { querystring: jsonSchema(query) }),
         ...(params && { params: jsonSchema(params) }),
@@ -188,9 +188,10 @@ function sessionsIn(parts: readonly unknown[]): string[] {
     .filter(value => typeof value === 'string')
 }
 
-function parse(schema: Schema, value: unknown, part: string): unknown {
+/** Throws BAD_REQUEST, with the path of the invalid value below `part`. */
+export function parse<S extends Schema>(schema: S, value: unknown, part: string): Parsed<S> {
   const result = schema?.safeParse(value)
-  if (result?.error === undefined) return result?.data
+  if (result?.error === undefined) return result?.data as Parsed<S>
   const { path, message } = result.error.issues[0]!
   throw new RingsetError('BAD_REQUEST', `${[part, ...path].join('/')}: ${message}`.slice(0, 300))
 }

@@ -14,8 +14,8 @@ export function OpenStreams(props: ConversationProps) {
     const { client } = props.chat
     const { session } = props.open.live
     if (props.open.peer?.endsWith(':bot') === false) return
-    client.request<unknown[]>('POST', 'streams', { body: { session } }).then(
-      found => found[0] && setNeeded(true),
+    client.request<{ streams: unknown[] }>('POST', 'list-streams', { body: { session } }).then(
+      found => found.streams[0] && setNeeded(true),
       () => {}
     )
     return client.on('signal', ({ piece }) => piece && setNeeded(true))

@@ -1,0 +1,31 @@
+import { limiterEnv } from '@ringset/core/limits'
+import { parseSession } from '@ringset/core/protocol/session.ts'
+import { type ApiExtension, inRange, sessionAt } from '@ringset/server/services/api/method.ts'
+import { onBehalf } from '@ringset/server/services/api/methods/on-behalf.ts'
+import {
+  ParserThread,
+  parserProgram
+} from '@ringset/server/services/foundation/parsing/parser-thread.ts'
+import { LinkPreviews } from './link-previews.ts'
+import type { PageParser } from './parsers.ts'
+
+export const previewApi: ApiExtension<{ parser: PageParser; previews: LinkPreviews }> = {
+  open(context) {
+    const parser: PageParser = new ParserThread(parserProgram('link-previews'), limiterEnv(context))
+    return { parser, previews: new LinkPreviews(context, parser) }
+  },
+  close({ parser, previews }) {
+    previews.close()
+    void parser.close()
+  },
+  methods: {
+    addPreview: onBehalf(async ({ uid, msgid, link, ...place }, call, { previews }) => {
+      const session = sessionAt(uid, place)
+      parseSession(session)
+      inRange('the length of link', link.length, 1, 2_000)
+      const { users } = await call.asBackend().request(uid, 'LOOKUP', { uids: [uid] })
+      const requester = { uid, isGuest: users[0]!.guest !== undefined }
+      return { preview: await previews.add(requester, session, msgid, link) }
+    }, 'Add a link preview')
+  }
+}

@@ -1,0 +1,53 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
+import { personalRecords, quietHours } from '@ringset/core/protocol/records/personal-records.ts'
+import { type ApiExtension, inRange } from '@ringset/server/services/api/method.ts'
+import { onBehalf } from '@ringset/server/services/api/methods/on-behalf.ts'
+import { parse } from '@ringset/server/services/foundation/routes/service-routes.ts'
+import type { PushService } from './push.ts'
+import { serviceOf } from './push-service.ts'
+
+export const pushApi: ApiExtension<PushService> = {
+  open: serviceOf,
+  close: service => service.close(),
+  methods: {
+    getPushKey: onBehalf(async (_, __, service) => ({ key: await service.key() })),
+    subscribePush: onBehalf(({ uid, deviceId, ...target }, { caller, clock }, service) => {
+      inRange('the size of deviceId', Buffer.byteLength(deviceId), 1, hardLimits.deviceIdBytes)
+      // A subscription that a key makes ends like that of a token issued now.
+      const signInId = caller.signInId ?? Math.floor(clock.wallMs())
+      return service.subscribe({ uid, signInId }, deviceId, target)
+    }, 'Subscribe to push notifications'),
+    unsubscribePush: onBehalf(async ({ uid, deviceId }, _, service) => {
+      await service.unsubscribe(uid, one => one.deviceId === deviceId)
+      return {}
+    }, 'End a push subscription'),
+    listPushDevices: onBehalf(async ({ uid }, _, service) => ({
+      devices: await service.devices(uid)
+    })),
+    testPush: onBehalf(
+      async ({ uid }, _, service) => ({ devices: await service.test(uid) }),
+      'Send a test notification'
+    ),
+    getQuietHours: onBehalf(async ({ uid }, { records }) => {
+      const hours = (await records.collection(personalRecords.quietHours).get(uid))?.value
+      return { hours: hours && { ...hours, days: hours.days ?? [] } }
+    }),
+    setQuietHours: onBehalf(async ({ uid, hours: given }, { records }) => {
+      const stored = records.collection(personalRecords.quietHours)
+      const hours = given && { ...given, timeZone: canonicalZone(given.timeZone) }
+      await (hours
+        ? stored.put(uid, '', parse(quietHours, hours, 'hours'))
+        : stored.delete(uid, ''))
+      return { hours }
+    }, 'Set quiet hours')
+  }
+}
+
+function canonicalZone(timeZone: string): string {
+  try {
+    return new Intl.DateTimeFormat('en', { timeZone }).resolvedOptions().timeZone
+  } catch {
+    throw new RingsetError('BAD_REQUEST', 'timeZone must be a name such as Europe/Berlin')
+  }
+}

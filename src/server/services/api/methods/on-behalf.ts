@@ -1,0 +1,40 @@
+import { RingsetError } from '@ringset/core/base/errors.ts'
+import { checkUid } from '@ringset/core/protocol/session.ts'
+import { refuseRetired } from '../../foundation/users/retired-uids.ts'
+import { type ConversationFields, type Method, namesAt, requireIsolation } from '../method.ts'
+
+interface OwnRequest extends ConversationFields {
+  readonly uid: string
+  readonly groups?: readonly string[]
+}
+
+/**
+ * A method that does what the user `uid` can do in a client, and that an entry point may serve. It
+ * must have the scope `tokens`: a key gets the same unfiltered results as with a token of that user.
+ * @param action begins the title in the audit log, for a method with effects.
+ */
+export function onBehalf<Request extends OwnRequest, Response, State>(
+  run: Method<Request, Response, State>['run'],
+  action?: string
+): Method<Request, Response, State> {
+  return {
+    users: { principals: [], ownField: 'uid' },
+    audit: { of: 'people', title: ({ uid }) => action && `${action} as ${uid}` },
+    names({ uid, to, group, session, groups = [] }) {
+      const hasPlace = (to ?? group ?? session) !== undefined
+      return hasPlace ? namesAt(uid, { to, group, session }) : [uid, ...groups]
+    },
+    async run(request, call, state) {
+      const { uid } = request
+      // For a user, the token check has covered this.
+      if (call.caller.actsAs === undefined) {
+        checkUid(uid)
+        requireIsolation(call)
+        await refuseRetired(call, uid)
+        const { users } = await call.asBackend().request(uid, 'LOOKUP', { uids: [uid] })
+        if (users[0]!.bannedSinceMs > 0) throw new RingsetError('BANNED')
+      }
+      return await run(request, call, state)
+    }
+  }
+}
