@@ -22,3 +22,22 @@ it.each([
   })
   expect(verdict.check, verdict.text).toBe(check)
 })
+
+it.each(['crashed', 'silent'])('the headline is right when all nodes are %s', fault => {
+  const freeze = ({ nodes }: World) => ({ [fault]: nodes.map(({ nodeId }) => nodeId) })
+  const verdict = simulate({ seed: 1, faultMs: 2_000, swarm, freeze })
+  expect(verdict.check, verdict.text).toBeUndefined()
+})
+
+it('the probes wait for a back end that has no routing table yet', () => {
+  const script = ({ kernel, network, nodes }: World) => {
+    const setCut = (isCut: boolean) => {
+      for (const node of nodes) network.setCut(node, network.homeOf('client/b0')!, isCut)
+    }
+    // The end of the faults repairs all links, so the cut is made again.
+    for (const atMs of [0, 2_000.001]) kernel.schedule(atMs, () => setCut(true))
+    kernel.schedule(12_000, () => setCut(false))
+  }
+  const verdict = simulate({ seed: 1, faultMs: 2_000, swarm, script, freeze: () => ({}) })
+  expect(verdict.check, verdict.text).toBeUndefined()
+})

@@ -270,6 +270,7 @@ class Run {
       if (waits !== undefined) return waits
     }
     if (world.backends.some(backend => backend.busy)) return 'a backend waits for a response'
+    if (world.backends.some(backend => !backend.hasTable)) return 'a backend has no routing table'
     if (world.replayer?.isBusy) return 'a replayed message waits for a response'
     if (world.scheduler?.isBusy) return 'a message with a permit waits for a response'
     if (world.amender?.problem !== undefined) return world.amender.problem

@@ -86,8 +86,9 @@ export class TrafficWatch {
 
   /** What the set of a user has applied; undefined while no leader owns the user's slot. */
   progressOf(uid: string, sessions: readonly string[]): SetProgress | undefined {
-    const view = this.#world.nodes.find(({ retired }) => !retired)!.keeper.view()
-    if (view.epoch === 0) return undefined
+    // Permanent faults can leave no node at all.
+    const view = this.#world.nodes.find(({ retired }) => !retired)?.keeper.view()
+    if (view === undefined || view.epoch === 0) return undefined
     const slot = view.slotOf(uid)
     const [leader] = this.#world.leadersOf(view.owner(slot)?.setId ?? '')
     if (leader === undefined) return undefined

@@ -54,12 +54,17 @@ export class SimBackend extends RouteRole {
     return this.#openCalls > 0
   }
 
+  /** Without a routing table, its requests throw NO_TABLE. */
+  get hasTable(): boolean {
+    return this.#env.table().epoch > 0
+  }
+
   override tick(): void {
     super.tick()
     const nowMs = this.#env.nowMs()
     if (this.busy || !this.working || nowMs < this.#nextAtMs) return
     this.#nextAtMs = nowMs + exponential(this.#env.random, thinkMs)
-    if (this.#env.table().epoch === 0) return
+    if (!this.hasTable) return
     if (this.#world.swarm.rooms && !this.#hasConfiguredRoom) this.#configureRoom()
     if (this.#world.swarm.lookups) {
       this.lookup(this.#pick(this.#world.members(this.#pick(this.#world.sessions))), () => {})
