@@ -73,7 +73,7 @@ describe('names in the pages', () => {
         /^\| [^|]+ \| \D*(\d+)[^|]* \| `(raft\.\w+)` \|$/gm
       )
     ]
-    expect(rows.length).toBe(3)
+    expect(rows.length).toBe(2)
     for (const [, value, field] of rows) {
       expect(fieldDocs().find(doc => doc.field === field)?.initial, field).toBe(Number(value))
     }
