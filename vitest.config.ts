@@ -32,7 +32,7 @@ const ofProcesses = {
   env: { COLUMNS: '1000' }
 }
 
-/** They have time limits and nodes of a low priority, so no other test runs beside them. */
+/** They have deadlines and nodes of a low priority, so no other test runs beside them. */
 const timedDrills = ['test/integration/cluster/chaos.test.ts']
 
 /**

@@ -9,7 +9,7 @@ cluster:
 entry:
   signIn: demo
 
-# The journal of events, for `ringset app events list`, keeps one day.
+# The event journal, for `ringset app events list`, keeps one day.
 events:
   keepMs: 86400000
 

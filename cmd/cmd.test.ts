@@ -32,7 +32,7 @@ describe('failures', () => {
     const { exitCode, text } = failed(new RingsetError('NOT_LEADER', 'replica 2 follows'))
     expect(exitCode).toBe(1)
     expect(text).toBe(
-      'error NOT_LEADER: replica 2 follows. Send the request to the leader that the response names.\n'
+      'error NOT_LEADER: replica 2 follows. Send the request to the leader given in the response.\n'
     )
     expect(failed(new RingsetError('UNREACHABLE')).exitCode).toBe(3)
     expect(failed(new RingsetError('TIMEOUT')).exitCode).toBe(3)
@@ -305,7 +305,7 @@ describe('events and rates', () => {
     })
   })
 
-  it('include entries and processor time, but not across a restart or without a leader', () => {
+  it('include entries and CPU time, but not across a restart or without a leader', () => {
     const sample = (atMs: number, pid: number, commit: number, cpuMicros: number) => {
       const raft = { replica: 1, role: commit === 0 ? 'follower' : 'leader', term: 1, commit }
       const fields = { pid, process: { cpuMicros }, routers: [{ set: 's1', raft }] }

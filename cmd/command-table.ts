@@ -32,7 +32,7 @@ const coreCommands: readonly ListedCommand[] = [
   },
   {
     name: 'console',
-    summary: 'print the links of the web console',
+    summary: 'print the links to the web console',
     load: async () => (await import('./commands/users/console.ts')).configureConsole
   },
   {
@@ -68,7 +68,7 @@ const coreCommands: readonly ListedCommand[] = [
   },
   {
     name: 'node zone',
-    summary: 'drain a zone or a site, or end its drain',
+    summary: 'drain a zone or a site, or cancel its drain',
     load: async () => (await import('./commands/nodes/zone.ts')).configureZone
   },
   {
@@ -103,7 +103,7 @@ const coreCommands: readonly ListedCommand[] = [
   },
   {
     name: 'set autoscale',
-    summary: 'recommend or make changes that follow the load',
+    summary: 'recommend or apply scaling changes based on load',
     load: async () => (await import('./commands/routing/autoscale.ts')).configureAutoscale
   },
   {
@@ -112,7 +112,7 @@ const coreCommands: readonly ListedCommand[] = [
   },
   {
     name: 'route user',
-    summary: 'show the set of a user and the reason (the default)',
+    summary: 'show which set serves a user, and why (the default)',
     isDefault: true,
     load: async () => (await import('./commands/routing/route.ts')).configureRoute
   },
@@ -173,7 +173,7 @@ const coreCommands: readonly ListedCommand[] = [
   },
   {
     name: 'restore',
-    summary: 'go from a backup to a serving cluster',
+    summary: 'restore a cluster from a backup',
     load: async () => (await import('./commands/backups/restore.ts')).configureRestore
   },
   {
@@ -213,12 +213,12 @@ const coreCommands: readonly ListedCommand[] = [
   },
   {
     name: 'app key',
-    summary: 'create, list or revoke keys of the server API',
+    summary: 'create, list or revoke server API keys',
     load: async () => (await import('./commands/cluster/key.ts')).configureKey
   },
   {
     name: 'app events',
-    summary: 'print the journal of events, or manage its sinks',
+    summary: 'print the event journal, or manage its sinks',
     load: async () => (await import('./commands/cluster/events.ts')).configureEvents
   },
   {
@@ -268,7 +268,7 @@ const coreCommands: readonly ListedCommand[] = [
   },
   {
     name: 'api',
-    summary: 'call any API method, such as for profiles or reactions',
+    summary: 'call any API method, for example for profiles or reactions',
     load: async () => (await import('./commands/users/api.ts')).configureApi
   },
   {
@@ -304,7 +304,7 @@ const coreCommands: readonly ListedCommand[] = [
   },
   {
     name: 'completion',
-    summary: 'print the script for completion in bash, zsh or fish',
+    summary: 'print the completion script for bash, zsh or fish',
     load: async () => (await import('./completion.ts')).configureCompletion
   }
 ]

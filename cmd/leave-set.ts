@@ -19,7 +19,7 @@ import { secondsSince } from '@ringset/operations/operators/transfer-operator.ts
 /** Context of a command that changes sets. */
 export interface SetScene {
   readonly target: SetTarget
-  /** The sets on the machines, if the data folder is that of a deployment. */
+  /** The sets on the machines, if the data directory is that of a deployment. */
   readonly deployed?: DeployedSets | undefined
   /** For reads before the first change. */
   readonly operator: SetOperator
@@ -72,7 +72,7 @@ export async function leaveCluster(
   endProgress()
   await uninstall?.()
   const rest = deployed
-    ? `when all machines run, remove its nodes with \`ringset set remove ${id}\``
+    ? `when all machines are running, remove its nodes with \`ringset set remove ${id}\``
     : 'stop its nodes, and remove the set and its nodes from the configuration'
   if (json) printJson({ ...report(), removed: true })
   else {
@@ -81,7 +81,7 @@ export async function leaveCluster(
     else if (uninstall === undefined) print(rest)
   }
   if (retired !== undefined && retired.shared.length > 0) {
-    note(`restart ${retired.shared.join(', ')}: they still have roles of the set`)
+    note(`restart ${retired.shared.join(', ')}: they still have roles for the set`)
   }
 }
 

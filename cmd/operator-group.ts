@@ -16,7 +16,7 @@ export function operatorGroup(
     session: groupSession(group),
     async create({ members = [], ...settings } = {}) {
       const [owner] = members
-      if (owner === undefined) throw new RingsetError('USAGE', 'give --as or --members')
+      if (owner === undefined) throw new RingsetError('USAGE', 'specify --as or --members')
       return await api.createGroup({ group, owner, members, settings })
     },
     async info() {

@@ -39,7 +39,9 @@ export async function createProgram(words?: readonly string[]): Promise<Command>
 
 function rootCommand(): Command {
   return new Command('ringset')
-    .description(`A self-hosted instant-messaging cluster. Begin with \`${programName()} up\`.`)
+    .description(
+      `A self-hosted instant-messaging cluster. Get started with \`${programName()} up\`.`
+    )
     .version(version)
     .showSuggestionAfterError()
     .exitOverride()

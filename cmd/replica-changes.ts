@@ -17,7 +17,8 @@ import type { Command } from 'commander'
 type ForcedOptions = ClusterOptions & { readonly force?: true; readonly acceptRisk?: true }
 
 export const replicaNumber = wholeNumber(1, 255)
-const forceText = 'proceed even if the group would then lose its majority with one zone'
+const forceText =
+  'proceed even if a single zone failure would then cost the Raft group its majority'
 
 /** Adds `add`, `promote` and `remove` to `ringset set replica`, or to `ringset node arbiter`. */
 export function addMemberCommands(parent: Command, role: 'router' | 'arbiter'): void {
@@ -36,7 +37,7 @@ export function addMemberCommands(parent: Command, role: 'router' | 'arbiter'): 
     replica: command.processedArgs.at(-1) as number,
     options: command.opts<ForcedOptions & { node: string }>()
   })
-  const add = subcommand('add', 'add the waiting replica of a node, without a vote', '--node m4')
+  const add = subcommand('add', "add a node's waiting replica as a learner", '--node m4')
   add.requiredOption('--node <id>', `node that has such a ${role} role with \`join: true\``)
   add.action(() => {
     const { set, options } = given(add)
@@ -50,9 +51,9 @@ export function addMemberCommands(parent: Command, role: 'router' | 'arbiter'): 
       reportPromoted
     )
   })
-  const about = 'remove a replica permanently; a leader first hands leadership over'
+  const about = 'remove a replica permanently; a leader first transfers leadership'
   const remove = subcommand('remove', about, '1')
-  remove.option('--accept-risk', 'in a deployment: consent if this weakens a guarantee')
+  remove.option('--accept-risk', 'in a deployment: proceed even if this weakens a guarantee')
   destructive(remove, (...words) => `This removes ${role} replica ${words.join('/')} permanently.`)
   remove.action(async () => {
     const { set, replica, options } = given(remove)
@@ -69,9 +70,7 @@ export function addMemberCommands(parent: Command, role: 'router' | 'arbiter'): 
 /** Unlike a change of the leader, a change of the members needs the maintenance lease. */
 const changeMembers: typeof changeReplicas = (options, work, describe) =>
   withControl(options, control =>
-    inMaintenance(control, 'a change of replicas', {}, () =>
-      changeReplicas(options, work, describe)
-    )
+    inMaintenance(control, 'a replica change', {}, () => changeReplicas(options, work, describe))
   )
 
 /** Changes a group and prints the result. */

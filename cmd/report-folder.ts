@@ -12,7 +12,7 @@ export function makeReportFolder(path: string): void {
     accessSync(path, constants.W_OK)
   } catch (cause) {
     const { code = '' } = cause as NodeJS.ErrnoException
-    throw new RingsetError('USAGE', `no report can be written to ${path} (${code})`, {}, cause)
+    throw new RingsetError('USAGE', `cannot write a report to ${path} (${code})`, {}, cause)
   }
 }
 

@@ -15,8 +15,8 @@ export interface SetTargetOptions extends DataOptions {
 }
 
 /**
- * Runs `work` while no other command changes the cluster from this data folder. Throws NOT_RUNNING,
- * ALREADY_RUNNING, CONFIG_INVALID.
+ * Runs `work` while no other command changes the cluster from this data directory. Throws
+ * NOT_RUNNING, ALREADY_RUNNING, CONFIG_INVALID.
  */
 export async function withSetTarget<T>(
   options: SetTargetOptions,

@@ -1,5 +1,5 @@
-# The configuration of all machines. After a change, run `ringset deploy install` and `ringset node restart`.
-# `ringset config explain` describes all fields.
+# The configuration shared by all machines. After a change, run `ringset deploy install` and
+# `ringset node restart`. `ringset config explain` describes all fields.
 cluster:
   name: {{name}}
   # At least 256 for each set. It cannot be changed after the first start.
@@ -14,19 +14,19 @@ entry:
   # `accounts`: see `ringset user invite`. `oidc`: your identity provider. See docs/operate/sign-in.md.
   signIn: accounts
 
-# One account must not fill the disks: 256 MiB are about two million short messages.
+# Keeps one account from filling the disks. 256 MiB is about two million short messages.
 limits:
   storedBytesPerUser: 268435456
 
-# A backup each night. This folder is lost with its machine: see docs/operate/one-server.md.
+# Nightly backups. This folder is lost with its machine: see docs/operate/one-server.md.
 backup:
   to: /var/lib/ringset/repository
 
-# The journal of events: see docs/build/events.md.
+# The event journal: see docs/build/events.md.
 events:
   keepMs: 86400000
 
-# nginx has the public certificate, and encrypts its connections to the nodes too.
+# nginx serves the public certificate and encrypts its connections to the nodes too.
 tls:
   useNodeCertificate: true
 

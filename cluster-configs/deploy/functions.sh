@@ -41,7 +41,7 @@ is_valid() {
 # copy_certificate GROUP FOLDER. Another program may have renewed the installed one.
 copy_certificate() {
   if ! is_valid "$2/certificate.pem" && is_valid "$target/$2/certificate.pem"; then
-    echo "warning: the new public certificate has expired, so the installed one stays" >&2
+    echo "warning: the new public certificate has expired, so the installed one is kept" >&2
   else
     copy "$1" "$2/certificate.pem"
     copy "$1" "$2/key.pem"
@@ -62,7 +62,7 @@ await() {
         journalctl --no-pager --output=cat --lines=15 --unit="$unit" >&2 || true
         ss -Hltnp "sport = :$port" >&2
         [ "$(systemctl show --value --property=NRestarts "$unit")" -le "$restarts" ] || systemctl stop "$unit"
-        fail "$unit has not started: it does not listen at port $port"
+        fail "$unit did not start: it is not listening on port $port"
       fi
       sleep 0.2
     done

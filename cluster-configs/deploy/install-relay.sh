@@ -12,7 +12,7 @@ target=/etc/ringset-relay
 # A credential ends with the certificates of the authorities, and each of those with its signature.
 [ ! -f $target/credential ] ||
   grep -B 2 'END CERTIFICATE' credential | grep -Ex '.{64}' | grep -qFxf - $target/credential ||
-  fail "this machine has a relay of another cluster: to replace it, first delete $target"
+  fail "this machine runs a relay for another cluster: to replace it, first delete $target"
 
 need ringset
 command -v ss >/dev/null || add_package iproute2

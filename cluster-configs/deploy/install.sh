@@ -36,7 +36,7 @@ if [ -d turn ]; then
   need /usr/sbin/nft nftables
   # Both would share the port, and that one may relay for anyone.
   ! systemctl is-active --quiet coturn.service ||
-    fail 'the service of the package coturn is running: run `systemctl disable --now coturn` first'
+    fail 'the packaged coturn service is running: run `systemctl disable --now coturn` first'
 fi
 if grep -q '^stream' proxy/nginx.conf; then
   { /usr/sbin/nginx -V; ls /etc/nginx/modules-enabled /usr/share/nginx/modules; } 2>&1 |
@@ -90,7 +90,7 @@ if [ -d store ]; then
   # SeaweedFS does not sync its writes. New files inherit this attribute, with which the kernel does.
   install -d -m 700 -o ringset-store -g ringset-store /var/lib/ringset-store
   chattr +S /var/lib/ringset-store 2>/dev/null ||
-    echo 'warning: `chattr +S /var/lib/ringset-store` has failed, so a power failure can lose the newest files' >&2
+    echo 'warning: `chattr +S /var/lib/ringset-store` failed, so a power failure can lose the newest files' >&2
 fi
 
 # With these links, commands need only `--data /var/lib/ringset`.

@@ -74,7 +74,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "Set fenced: {{ $labels.subject }}"
-          description: "Put its newest data directories back, or run `ringset recover`."
+          description: "Restore its latest data directories, or run `ringset recover`."
       - alert: RingsetAccessClosed
         expr: max by (cluster, subject) (ringset_health_finding{code="AccessClosed"})
         for: 0m
@@ -109,7 +109,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "Arbiter state lost: {{ $labels.subject }}"
-          description: "Put the newest data directories of the arbiters back, or run `ringset recover`."
+          description: "Restore the arbiters' latest data directories, or run `ringset recover`."
       - alert: RingsetSeveralClusters
         expr: max by (cluster, subject) (ringset_health_finding{code="SeveralClusters"})
         for: 1m
@@ -123,14 +123,14 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Arbiter moved: {{ $labels.subject }}"
-          description: "Check that its node reaches the leader of the arbiters."
+          description: "Check that its node can reach the arbiter leader."
       - alert: RingsetDataGone
         expr: max by (cluster, subject) (ringset_health_finding{code="DataGone"})
         for: 0m
         labels: { severity: critical }
         annotations:
           summary: "Data gone: {{ $labels.subject }}"
-          description: "Do not stop the node: its open files are the only copy. Make room in its data folder, and it saves them; `storage_rescue_failed` in its log has the reason."
+          description: "Do not stop the node: its open files are the only copy. Free up space in its data directory so that it can save them; `storage_rescue_failed` in its log gives the reason."
       - alert: RingsetDataDamaged
         expr: max by (cluster, subject) (ringset_health_finding{code="DataDamaged"})
         for: 0m
@@ -144,7 +144,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Settings refused: {{ $labels.subject }}"
-          description: "`settings_refused` in its log has the reason; correct its file or the settings."
+          description: "`settings_refused` in its log gives the reason; correct its file or the settings."
       - alert: RingsetUpgradeNotFinalized
         expr: max by (cluster, subject) (ringset_health_finding{code="UpgradeNotFinalized"})
         for: 0m
@@ -158,7 +158,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Repeated elections: {{ $labels.subject }}"
-          description: "Check the CPUs, the disks and the network of its nodes with `ringset node top`."
+          description: "Check CPU, disk and network usage on its nodes with `ringset node top`."
       - alert: RingsetNoRoutingTable
         expr: max by (cluster, subject) (ringset_health_finding{code="NoRoutingTable"})
         for: 5m
@@ -172,7 +172,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "Users not served: {{ $labels.subject }}"
-          description: "Check the CPUs, the disks and the network of its nodes with `ringset node top`."
+          description: "Check CPU, disk and network usage on its nodes with `ringset node top`."
       - alert: RingsetDeliveryDelayed
         expr: max by (cluster, subject) (ringset_health_finding{code="DeliveryDelayed"})
         for: 1m
@@ -186,7 +186,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Node isolated: {{ $labels.subject }}"
-          description: "Start the other machines; if they run, check the network and the firewall of this one."
+          description: "Start the other machines; if they are running, check this machine's network and firewall."
       - alert: RingsetReplicaUnreachable
         expr: max by (cluster, subject) (ringset_health_finding{code="ReplicaUnreachable"})
         for: 5m
@@ -207,7 +207,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Replica in quarantine: {{ $labels.subject }}"
-          description: "A leader repairs it; until then do not stop other replicas, and check its disk."
+          description: "The leader will repair it; until then do not stop other replicas, and check its disk."
       - alert: RingsetReplicaBehind
         expr: max by (cluster, subject) (ringset_health_finding{code="ReplicaBehind"})
         for: 5m
@@ -221,7 +221,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Role down in table: {{ $labels.subject }}"
-          description: "Check the network between the node and the arbiters. If its log has announcer.refused with code 71, another process has used the same id: stop that one, and restart this node."
+          description: "Check the network between the node and the arbiters. If its log shows announcer.refused with code 71, another process has used the same id: stop that one, and restart this node."
       - alert: RingsetGatewayCutOff
         expr: max by (cluster, subject) (ringset_health_finding{code="GatewayCutOff"})
         for: 2m
@@ -235,7 +235,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Relay unlinked: {{ $labels.subject }}"
-          description: "Check that it runs, and that it can reach the `relayPort` of each gateway; `relay_link_failed` in its log has the reason."
+          description: "Check that it is running, and that it can reach the `relayPort` of each gateway; `relay_link_failed` in its log gives the reason."
       - alert: RingsetDiskHangs
         expr: max by (cluster, subject) (ringset_health_finding{code="DiskHangs"})
         for: 30s
@@ -291,7 +291,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Gateway near limit: {{ $labels.subject }}"
-          description: "Add a gateway, or raise `limits.connectionsPerTransfer` and the limit of open files."
+          description: "Add a gateway, or raise `limits.connectionsPerTransfer` and the open file limit."
       - alert: RingsetGatewayOverloaded
         expr: max by (cluster, subject) (ringset_health_finding{code="GatewayOverloaded"})
         for: 5m
@@ -340,14 +340,14 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "Keys differ: {{ $labels.subject }}"
-          description: "Copy the right files to these machines; nodes read them again within 2 s."
+          description: "Copy the right files to these machines; nodes reload them within 2 s."
       - alert: RingsetKeyFileInvalid
         expr: max by (cluster, subject) (ringset_health_finding{code="KeyFileInvalid"})
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "Key file invalid: {{ $labels.subject }}"
-          description: "Replace the file before the node restarts; its log has the reason."
+          description: "Replace the file before the node restarts; its log gives the reason."
       - alert: RingsetCertificateExpires
         expr: max by (cluster, subject) (ringset_health_finding{code="CertificateExpires"})
         for: 10m
@@ -375,7 +375,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "Sign in failing: {{ $labels.subject }}"
-          description: "Check the service that verifies them; `entry_failed` in the log has the reason."
+          description: "Check the sign-in service; `entry_failed` in the log gives the reason."
       - alert: RingsetClockWrong
         expr: max by (cluster, subject) (ringset_health_finding{code="ClockWrong"})
         for: 5m
@@ -403,14 +403,14 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Archive removed: {{ $labels.subject }}"
-          description: "Put its sink back, or remove the archive as described in docs/operate/archive.md."
+          description: "Restore its sink, or remove the archive as described in docs/operate/archive.md."
       - alert: RingsetArchiveDown
         expr: max by (cluster, subject) (ringset_health_finding{code="ArchiveDown"})
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "Archive down: {{ $labels.subject }}"
-          description: "Check the address of the sink, and then the database; `ringset backup archive status` names the remedy."
+          description: "Check the sink's address, and then the database; `ringset backup archive status` suggests a fix."
       - alert: RingsetArchiveRefilled
         expr: max by (cluster, subject) (ringset_health_finding{code="ArchiveRefilled"})
         for: 0m
@@ -424,7 +424,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "Archive lost rows: {{ $labels.subject }}"
-          description: "Check that the sink has the right address. `ringset backup archive status` names the messages, and `ringset backup archive refill BACKUP` puts them back."
+          description: "Check the sink's address. `ringset backup archive status` lists the messages, and `ringset backup archive refill BACKUP` restores them."
       - alert: RingsetSinkPaused
         expr: max by (cluster, subject) (ringset_health_finding{code="SinkPaused"})
         for: 5m
@@ -438,35 +438,35 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Sink behind: {{ $labels.subject }}"
-          description: "Repair a failing receiver, and check it with `ringset app events test SINK`. For a slow one, raise `concurrency` of the sink. If `ringset app events attempts` shows none, start a node with a logic of each set, and give all nodes the same `events.sinks`."
+          description: "If the receiver is failing, fix it and check it with `ringset app events test SINK`. If it is slow, raise the sink's `concurrency`. If `ringset app events attempts` shows no attempts, start a node with a logic for each set, and give all nodes the same `events.sinks`."
       - alert: RingsetSinkMisconfigured
         expr: max by (cluster, subject) (ringset_health_finding{code="SinkMisconfigured"})
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "Sink misconfigured: {{ $labels.subject }}"
-          description: "Correct the receiver, and check it with `ringset app events test SINK`."
+          description: "Fix the receiver, and check it with `ringset app events test SINK`."
       - alert: RingsetSinkRefusesEvents
         expr: max by (cluster, subject) (ringset_health_finding{code="SinkRefusesEvents"})
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "Sink refuses events: {{ $labels.subject }}"
-          description: "See `ringset app events refused SINK`, correct the receiver, and run `ringset app events resend SINK`."
+          description: "See `ringset app events refused SINK`, fix the receiver, and run `ringset app events resend SINK`."
       - alert: RingsetSinkMissedEvents
         expr: max by (cluster, subject) (ringset_health_finding{code="SinkMissedEvents"})
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "Sink missed events: {{ $labels.subject }}"
-          description: "Recover what the history still has; `ringset app events replay SINK` clears this warning."
+          description: "Recover what you can from the message history; `ringset app events replay SINK` clears this warning."
       - alert: RingsetPromiseBroken
         expr: max by (cluster, subject) (ringset_health_finding{code="PromiseBroken"})
         for: 15m
         labels: { severity: critical }
         annotations:
           summary: "Promise broken: {{ $labels.subject }}"
-          description: "Run `ringset doctor`, which has the remedy for this guarantee."
+          description: "Run `ringset doctor` to see how to restore this guarantee."
       - alert: RingsetBackupTooOld
         expr: max by (cluster, subject) (ringset_health_finding{code="BackupTooOld"})
         for: 0m
@@ -508,14 +508,14 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Handler degraded: {{ $labels.subject }}"
-          description: "Start or repair the instances. If fewer are intended, state their number in `handlers.services`."
+          description: "Start or repair the instances. If fewer are intended, set their number in `handlers.services`."
       - alert: RingsetHandlerRestarting
         expr: max by (cluster, subject) (ringset_health_finding{code="HandlerRestarting"})
         for: 0m
         labels: { severity: warning }
         annotations:
           summary: "Handler restarting: {{ $labels.subject }}"
-          description: "Read the log of the instance, and that of its supervisor."
+          description: "Check the logs of the instance and its supervisor."
       - alert: RingsetHandlerRejectedVersion
         expr: max by (cluster, subject) (ringset_health_finding{code="HandlerRejectedVersion"})
         for: 1m
@@ -529,4 +529,4 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Push failing: {{ $labels.subject }}"
-          description: "Allow it to resolve names and to open HTTPS connections; `push_failed` in the log has the reason, and `ringset user push test UID` tries again."
+          description: "Allow it to resolve hostnames and to open HTTPS connections; `push_failed` in the log gives the reason, and `ringset user push test UID` tries again."

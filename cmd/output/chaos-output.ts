@@ -262,7 +262,7 @@ export function printSuite(report: SuiteReport): void {
   const left =
     notRun.length === 0
       ? ''
-      : `, ${notRun.length} not run${several ? ' as often as requested' : ''}, ${stopped ? 'because it was stopped' : 'because the time was over'}`
+      : `, ${notRun.length} not run${several ? ' as often as requested' : ''}, ${stopped ? 'because it was stopped' : 'because time ran out'}`
   printText(
     `${paint(verdict, verdictColours[verdict])}: ${passed} of ${rows.length} scenarios passed${ofRuns} in ${seconds} s${left}`
   )

@@ -1,6 +1,6 @@
 import type { DrainProgress } from '@ringset/operations/operators/transfer-operator.ts'
 
 export function drainProgressText({ left, total, held }: DrainProgress): string {
-  const why = held ? ', waiting: no other gateway of the set accepts clients' : ''
+  const why = held ? ', waiting: no other gateway in the set accepts clients' : ''
   return `${left} of ${total} connections left${why}`
 }

@@ -46,11 +46,11 @@ export class RollView {
 
   stopping(): void {
     this.#stopping = true
-    if (this.#view === undefined) note('stopping when the present node is running again')
+    if (this.#view === undefined) note('stopping when the current node is running again')
   }
 
   judging(): void {
-    this.#view?.draw(['checking the messages of the probes'])
+    this.#view?.draw(['checking the probe messages'])
   }
 
   end(): void {
@@ -63,7 +63,7 @@ function stepText({ step, drain, waitingFor }: RollProgress): string {
     case 'drain':
       return drain === undefined ? 'draining' : `draining, ${drainProgressText(drain)}`
     case 'stop':
-      return 'handing leadership over and stopping'
+      return 'transferring leadership and stopping'
     case 'start':
       return 'starting'
     default:

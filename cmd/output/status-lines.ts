@@ -76,7 +76,7 @@ function attentionLines({ problems, warnings }: Health): string[] {
   const title = problems.length > 0 ? 'Degraded' : 'Needs attention'
   const more = lines.length - attentionShown
   return [
-    paint(withProgram(`${title} (\`ringset doctor\` has the remedies):`), 'bold'),
+    paint(withProgram(`${title} (\`ringset doctor\` suggests fixes):`), 'bold'),
     ...lines.slice(0, attentionShown),
     ...(more > 0 ? [`  and ${more} more`] : []),
     ''
@@ -125,7 +125,7 @@ export function sinkLines(sinks: readonly SinkView[]): string[] {
     ['waiting', sink => sink.waiting],
     ['lag', sink => (sink.lagMs < 1_000 ? '' : durationText(sink.lagMs))],
     ['missed', sink => sink.missed, sinks.some(({ missed }) => missed > 0)],
-    ['set aside', sink => sink.setAside, sinks.some(({ setAside }) => setAside > 0)],
+    ['dead letters', sink => sink.setAside, sinks.some(({ setAside }) => setAside > 0)],
     ['exporters', sink => sink.exporters.join(' ')],
     [
       'error',

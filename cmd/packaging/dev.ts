@@ -39,7 +39,7 @@ function serve(name: string, base: string, proxied: string): Promise<ViteDevServ
       middlewareMode: true,
       hmr: { server },
       proxy: { [proxied]: entryPoint },
-      // The data folder has the secrets of the cluster.
+      // The data directory has the secrets of the cluster.
       fs: { allow: [join(root, 'src'), join(root, 'node_modules')] }
     }
   })

@@ -42,8 +42,8 @@ const statusTexts: Readonly<Record<number, string>> = {
   400: 'The request is malformed',
   401: 'The key or the token is missing, unknown, revoked or expired',
   403: 'The key or the user may not do this',
-  404: 'Something that the request names does not exist',
-  409: 'The present state does not allow it',
+  404: 'The requested resource does not exist',
+  409: 'The request conflicts with the current state',
   413: 'The request or a message is too large',
   422: 'The Idempotency-Key was used for another request',
   429: 'Too many calls',
@@ -132,7 +132,7 @@ function operationOf(method: DescMethod, comment: string): object {
     ...(hasEffects(method) && { parameters: [ref('parameters', 'IdempotencyKey')] }),
     requestBody: { required: true, content: json(method.input) },
     responses: {
-      200: { description: 'The call has succeeded.', content: json(method.output) },
+      200: { description: 'The call succeeded.', content: json(method.output) },
       ...problems
     }
   }
@@ -227,7 +227,8 @@ function commonComponents(): object {
       IdempotencyKey: {
         name: 'Idempotency-Key',
         in: 'header',
-        description: 'Unique for a change, and the same in each retry of it, such as a UUID.',
+        description:
+          'A value such as a UUID that is unique to the change and is reused in every retry.',
         schema: { type: 'string', minLength: 1, maxLength: 255 }
       }
     },

@@ -65,7 +65,7 @@ function copyNode(folder: string): Component {
   )
   if (isShared || license === undefined) {
     throw new Error(
-      `${node} needs libraries of this computer, or has no license beside it: use a build of nodejs.org`
+      `${node} depends on shared libraries on this computer, or has no license beside it: use a build from nodejs.org`
     )
   }
   return nodeComponent(license)

@@ -120,7 +120,7 @@ function remove(path: string): void {
 
 /**
  * Waits for the lock of an empty LevelDB database. Node has no file locks of its own, and the
- * system releases this one when its process ends, also after SIGKILL.
+ * system releases this one when its process exits, even after SIGKILL.
  */
 async function lock(folder: string): Promise<AsyncDisposable> {
   const { Level } = await import('level')

@@ -92,7 +92,7 @@ export function listenFailure(cause: unknown, { host, port }: HostPort): Ringset
   if (code === 'EADDRNOTAVAIL' || code === 'ENOTFOUND') {
     return fail(
       'CONFIG_INVALID',
-      ': the `host` of the node is not an address of this machine; see `listenHost`'
+      ": the node's `host` is not an address of this machine; see `listenHost`"
     )
   }
   return fail('ALREADY_RUNNING', '')

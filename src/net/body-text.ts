@@ -14,7 +14,7 @@ export async function textOfBody(body: Buffer, contentType = ''): Promise<string
   const label = charsetParameter.exec(contentType)?.[1] ?? 'utf-8'
   if (unicodeLabel.test(label)) {
     if (isUtf8(body)) return utf8Text(body)
-    const text = 'the body is not UTF-8; convert it, or name its `charset` in `Content-Type`'
+    const text = 'the body is not UTF-8; convert it, or specify its `charset` in `Content-Type`'
     throw new RingsetError('BAD_REQUEST', text)
   }
   // The decoders of Node differ between its versions, and some are not strict.
@@ -27,7 +27,7 @@ export async function textOfBody(body: Buffer, contentType = ''): Promise<string
   } catch {
     throw new RingsetError(
       'BAD_REQUEST',
-      `the body cannot be read in the charset ${label}; send UTF-8, or use a label such as iso-8859-1`
+      `the body cannot be decoded as ${label}; send UTF-8, or use a label such as iso-8859-1`
     )
   }
 }

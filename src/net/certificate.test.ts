@@ -53,7 +53,7 @@ it('is replaced without closing connections, and only by a valid one', async () 
   install('second', ['certificate'])
   certificate.reload()
   certificate.reload()
-  expect(errors).toEqual([expect.stringContaining('are not a certificate and its key')])
+  expect(errors).toEqual([expect.stringContaining('are not a matching certificate and key')])
   expect(gauges.get('certificate_refused')).toBe(1)
   expect(await nameFor()).toBe('ringset test first')
   install('second')
@@ -86,7 +86,7 @@ it('is checked by clients in Node, who may name further authorities', async () =
   await expect(ClientConnection.connect(gatewaySockets(), address, options)).rejects.toMatchObject({
     code: 'UNREACHABLE',
     // Newer versions of Node add their own advice.
-    message: expect.stringMatching(/self-signed certificate.* \(for a private authority/)
+    message: expect.stringMatching(/self-signed certificate.* \(for a private CA/)
   })
   await under.listener.stop()
 })

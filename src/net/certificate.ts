@@ -64,7 +64,7 @@ function load([cert = '', key = '']: readonly string[], files: CertificateFiles)
     })
     return { context, untilMs: Date.parse(new X509Certificate(cert).validTo) }
   } catch (cause) {
-    const text = `${files.certificate} and ${files.key} are not a certificate and its key: ${(cause as Error).message}`
+    const text = `${files.certificate} and ${files.key} are not a matching certificate and key: ${(cause as Error).message}`
     throw new RingsetError('CONFIG_INVALID', text, {}, cause)
   }
 }

@@ -89,13 +89,13 @@ describe('the client for addresses of users', () => {
       ...limits,
       answerBytes: 9_000
     })
-    await expect(request).rejects.toThrow('too many small pieces')
+    await expect(request).rejects.toThrow('too many small chunks')
   })
 
   it.each([
-    ['large', 5_000, 'more than 1000 bytes'],
-    ['slow', 50, 'no answer within 50 ms'],
-    ['upgrade', 5_000, 'without an answer']
+    ['large', 5_000, 'exceeds 1000 bytes'],
+    ['slow', 50, 'no response within 50 ms'],
+    ['upgrade', 5_000, 'without a response']
   ])('fails for the answer "%s"', async (path, timeoutMs, text) => {
     const client = new PublicHttpClient({ allowedNetworks: ['127.0.0.1'] })
     const request = client.request(`http://127.0.0.1:${port}/${path}`, { ...limits, timeoutMs })

@@ -56,7 +56,7 @@ export class HttpClient {
   async request(address: string | URL, request: HttpRequest): Promise<HttpAnswer> {
     const { timeoutMs, connectTimeoutMs, signal } = request
     const ended = new AbortController()
-    const timer = setTimeout(() => ended.abort(`no answer within ${timeoutMs} ms`), timeoutMs)
+    const timer = setTimeout(() => ended.abort(`no response within ${timeoutMs} ms`), timeoutMs)
     const connectTimer =
       connectTimeoutMs &&
       setTimeout(() => ended.abort(`no connection within ${connectTimeoutMs} ms`), connectTimeoutMs)
@@ -138,14 +138,13 @@ export class HttpClient {
         .on('response', resolve)
         .on('error', reject)
         // Status 101 closes the request without an answer and without an error.
-        .on('close', () => reject(new Error('the connection has ended without an answer')))
+        .on('close', () => reject(new Error('the connection closed without a response')))
         .end(request.body)
     })
     const head = { status: response.statusCode!, headers: response.headers }
     if (answerBytes !== 'ignored') {
       const { body, isCut } = await readBody(response, answerBytes, budget)
-      if (isCut && !request.truncates)
-        throw new Error(`the answer has more than ${answerBytes} bytes`)
+      if (isCut && !request.truncates) throw new Error(`the response exceeds ${answerBytes} bytes`)
       return { ...head, body }
     }
     const timer = setTimeout(() => response.destroy(), discardMs).unref()
@@ -156,7 +155,7 @@ export class HttpClient {
   }
 }
 
-const fragmented = (): Error => new Error('the answer has too many small pieces')
+const fragmented = (): Error => new Error('the response is split into too many small chunks')
 
 /** Closes the connection after about `limitBytes`. */
 export function readBody(response: IncomingMessage, limitBytes: number, budget: PieceBudget) {
@@ -230,7 +229,8 @@ export class PublicHttpClient extends HttpClient {
     const url = new URL(address)
     const mayBePlain = url.protocol === 'http:' && this.#allowed.length > 0
     if (url.protocol !== 'https:' && !mayBePlain) throw forbidden('the address must use HTTPS')
-    if (url.username !== '' || url.password !== '') throw forbidden('the address has a password')
+    if (url.username !== '' || url.password !== '')
+      throw forbidden('the address must not contain a password')
     const literal = literalOf(url.hostname)
     if (literal !== undefined && !this.#mayReach(literal, url)) throw forbidden()
   }
@@ -254,7 +254,7 @@ export class PublicHttpClient extends HttpClient {
   async #addressesOf(name: string, url: URL): Promise<LookupAddress[]> {
     const literal = literalOf(name)
     const found = literal === undefined ? await this.#resolve(name) : [literal]
-    if (found.length === 0) throw new Error('the name has no address')
+    if (found.length === 0) throw new Error('the hostname does not resolve')
     const usable = found.filter(address => this.#mayReach(address, url))
     if (usable.length === 0) throw forbidden()
     return usable.map(address => ({ address, family: isIP(address) }))

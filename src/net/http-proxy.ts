@@ -151,7 +151,7 @@ export function openTunnel(
     const timer = setTimeout(() => request.destroy(new Error('no answer')), timeoutMs)
     const fail = (why: string): void => {
       clearTimeout(timer)
-      reject(new Error(`the proxy ${proxy.host} has failed: ${why}`))
+      reject(new Error(`the proxy ${proxy.host} failed: ${why}`))
     }
     request.on('error', ({ message }) => fail(message))
     request.on('connect', ({ statusCode }, socket) => {

@@ -268,7 +268,7 @@ export class PacketStream implements TransportOwner {
     this.owner.onClosed()
   }
 
-  /** Size of the latest frame, also during `onFrame` and `onRefused`. */
+  /** Size of the latest frame, even during `onFrame` and `onRefused`. */
   get frameBytes(): number {
     return this.#reader.end - this.#reader.start
   }

@@ -118,10 +118,10 @@ export class S3Client {
           reject(error)
           request.destroy(error)
         }
-        const timeOut = (): void => fail(new Error('the store does not respond in time'))
+        const timeOut = (): void => fail(new Error('the store did not respond in time'))
         if (attemptMs !== undefined) timer = setTimeout(timeOut, attemptMs)
         request.on('response', resolve).on('error', reject).on('timeout', timeOut)
-        request.on('close', () => reject(new Error('the connection has ended without an answer')))
+        request.on('close', () => reject(new Error('the connection closed without a response')))
         if (body instanceof Readable) body.on('error', fail).pipe(request)
         else request.end(body)
       })
@@ -146,7 +146,7 @@ async function readAnswer(
   const text = method === 'GET' && status < 300 ? '' : body.toString('utf8', 0, 4_096)
   const code = /<Error\b.*?<Code>(\w+)</s.exec(text)?.[1] ?? ''
   if (status >= 300 || code !== '') throw new S3Failure(status, code)
-  if (isCut) throw new Error(`the answer has more than ${limitBytes} bytes`)
+  if (isCut) throw new Error(`the response exceeds ${limitBytes} bytes`)
   return { status, headers: response.headers, body }
 }
 

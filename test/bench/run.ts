@@ -43,7 +43,7 @@ function configureConnections(command: Command): void {
 
 function configureFanOut(command: Command): void {
   const groups = addSuite(command, 'groups', benchGroups)
-    .description('Measures deliveries in a large group, and conversations of two at the same time.')
+    .description('Measures deliveries in a large group, and direct conversations at the same time.')
     .addOption(layoutOption('single'))
     .option('--members <count>', 'members, all online', wholeNumber(1, groupLimits.members), 2_000)
     .option('--rates <list>', 'messages per second in each measurement', numberList, [10, 100, 500])
@@ -62,7 +62,7 @@ function configureFanOut(command: Command): void {
     .addOption(transportOption())
   withExample(sizes, 'npm run bench -- group-sizes', 'npm run bench -- group-sizes --online 200')
   const rooms = addSuite(command, 'rooms', benchRooms)
-    .description('Measures deliveries in a large room, and conversations of two at the same time.')
+    .description('Measures deliveries in a large room, and direct conversations at the same time.')
     .addOption(layoutOption('single'))
     .option('--listeners <count>', 'number of listeners', wholeNumber(1, onlineMax), 10_000)
     .option('--rate <count>', 'messages per second; a room accepts 200', wholeNumber(1, 1e4), 200)

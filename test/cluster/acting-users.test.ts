@@ -39,7 +39,7 @@ const botsOf = (uid: string) => new Bots(site.test.client(uid, { entry: site.ent
 const textsIn = async (group: string) =>
   (await api.listMessages({ uid: 'ann', group })).messages.map(({ text }) => text)
 
-it('the posts of webhooks count for the quota of their creator, also after their removal', async () => {
+it('the posts of webhooks count for the quota of their creator, even after their removal', async () => {
   const group = 'alerts'
   await api.createGroup({ group, owner: 'cid' })
   const bots = botsOf('cid')

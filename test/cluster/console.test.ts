@@ -122,7 +122,7 @@ describe('the console with sign-in', () => {
     expect((await audited('Drain gateway s1-t1')).text).toContain('LAST_TRANSFER')
   })
 
-  it('lets no administrator lock the own account, and calls only confirmed methods', async () => {
+  it('lets no administrator lock their own account, and calls only confirmed methods', async () => {
     const refusalOf = async (method: string, request: object) => {
       const { text } = await guarded.call('ann', 'run', { do: 'call', method, request })
       return JSON.parse(text).code

@@ -13,7 +13,7 @@ beforeAll(async () => {
 })
 afterAll(() => test?.close())
 
-it('signs a user in, who sends a message through a gateway of the own set', async () => {
+it('signs a user in, who sends a message through a gateway of their own set', async () => {
   await using ann = await connect({ entry, user: 'ann' })
   expect(ann.uid).toBe('ann')
   expect(test.gateways(await test.setOf('ann'))).toContain(ann.gateway)
@@ -48,7 +48,7 @@ it('does not continue the session of another user', async () => {
   expect(again.uid).toBe('eve')
 })
 
-it('selects gateways for a user with a token of the own service', async () => {
+it('selects gateways for a user with a token of a custom service', async () => {
   await using dora = await connect({ entry, uid: 'dora', token: test.token('dora') })
   expect(test.gateways(await test.setOf('dora'))).toContain(dora.gateway)
 })

@@ -39,7 +39,7 @@ describe.each(releases)('version %s', version => {
 })
 
 describe.each(upgradable)('version %s', version => {
-  it('has written a data folder with which this build continues', async () => {
+  it('has written a data directory with which this build continues', async () => {
     const { config } = await releaseConfig()
     const cluster = await TestCluster.startIn(await releaseFolder(config, version), config)
     onTestFinished(() => cluster.close())

@@ -100,7 +100,7 @@ it("a tenant can neither lift the operator's ban nor write as that user", async 
   expect(await asTenant('reactivate-user', other)).toBe(refused)
 })
 
-it('a tenant can lift its own ban, also after a restart', async () => {
+it('a tenant can lift its own ban, even after a restart', async () => {
   const [banned, deactivated] = ['acme-bert', 'acme-dean'].map(uid => ({ uid, exact: true }))
   expect(await asTenant('ban-user', banned!)).toBe('ok')
   expect(await asTenant('deactivate-user', deactivated!)).toBe('ok')

@@ -61,7 +61,7 @@ it('three-machines.yaml survives a machine and a drain, and then spreads its lea
   const other = nodes.find(({ id }) => id !== node)!.zone
   await expect(zones.drain(other)).rejects.toMatchObject({
     code: 'ZONE_NEEDED',
-    message: expect.stringContaining('set s1: 1 of 3 voters would work, but 2 are needed')
+    message: expect.stringContaining('set s1: 1 of 3 voters would remain, but 2 are needed')
   })
   await zones.undrain(zone)
   await spread()

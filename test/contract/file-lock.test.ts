@@ -82,7 +82,7 @@ describe('processes that open one FileStore', () => {
     await first.load()
     await expect(first.load()).rejects.toMatchObject({ code: 'DATA_LOCKED' })
     const second = new FileStore(path)
-    await expect(second.load()).rejects.toThrow('another client of this process')
+    await expect(second.load()).rejects.toThrow('another client in this process')
     await first.close()
     await second.load()
     await second.close()

@@ -65,7 +65,7 @@ describe('a peer of a later version', () => {
       [1, 1, 1],
       [3, 1, 1]
     ]) {
-      expect(() => pair.read(new ByteReader(Buffer.from(bytes)))).toThrow('past the end')
+      expect(() => pair.read(new ByteReader(Buffer.from(bytes)))).toThrow('is truncated')
     }
   })
 

@@ -153,7 +153,7 @@ describe('a lost or old directory', () => {
     await database.close()
   })
 
-  it('sets aside a database that cannot be opened, in quarantine', async () => {
+  it('moves away a database that cannot be opened, in quarantine', async () => {
     const losses: ((level: string) => void)[] = [
       level => writeFileSync(manifestIn(level), 'x'),
       level => rmSync(manifestIn(level)),
@@ -214,7 +214,7 @@ function check(
 }
 
 describe('damaged table files', () => {
-  it('never lie: they are whole, quarantined, refused, or the process dies', async () => {
+  it('never lie: they are whole, quarantined, refused, or the process crashes', async () => {
     const original = folder.sub()
     const extra = { writeBufferBytes: 64 * 1024 }
     let database = await openAt(original, extra)

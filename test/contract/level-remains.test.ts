@@ -178,7 +178,7 @@ describe('the survivor of a set that is given up', () => {
 })
 
 describe('a database with a damaged block', () => {
-  it('is set aside before LevelDB opens it after a crash, and only then', async () => {
+  it('is moved away before LevelDB opens it after a crash, and only then', async () => {
     const group = new LevelGroup(folder.sub())
     await group.start(1, 2, 3)
     // Enough rows that the damage is in a block of data, not in the index of the table.

@@ -25,7 +25,7 @@ describe('the LevelDB database', () => {
     return keys.length
   }
 
-  it('takes the vote of the meta file when the process died before the database had it', async () => {
+  it('takes the vote of the meta file when the process crashed before the database had it', async () => {
     const directory = folder.sub()
     let database = await openAt(directory)
     await writeAll(harness, await database.group('g'), { hardState, sync: true })

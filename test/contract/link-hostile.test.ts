@@ -98,9 +98,9 @@ describe('a connection before its handshake', () => {
   it.each([
     ['another authority', () => testCredential('node', 'raw', { foreign: true }), 'trusted'],
     ['the past', () => testCredential('node', 'raw', { days: -0.5 }), 'has expired'],
-    ['another node', () => testCredential('node', 'other'), 'not that of node raw'],
-    ['a back end', () => testCredential('backend', 'raw'), 'not that of node raw'],
-    ['an admin', () => testCredential('admin', 'raw'), 'not that of node raw']
+    ['another node', () => testCredential('node', 'other'), 'not belong to node raw'],
+    ['a back end', () => testCredential('backend', 'raw'), 'not belong to node raw'],
+    ['an admin', () => testCredential('admin', 'raw'), 'not belong to node raw']
   ])('is refused as a node with a certificate of %s', async (_, issue, reason) => {
     const under = await start({ table: fakeTable(3, 'secret addresses') })
     const raw = await greet(under, { credential: await issue() })

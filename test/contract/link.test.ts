@@ -257,7 +257,7 @@ describe('the reported state of a peer', () => {
     expect(a.network.links).toBe(0)
   })
 
-  it('follows an endpoint that was reported down, also if nothing was ever sent to it', async () => {
+  it('follows an endpoint that was reported down, even if nothing was ever sent to it', async () => {
     const [a, b] = await pair()
     a.network.learn('seed', b.address)
     a.network.interest('seed')

@@ -141,7 +141,7 @@ it.each([
     ':method': 'POST',
     ':path': '/ringset.api.v1.ServerApi/GetKey',
     'content-type': 'application/grpc',
-    // Compression makes one byte of each repetition.
+    // Compression makes one byte of each repeated run.
     padding: Array(repetitions).fill('a'.repeat(2_000))
   }
   const isAnswered = () =>

@@ -148,7 +148,7 @@ export function describeSnapshots(name: string, open: () => Promise<StoreHarness
       expect(again.getState('old')).toBeUndefined()
     })
 
-    it('resumes the very same one, also after a reopening, and no other', async () => {
+    it('resumes the very same one, even after a reopening, and no other', async () => {
       await fill(100)
       const source = store.openSnapshot()
       const chunks = await drain(source, 500)
@@ -174,7 +174,7 @@ export function describeSnapshots(name: string, open: () => Promise<StoreHarness
       expect(store.beginInstall({ ...meta, index: 30 }, 2)).toBe(0)
     })
 
-    it('begins anew once it was given up, also after a reopening', async () => {
+    it('begins anew once it was given up, even after a reopening', async () => {
       await fill(100)
       const source = store.openSnapshot()
       const chunks = await drain(source, 500)
@@ -208,7 +208,7 @@ export function describeSnapshots(name: string, open: () => Promise<StoreHarness
       expect(text('key-00009')).toBe('value 9 .........')
     })
 
-    it('leaves old or new state whole when the process dies at any step', async () => {
+    it('leaves old or new state whole when the process crashes at any step', async () => {
       const chunkCount = 4
       for (let step = 0; step <= chunkCount + 2; step++) {
         const group = `install-${step}`

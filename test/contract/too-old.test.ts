@@ -92,7 +92,7 @@ it('a node without a cache stops at the first older table, and does not cache it
   expect(existsSync(cacheFile)).toBe(false)
 })
 
-it('a node that an older version has restored starts after the upgrade, also without its cache', async () => {
+it('a node that an older version has restored starts after the upgrade, even without its cache', async () => {
   const { cacheFile, markRestored, signCache, run } = await recordedNode(upgraded)
   markRestored(oldestLevel - 1)
   signCache()

@@ -61,7 +61,7 @@ export class Fuzzer {
     }
   }
 
-  /** Runs the cases, several at a time, until a process ends. */
+  /** Runs the cases, several at a time, until a process exits. */
   async attack(cases: readonly FuzzCase[]): Promise<void> {
     this.recent = this.recent.slice(-4 * parallelCases)
     const waiting = cases.values()

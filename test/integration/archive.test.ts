@@ -139,7 +139,7 @@ it('a rewound archive is refilled, shows nothing that was removed, and names its
   })
   await poll(async () =>
     (await site.cli.status<{ problems: string[] }>()).problems.join()
-  ).toContain('the archive lacks')
+  ).toContain('the archive is missing')
   expect((await site.cli.run('backup', 'create', join(folder, 'incomplete'))).stderr).toContain(
     'ARCHIVE_INCOMPLETE'
   )

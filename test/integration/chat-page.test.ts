@@ -244,7 +244,7 @@ describe('the chat page', () => {
     const left = annPage.getByRole('button', { name: /new$/ })
     await expect.poll(() => left.textContent()).toMatch(/^2[78]\d new/)
     expect(await isVisible('unread 1')).toBe(true)
-    // The next page appears below the visible messages, also without scroll anchoring.
+    // The next page appears below the visible messages, even without scroll anchoring.
     await annPage.locator('.scroller').evaluate(element => {
       element.style.overflowAnchor = 'none'
       element.scrollTo({ top: 0 })
@@ -338,7 +338,7 @@ describe('the chat page', () => {
     await page.context().close()
   })
 
-  it('asks for a sign-in after a sign-out by an operator, also if it was offline', async () => {
+  it('asks for a sign-in after a sign-out by an operator, even if it was offline', async () => {
     const { page, whileDisconnected } = await interruptible('cat')
     const signInAgain = async (): Promise<void> => {
       await page.getByText('You have been signed out').waitFor()

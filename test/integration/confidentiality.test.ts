@@ -88,7 +88,7 @@ function textOf(writer: Caller): string {
 
 const hasLowRateLimit = /create-webhook|calls\/start|add-preview/
 
-/** A user also claims to be the victim, and uses the ids of a place in an own conversation. */
+/** A user also claims to be the victim, and uses the ids of a place in its own conversation. */
 function scenesOf(caller: Caller, operation: Operation, places: Place[], joins: boolean): Scene[] {
   const sceneIn = (place: Place): Scene => {
     const { session } = place

@@ -125,7 +125,7 @@ describe('a cluster under a name that only the proxy resolves', () => {
     await expect(direct).rejects.toMatchObject({ code: expect.stringMatching(/^NO_/) })
   })
 
-  it('is reached through an agent, also if each request gets the other gateway', async () => {
+  it('is reached through an agent, even if each request gets the other gateway', async () => {
     let turn = 0
     const agent = new Agent()
     agent.createConnection = options => {

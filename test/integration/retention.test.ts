@@ -177,7 +177,7 @@ it('a thread continues across the archive, and can begin at an archived root', a
   expect((await ann.search('old')).messages).toMatchObject([{ thread: { root } }])
 })
 
-it('amendments of archived messages count at once, also while the archive does not get them', async () => {
+it('amendments of archived messages count at once, even while the archive does not get them', async () => {
   const eve = await connected('s1', 'eve')
   const fay = await connected('s2', 'fay')
   const { session, msgid: edited } = await eve.send({ to: fay.uid }, 'helo')

@@ -105,7 +105,7 @@ ssh a.example.com systemctl stop ringset-proxy
 fails 'Some users cannot connect' status
 ssh a.example.com 'systemctl start ringset-proxy; chmod 0 /var/lib/ringset/repository
   systemctl start ringset-backup; chmod 700 /var/lib/ringset/repository'
-fails 'the last backup has failed' status
+fails 'the last backup failed' status
 ssh a.example.com 'ringset backup run >/dev/null && ringset backup list && ringset status'
 stored=$(find /mnt/files -size +10M)
 mv "$stored" away

@@ -54,7 +54,7 @@ it('sets and gateways follow the load, without oscillation or loss', {
       .flatMap(({ state, step }) => (state === 'done' && step.do !== 'move' ? step.do : []))
   await expect
     .poll(() => scaler.stdout, patiently)
-    .toMatch(/Done.*(below the|allow no more|too busy)/s)
+    .toMatch(/Done.*(below the|autoscale limit has been reached|too busy)/s)
   clearInterval(high)
   const low = sendEach(1_000)
   await expect.poll(done, patiently).toEqual(['add-set', 'remove-set'])

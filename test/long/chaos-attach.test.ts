@@ -42,7 +42,9 @@ describe('a drill on a running cluster', () => {
     await cluster?.close()
   })
 
-  /** State that a drill must not change: the running processes and the files of the data folder. */
+  /**
+   * State that a drill must not change: the running processes and the files of the data directory.
+   */
   const running = () =>
     cluster.cluster.config.nodes.filter(({ id }) => cluster.cluster.isRunning(id))
   const files = () => readdirSync(cluster.directory).sort()

@@ -82,7 +82,7 @@ describe('a drill on a running cluster', () => {
       const file = join(cluster.directory, 'report/report.json')
       const { checks, verdict } = JSON.parse(readFileSync(file, 'utf8')) as ChaosReport
       const open = checks.filter(({ ok }) => ok !== true)
-      // A busy machine may miss a time limit.
+      // A busy machine may miss a deadline.
       expect(verdict, JSON.stringify(open)).not.toBe('fail')
       expect(open.map(({ name }) => name)).toEqual(expect.arrayContaining(unknown))
       expect(checks.find(({ name }) => name === 'service')?.detail).toContain('sign-in')

@@ -30,7 +30,7 @@ describe.skipIf(process.platform !== 'linux')('the service check of a correct cl
       const file = join(drill.report, 'report.json')
       const { checks, verdict } = JSON.parse(readFileSync(file, 'utf8')) as ChaosReport
       const open = checks.filter(({ ok }) => ok !== true)
-      // A busy machine may miss a time limit.
+      // A busy machine may miss a deadline.
       expect(verdict, `${exit} ${JSON.stringify(open)}`).not.toBe('fail')
       expect(checks.find(({ name }) => name === 'service')?.detail).toContain('sign-in')
     },

@@ -22,7 +22,7 @@ async function run(script: string, spares: string[] = []): Promise<(file: string
   return file => readFileSync(join(folder, file), 'utf8')
 }
 
-it('`doctor` finds each broken promise, and its remedy works', { timeout }, async () => {
+it('`doctor` finds each broken guarantee, and its remedy works', { timeout }, async () => {
   await run(readText('test/support/machines/guarantees.sh'))
 })
 

@@ -122,14 +122,16 @@ it('an endpoint that is frozen, answers 502 or is killed is found without reques
     const homes = await Promise.all(users.map(user => user.request('web', 0)))
     inject()
     await expect.poll(statesOfB, soon).not.toContain('up')
-    await expect.poll(problems, soon).toMatch(new RegExp(`b fails its health check: .*${reason}`))
+    await expect
+      .poll(problems, soon)
+      .toMatch(new RegExp(`b is failing its health check: .*${reason}`))
     await expectAlert('Degraded', 'subject="web"')
     expect(await answersTo('web')).toEqual(['a'])
     expect((await cli.run('route', `user${homes.indexOf('b')}`)).stdout).toContain('a; b is down')
     repair()
   }
   await setEndpoints({ a }, { healthPath: '/healthz' })
-  await expect.poll(problems, soon).toContain('a fails its health check: status 501')
+  await expect.poll(problems, soon).toContain('a is failing its health check: status 501')
 })
 
 const fragileService = `

@@ -64,7 +64,7 @@ describe('a person', () => {
 })
 
 /**
- * The time limits of the cluster do not decide: a JVM that the drill kills and starts again
+ * The deadlines of the cluster do not decide: a JVM that the drill kills and starts again
  * competes with the nodes for the CPUs. Those of the program count for safety.
  */
 async function usersCheck(name: string, command: readonly string[]) {
@@ -94,7 +94,7 @@ describe.skipIf(process.platform !== 'linux')('in a drill', { timeout: 600_000 }
   it.for([
     ['new-key', 'used a new idempotency key'],
     ['confirms-first', 'Confirm a position only after processing its events'],
-    ['never-confirms', 'Continue from the position of the last answer'],
+    ['never-confirms', 'Continue from the position of the last response'],
     ['does-not-wait', 'Wait for the answer to a message before sending the next one']
   ] as const)('the variant %s fails, and the report says why', async ([name, sentence]) => {
     const result = await usersCheck('leader-kill', ['python3', file('python/mistakes.py'), name])

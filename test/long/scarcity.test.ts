@@ -103,7 +103,9 @@ it('an empty replica is filled by a snapshot over a slow link, once, and the lin
   expect(ended).toContain('"ok":true')
   expect(sizeBytes).toBeGreaterThan(2_000_000)
   expect(carriedBytes).toBeLessThan(1.3 * sizeBytes)
-  const named = new RegExp(`node ${leader} has a slow link to ${empty}: it carries 1\\.\\d Mbit/s`)
+  const named = new RegExp(
+    `node ${leader} has a slow link to ${empty}: throughput is 1\\.\\d Mbit/s`
+  )
   expect(await doctor()).toMatch(named)
   await cluster.cluster.waitReady()
 }, 400_000)
@@ -127,13 +129,13 @@ it('a disk that hangs is named, and its node is not ready', async () => {
   await disturb(hung, { disk: { delayMs: 60_000, jitterMs: 0, failure: '' } })
   await eventually('the node is not ready', 30_000, async () => {
     await send('without one disk')
-    return (await fetchText('/readyz')).includes('has a disk that hangs')
+    return (await fetchText('/readyz')).includes('has a stalled disk')
   })
   const findings = await doctor()
-  expect(findings).toContain(`node ${hung} has a disk that hangs`)
+  expect(findings).toContain(`node ${hung} has a stalled disk`)
   expect(findings).not.toMatch(/no contact with its leader$/m)
   expect(await fetchText('/metrics')).toMatch(/^ringset_hung_disk_write_seconds\{.*\} \d/m)
-  expect(logOf(hung).join()).toMatch(/shortage_began.*disk that hangs/)
+  expect(logOf(hung).join()).toMatch(/shortage_began.*stalled disk/)
   await disturb(hung, {})
   await eventually('it is ready again', 30_000, async () => (await fetchText('/readyz')) === 'ok\n')
 })

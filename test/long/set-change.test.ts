@@ -80,7 +80,7 @@ describe('the sets of a cluster with traffic', () => {
     return JSON.parse(stderr).error.code
   }
 
-  it('are three after `set add`, also after an interruption', async () => {
+  it('are three after `set add`, even after an interruption', async () => {
     const before = await ownersNow()
     const plan = await ringset.json<{ set: string; moves: PlannedMove[] }>(
       'set',

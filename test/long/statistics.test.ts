@@ -61,7 +61,7 @@ const usersOn = (day: number): string[] =>
     (_, i) => (i + day) % (day % 7 < 5 ? 4 : 2) !== 0
   )
 
-/** Each user of the day connects, and sends one message. Ends when the figures are saved. */
+/** Each user of the day connects, and sends one message. Ends when the statistics are saved. */
 async function liveThrough(day: number): Promise<void> {
   await setClock(day, 8)
   const clients = usersOn(day).map(uid => {

@@ -119,7 +119,7 @@ describe('a tenant for users who exist', { timeout: 280_000 }, () => {
     const isInOwnSet = (name: string) => view.owner(view.slotOf(name))!.setId === 's3'
     expect([...uids, ...Object.keys(groups)].filter(isInOwnSet)).toEqual([...members, 'acme-team'])
     expect((await ringset.run('set', 'slot', 'move', '0', 's3')).stderr).toContain(
-      'has s3 for itself'
+      'has exclusive use of s3'
     )
     await expectData()
   })
@@ -133,7 +133,7 @@ describe('a tenant for users who exist', { timeout: 280_000 }, () => {
 
   it('is moved to the sets of a site', async () => {
     const move = ['tenant', 'move', 'acme', '--site']
-    expect((await ringset.run(...move, 'frankfurt')).stderr).toContain('no set has its home in')
+    expect((await ringset.run(...move, 'frankfurt')).stderr).toContain('no set is homed in')
     expect(await ringset.json<TenantReport>(...move, 'paris')).toMatchObject({ isComplete: true })
     const { owners, misplaced } = await list()
     expect([Object.keys(owners).sort(), misplaced]).toEqual([['s1', 's2'], 0])

@@ -80,5 +80,5 @@ it.each([0, 61])('a session timeout of %i s cannot enforce a limit', async secon
   const other = await startJanus(folder, `t${seconds}`, seconds)
   onTestFinished(() => void other.kill())
   const checked = new Janus(other.config.url, () => `secret-of-t${seconds}`, http).checkMixer()
-  await expect(checked).rejects.toThrow('`session_timeout` of Janus must be from 1 to 60')
+  await expect(checked).rejects.toThrow('`session_timeout` in Janus must be from 1 to 60')
 })

@@ -16,7 +16,7 @@ it.each([
   ['detected', 'INTERNAL', 'invariant broken: a replica votes once {"term":2}'],
   ['survived', 'liveness', 's1 has no leader'],
   ['survived', 'INTERNAL', 'invariant broken: terms only increase {}'],
-  ['survived', 'BAD_PACKET', 'a field runs past the end {}'],
+  ['survived', 'BAD_PACKET', 'a field is truncated {}'],
   ['survived', 'throw', 'Cannot set property vote']
 ])('the outcome is "%s" after the failure %s: %s', (expected, check, text) => {
   const { outcome } = judge(mutant, 1, (_, world) => (world === mutant ? { check, text } : passed))

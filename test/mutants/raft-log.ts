@@ -85,7 +85,7 @@ export const logMutants: readonly Mutant[] = [
   },
   {
     name: 'truncates-matching',
-    breaks: 'A follower truncates its log after every append, also after a late one.',
+    breaks: 'A follower truncates its log after every append, even after a late one.',
     noticedBy: ['quorum', 'leader-completeness'],
     world: { ...leaderFailures, repeats: 0.2 },
     tamper: () => ({ core: truncatesAlways })

@@ -1,5 +1,5 @@
-// Records the built program as a release: a data folder with its archive, what its users can read,
-// and its frames. Needs PostgreSQL.
+// Records the built program as a release: a data directory with its archive, what its users can
+// read, and its frames. Needs PostgreSQL.
 
 import { deepStrictEqual } from 'node:assert'
 import { once } from 'node:events'
@@ -205,7 +205,8 @@ async function writeServices(site: ReleaseSite) {
     )
     await cli.json('tenant', 'add', 'toms', '--prefix', 'tom')
     await site.test.cluster.control.api.sendMessage({ from: 'tom', to: 'tom', text: 'counted' })
-    // The webhook refuses it, so its event is set aside. That would have prevented `tenant add`.
+    // The webhook refuses it, so its event is dead-lettered. That would have prevented `tenant
+    // add`.
     webhook.limitBytes = 20_000
     const long = { from: 'sam', to: 'uma', text: 'long '.repeat(6_000) }
     await site.test.cluster.control.api.sendMessage(long)

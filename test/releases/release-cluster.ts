@@ -84,8 +84,8 @@ export async function releaseConfig(archiveUrl?: string) {
 export type ReleaseSite = Awaited<ReturnType<typeof releaseConfig>> & { readonly test: TestCluster }
 
 /**
- * Creates a data folder, with the files of `data.json.gz` of a version: path → content in base64.
- * Its secrets are new, because certificates expire.
+ * Creates a data directory, with the files of `data.json.gz` of a version: path → content in
+ * base64. Its secrets are new, because certificates expire.
  */
 export async function releaseFolder(config: ClusterConfigInput, version?: string): Promise<string> {
   const directory = mkdtempSync(join(tmpdir(), 'ringset-release-'))

@@ -7,7 +7,7 @@ import { isLongRun } from '../support/sample.ts'
 import { calm, watchPackets } from '../support/scripted-world.ts'
 
 /**
- * Per message, on three machines with three sets and 50 messages a second. A feature that needs
+ * Per message, on three machines with three sets and 50 messages per second. A feature that needs
  * more must raise a number here. Kinds of packets that are not listed have `otherKind`.
  */
 const budget: Readonly<Record<string, number>> = {

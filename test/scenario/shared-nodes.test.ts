@@ -15,7 +15,7 @@ function leadership({ nodes }: World): { leads: number[]; terms: number } {
 }
 
 describe('three nodes with three sets', () => {
-  it('lead one set each, also after a failure, but not while a node fails repeatedly', () => {
+  it('lead one set each, even after a failure, but not while a node fails repeatedly', () => {
     const seen: ReturnType<typeof leadership>[] = []
     const verdict = play({ seed: 1, seconds: 22, world }, world => {
       const at = (steps: number, event: () => void): void =>

@@ -174,7 +174,7 @@ describe('60 days with failovers, outages, a new tenant, and a set that comes an
     expect((await world.read({ tenant: { id: 'acme', prefix: 'other-' } })).days).toEqual([])
   })
 
-  it('days without a set are partial, and days without any have no figures', async () => {
+  it('days without a set are partial, and days without any have no statistics', async () => {
     const { days } = await world.read()
     const partial = [...days.keys()].filter(day => days[day]!.isPartial)
     const afterOutage = events.clusterDown.at(-1)! + 1
@@ -244,7 +244,7 @@ describe('60 days with failovers, outages, a new tenant, and a set that comes an
     expect((await call({ days: 731, until: '9999-12-31' })).days).toEqual([])
   })
 
-  it('the API gives a key with a tenant only the figures of that tenant', async () => {
+  it('the API gives a key with a tenant only the statistics of that tenant', async () => {
     const { days } = await world.read({ tenant: { id: 'acme' } })
     expect(await call({ days: 731 }, 'acme')).toMatchObject({ days, sets: [] })
   })
@@ -275,7 +275,7 @@ describe('60 days with failovers, outages, a new tenant, and a set that comes an
 describe('the statistics', () => {
   const [ann, bob, cid] = uidsOf(twoSetTable(), 's1', 3) as [string, string, string]
 
-  /** Lets the recorders save at this hour of a day, and returns the figures of that day. */
+  /** Lets the recorders save at this hour of a day, and returns the statistics of that day. */
   async function savedAt(world: StatisticsWorld, day: number, hour: number, tenant?: string) {
     world.setClock(day, hour)
     await world.idle()

@@ -19,7 +19,7 @@ export class CommandLine {
 
   /**
    * @param directory the working directory.
-   * @param data the data folder, passed as RINGSET_DATA.
+   * @param data the data directory, passed as RINGSET_DATA.
    * @param patienceMs timeout after which a command is killed.
    */
   constructor(directory: string, data: string, patienceMs = usualPatienceMs) {

@@ -84,7 +84,7 @@ export async function startDartDriver(onEvent: (event: never) => void): Promise<
       // The caller of a command continues before the next event is reported.
       await setImmediate()
     }
-    for (const answer of waiting.splice(0)) answer({ code: 'the process has ended' })
+    for (const answer of waiting.splice(0)) answer({ code: 'the process has exited' })
   })()
   const kill = async (): Promise<void> => {
     child.kill('SIGKILL')

@@ -75,7 +75,7 @@ export class Drill {
         const line = readFileSync(`/proc/${name}/cmdline`, 'utf8').replaceAll('\0', ' ')
         if (line.includes(this.temporary)) found.set(Number(name), line)
       } catch {
-        // The process has ended in the meantime.
+        // The process has exited in the meantime.
       }
     }
     return found

@@ -53,7 +53,7 @@ const plain = {
   pinned: false
 }
 
-/** Writes a year of history into a new group, or else into the conversation of two members. */
+/** Writes a year of history into a new group, or else into the members' direct conversation. */
 async function writeYear(api: ApiCalls, at: number, members: string[], name?: string) {
   const id = `c${at}`
   const { session } = await api.importConversation({

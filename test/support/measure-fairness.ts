@@ -1,8 +1,8 @@
 /**
  * How much heavy and hostile users slow down the others of a set: `node --import tsx
  * test/support/measure-fairness.ts [single|cluster] [seconds] [rounds] [floods…]`, after `npm run
- * build`. 40 users of one set send 200 short messages a second. In every second period, a flood of
- * floods.ts comes from another process. The environment variable PROFILES names a folder for the
+ * build`. 40 users of one set send 200 short messages per second. In every second period, a flood
+ * of floods.ts comes from another process. The environment variable PROFILES names a folder for the
  * CPU profiles of the nodes, and LIMITS has limits of the cluster, as JSON.
  */
 import { type ChildProcess, fork } from 'node:child_process'

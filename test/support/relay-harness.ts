@@ -26,7 +26,7 @@ export interface StartedRelay {
 
 interface HarnessOptions {
   readonly limits?: Partial<ClientLimits>
-  /** Timeouts of the port for relays, and of the ports for clients. */
+  /** Timeouts of the port for relays, and of the client ports. */
   readonly silenceMs?: number
   readonly handshakeMs?: number
   readonly isEncrypted?: boolean

@@ -7,7 +7,7 @@ export function sample<T>(cases: readonly T[], count: number): readonly T[] {
   return Array.from({ length: count }, (_, i) => cases[Math.floor((i * cases.length) / count)]!)
 }
 
-/** Time limit for something that must be fast. Only a long run, on an idle machine, enforces it. */
+/** Timeout for something that must be fast. Only a long run, on an idle machine, enforces it. */
 export function speedLimitMs(limitMs: number): number {
   return isLongRun ? limitMs : Number.POSITIVE_INFINITY
 }

@@ -1,5 +1,5 @@
 // For each time read from stdin, opens a FileStore as a client does at that time, takes a block of
-// message ids, and prints the result. Keeps the store open until the process ends.
+// message ids, and prints the result. Keeps the store open until the process exits.
 import { createInterface } from 'node:readline'
 import { FileStore } from '../../src/sdk/client/node/file-store.ts'
 

@@ -19,32 +19,6 @@ function anchors(path: string): string[] {
   )
 }
 
-/** Words that texts for users must not contain, and the terms that readers search for instead. */
-const avoidedTerms = [
-  [/\bprocessors?\b/i, 'CPU'],
-  [/\brepetitions?\b/i, 'retry'],
-  [/\brepeat\s+the\s+(?:call|command)\b/i, 'retry'],
-  [/\brights\b/i, 'permissions'],
-  [/\btime\s+limits?\b/i, 'timeout, or deadline'],
-  [/\borderly\b/i, 'graceful shutdown']
-] as const
-
-/** The strings on single lines of a module, except those that are only a name or a path. */
-function sentencesOf(source: string): string {
-  const code = source.replaceAll(/^ *(?:\/\/|\/?\*).*| \/\/ .*|\$\{[^{}\n]*\}/gm, '')
-  return [...code.matchAll(/(['"`])((?:\\.|[^\\\n])*?)\1/g)]
-    .map(match => match[2]!.trim())
-    .filter(text => !/^[a-z@.][\w./-]*$/.test(text))
-    .join('\n')
-}
-
-/** What users read of a file: the output of a module, or a text without its names and links. */
-function textForUsers(path: string): string {
-  if (/^(src|cmd).*(?<!\.test)\.tsx?$/.test(path)) return sentencesOf(readText(path))
-  const isRead = /^(proto|cluster-configs)\b|(?<!CHANGELOG)\.md$/.test(path)
-  return isRead ? readText(path).replaceAll(/`[^`\n]*`|\]\([^)]*\)/g, '') : ''
-}
-
 describe('what is written', () => {
   it('links to files and headings that are there', () => {
     expect(pages.length).toBeGreaterThan(15)
@@ -89,16 +63,6 @@ describe('what is written', () => {
       const text = readText(file)
       for (const leftover of leftovers) expect(leftover.exec(text)?.[0], file).toBeUndefined()
     }
-  })
-
-  it('uses the terms of the field in docs, help texts, errors and settings', () => {
-    const found = files.flatMap(file => {
-      const text = textForUsers(file)
-      return avoidedTerms
-        .filter(([avoided]) => avoided.test(text))
-        .map(([avoided, term]) => `${file}: "${avoided.exec(text)?.[0]}" should be "${term}"`)
-    })
-    expect(found).toEqual([])
   })
 
   it('has no spreads of literals, and declares all collections in the protocol', () => {

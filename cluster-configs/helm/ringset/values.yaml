@@ -3,17 +3,19 @@
 # Required: the image that you have built from the Containerfile, with its tag.
 image: ""
 imagePullSecrets: []
-# Required: the address for users, such as https://chat.example.com.
+# Required: the public URL, such as https://chat.example.com.
 publicUrl: ""
 # The Secret with `secret`, `credential`, `ca.pem`, and `node-ID.pem` for each node.
 secretName: ringset-secrets
 
-# Pods. Each has an arbiter, an entry point, and a router, a gateway and a logic of each set.
+# The number of pods. Each runs an arbiter, an entry point, and a router, a gateway and a logic for
+# each set.
 replicas: 3
-# Pods of the first installation. Later ones wait for `ringset node arbiter add` and `set replica add`.
+# The number of pods at the first installation. Later ones wait for `ringset node arbiter add` and
+# `set replica add`.
 founders: 3
 sets: 3
-# The cores that each pod can use. They decide `processes` at the first installation.
+# The cores that each pod can use. They determine `processes` at the first installation.
 cores: 2
 # machine: one container in each pod. set (from 4 cores): a further one for each set.
 # gateway (from 8 cores): also one for each gateway. Empty: by `cores`. A release keeps its layout.
@@ -29,11 +31,11 @@ config: {}
 # Environment variables of ringset, such as HTTPS_PROXY or NODE_EXTRA_CA_CERTS, as in a container.
 extraEnv: []
 
-# Replaces the data of each pod by a backup when the pod starts: see docs/operate/containers.md.
+# Replaces the data of each pod with a backup when the pod starts: see docs/operate/containers.md.
 restore:
   # A name from `ringset backup list`.
   backup: ""
-  # A word that is new for each restore.
+  # A label that is unique to each restore.
   label: ""
   # For an encrypted backup: the path of the private key in `extraVolumeMounts`.
   identityFile: ""
@@ -42,19 +44,19 @@ storage:
   size: 20Gi
   # Empty: the default class. Use local or other fast disks: each message waits for them.
   className: ""
-# Of the first container of a pod.
+# Resources of a pod's first container.
 resources:
   requests: { cpu: "1", memory: 2Gi }
   limits: { memory: 2Gi }
-# Of each further container.
+# Resources of each additional container.
 setResources:
   requests: { cpu: 500m, memory: 1Gi }
   limits: { memory: 2Gi }
-# Of the container that makes the backups.
+# Resources of the backup container.
 backupResources:
   requests: { cpu: 50m, memory: 256Mi }
   limits: { memory: 1Gi }
-# No two pods run in the same one of these. Empty turns this off, for a trial on one machine.
+# No two pods share a value of this node label. Leave it empty to test on one machine.
 topologyKey: kubernetes.io/hostname
 nodeSelector: {}
 tolerations: []
@@ -73,7 +75,7 @@ proxy:
   tlsSecretName: ringset-public
   serviceType: LoadBalancer
   serviceAnnotations: {}
-  # The networks of pods. Nodes believe what these say about the address of a user.
+  # The pod networks. Nodes trust the client addresses that these forward.
   networks: [10.0.0.0/8, 172.16.0.0/12, 192.168.0.0/16]
   resources:
     requests: { cpu: 250m, memory: 512Mi }

@@ -19,9 +19,9 @@ const mebibyte = 1024 * 1024
 
 export function withContent(command: Command): Command {
   return command
-    .option('--max-rate <MiB/s>', 'limit for reading from each set', wholeNumber(1, 100_000))
-    .option('--no-archive', 'omit the messages that only the archive has')
-    .option('--no-files', 'omit the files of messages')
+    .option('--max-rate <MiB/s>', 'rate limit for reading from each set', wholeNumber(1, 100_000))
+    .option('--no-archive', 'omit the messages that are stored only in the archive')
+    .option('--no-files', 'omit attachments')
     .option('--accept-loss', 'record missing files and messages as lost')
 }
 

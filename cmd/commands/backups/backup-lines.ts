@@ -40,14 +40,14 @@ export function printContent(title: string, manifest: Manifest): void {
   const { files } = manifest
   if (files)
     print(`\n${counted(files.count, 'file')}, ${(files.sizeBytes / mebibyte).toFixed(2)} MiB`)
-  for (const text of exclusionsOf(manifest)) printText(`It lacks ${text}.`)
+  for (const text of exclusionsOf(manifest)) printText(`It is missing ${text}.`)
 }
 
 /** Describes a backup that is not encrypted, and therefore has no secrets. */
 export function printBackup(title: string, manifest: Manifest, folder?: DataFolder): void {
   printContent(title, manifest)
-  print('\nThe backup has all messages and accounts, and is not encrypted.')
-  print('It lacks these files, so keep them with it:')
+  print('\nThe backup contains all messages and accounts, and is not encrypted.')
+  print('It does not include these files, so keep them with it:')
   const keep = filesToKeep(manifest, folder).map(({ file, why }) => [file, why])
   for (const line of tableLines(['file', 'why'], keep)) print(line)
 }

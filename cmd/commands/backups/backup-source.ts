@@ -29,7 +29,10 @@ export const backupArgument = 'its folder, its name in the repository, or `lates
 export function withBackupSource(command: Command): Command {
   command
     .option('--repository <place>', 'the repository, a folder or S3 URL, instead of `backup.to`')
-    .option('--recovery-key <file>', '- for stdin (default: recovery-key.txt in the data folder)')
+    .option(
+      '--recovery-key <file>',
+      '- for stdin (default: recovery-key.txt in the data directory)'
+    )
   return withSsh(withBucket(command))
 }
 

@@ -28,13 +28,13 @@ export function configureBackup(command: Command): void {
   const create = command
     .command('create')
     .argument('<dir>', 'a new or empty folder')
-    .description('copy the running cluster into a folder, without a pause')
+    .description('copy the running cluster into a folder without downtime')
   withCluster(withContent(create), 'ringset backup create backups/monday')
   create.action((directory: string, options: CreateOptions) => runCreate(directory, options))
   const verify = command
     .command('verify')
     .argument('<backup>', backupArgument)
-    .description('read a whole backup and compare its checksums')
+    .description('read a whole backup and verify its checksums')
   withExample(
     withJson(withFoundData(withBackupSource(verify))),
     'ringset backup verify backups/monday'
@@ -52,7 +52,8 @@ async function runCreate(directory: string, options: CreateOptions): Promise<voi
     return printJson({ ...reportOf(directory, manifest, folder), heldMs, uninformed })
   }
   printBackup(`wrote ${directory}`, manifest, folder)
-  if (uninformed.length > 0) note(`the metrics of ${uninformed.join(', ')} lack this backup`)
+  if (uninformed.length > 0)
+    note(`the metrics of ${uninformed.join(', ')} do not record this backup`)
 }
 
 async function runVerify(backup: string, options: SourceOptions): Promise<void> {

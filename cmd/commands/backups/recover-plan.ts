@@ -44,7 +44,7 @@ export function planLines(plan: RepairPlan, exportFile: string | undefined): str
       exportedMessages > 0 && `It first exports ${exportedMessages} to ${exportFile}`,
       exportedMessages < droppedMessages &&
         'Recalled, erased and disappearing messages are not exported.',
-      'Conversations continue after a break, and affected devices load them again.',
+      'Conversations continue after a break, and affected devices reload them.',
       'Scheduled messages wait until their authors confirm them.'
     )
   ]
@@ -86,7 +86,7 @@ function groupLines(plan: ResumePlan): string[] {
 
 function lossLines(plan: ResumePlan): string[] {
   const { group, silent, removed, lackingMessages, missingSlots, returningSlots } = plan
-  if (plan.isComplete) return bullets('The chosen replica has all that other nodes know of.')
+  if (plan.isComplete) return bullets('The chosen replica has everything that other nodes know of.')
   return bullets(
     lackingMessages > 0 &&
       `The chosen history lacks at least ${counted(lackingMessages, 'acknowledged message')}. They are kept only where a copy in another set continues it.`,
@@ -98,7 +98,7 @@ function lossLines(plan: ResumePlan): string[] {
     removed.length > 0
       ? `${removalText(silent)} Add new replicas afterwards.`
       : silent.length > 0 &&
-          `These nodes do not respond, and may have more data: ${silent.join(', ')}. It is not exported, and is replaced when they start.`
+          `These nodes are not responding, and may have more data: ${silent.join(', ')}. It is not exported, and is replaced when they start.`
   )
 }
 
@@ -132,12 +132,12 @@ function arbiterLines({ source, arbiters, silent, table }: ArbiterRecoveryPlan):
 }
 
 function removalText(nodes: readonly string[]): string {
-  return `The replicas on ${nodes.join(', ')} do not respond, and are removed permanently. If they still have their data, start them instead: then nothing is lost. Otherwise switch their machines off first.`
+  return `The replicas on ${nodes.join(', ')} are not responding and will be removed permanently. If they still have their data, start them instead: then nothing is lost. Otherwise switch their machines off first.`
 }
 
 function missingText(slots: readonly number[]): string | false {
   return (
     slots.length > 0 &&
-    `The data lacks ${counted(slots.length, 'slot')}: ${slotsText(slots)}. Everything of their users and groups is lost, except for copies in other sets. To keep it, restore a backup instead.`
+    `The data is missing ${counted(slots.length, 'slot')}: ${slotsText(slots)}. All data of their users and groups is lost, except for copies in other sets. To keep it, restore a backup instead.`
   )
 }

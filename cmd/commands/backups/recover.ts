@@ -39,10 +39,10 @@ export function configureRecover(command: Command): void {
   command
     .option(
       '--history-of <nodes>',
-      'nodes whose history continues, with commas; SET=NODE or arbiters=NODE for one group (default: the history that has all messages)',
+      'comma-separated nodes whose history to keep; SET=NODE or arbiters=NODE for one group (default: the history that has all messages)',
       list
     )
-    .option('--only <names>', 'repair only these sets, or `arbiters`, with commas', list)
+    .option('--only <names>', 'repair only these sets, or `arbiters` (comma-separated)', list)
     .option(
       '--export <file>',
       'new file for the dropped messages (default: dropped-messages-TIME.jsonl in --data)'
@@ -53,7 +53,7 @@ export function configureRecover(command: Command): void {
     if (readJournal(options.data)?.step === 'installed') {
       throw new RingsetError('USAGE', 'a restore is unfinished: run `ringset restore` again')
     }
-    const line = new ProgressLine('Ctrl-C stops; the same command continues later')
+    const line = new ProgressLine('Ctrl-C stops; rerun the command to resume')
     const retired = await withControl(options, control => recover(control, options, line)).finally(
       () => line.end()
     )
@@ -157,5 +157,5 @@ async function stopNodes(set: string, options: RecoverOptions): Promise<void> {
   }
   const { stopped, shared } = await withSetTarget(options, ({ local }) => retireSet(local!, set))
   if (stopped.length > 0) note(`never start ${stopped.map(({ id }) => id).join(', ')} again`)
-  if (shared.length > 0) note(`restart ${shared.join(', ')}: they still have roles of set ${set}`)
+  if (shared.length > 0) note(`restart ${shared.join(', ')}: they still have roles for set ${set}`)
 }

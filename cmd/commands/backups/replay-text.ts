@@ -115,12 +115,13 @@ export function replayLines(report: ReplayReport, linksFile: string | undefined)
     ...section('Not replayed, because of the cut-off or an earlier choice:', report.declined),
     ...paragraph(
       gap !== null,
-      `Revocations${since} may be missing, because ${gap?.reason}. If data directories or a later backup survive elsewhere, name them with --newer.${choices.resetPasswords ? '' : ' Passwords that were changed in that period work again, unless you add --reset-passwords.'}`
+      `Revocations${since} may be missing, because ${gap?.reason}. If data directories or a later backup survive elsewhere, pass them with --newer.${choices.resetPasswords ? '' : ' Passwords that were changed in that period work again, unless you add --reset-passwords.'}`
     ),
     ...section('Revoked as a precaution:', report.precautions),
     ...paragraph(report.voidsSignIns, 'The affected users must sign in again.'),
     ...section(
-      'These will have access, beside those in the configuration file. Revoke what should not:',
+      'These will have access, in addition to those in the configuration file. Revoke any that ' +
+        'should not:',
       report.remaining
     ),
     ...followUpLines(report, linksFile),

@@ -72,7 +72,7 @@ export function withReplayOptions(command: Command): Command {
     )
     .option(
       '--until <time>',
-      'replay no revocation after this time, such as 2027-01-31T14:00Z',
+      'ignore revocations made after this time, such as 2027-01-31T14:00Z',
       parseTime
     )
     .addOption(deletions.choices(['replay', 'skip']))
@@ -84,7 +84,7 @@ export function withReplayOptions(command: Command): Command {
 function parseTime(text: string): number {
   const atMs = /^\d{4}-\d\d-\d\dT.+(Z|[+-]\d\d:\d\d)$/.test(text) ? Date.parse(text) : Number.NaN
   if (atMs >= 0) return atMs
-  throw new InvalidArgumentError('It must be a time with its zone, such as 2027-01-31T14:00Z.')
+  throw new InvalidArgumentError('It must be a time with a time zone, such as 2027-01-31T14:00Z.')
 }
 
 /**
@@ -98,7 +98,7 @@ export async function planReplay(
 ): Promise<Replay> {
   const { until: untilMs, breakIn: isBreakIn, deletions, resetPasswords, links, json } = options
   if (links !== undefined && !(textOf(links) || linksHeader).startsWith(linksHeader)) {
-    throw new RingsetError('USAGE', `${links} exists, and is not a file of links`)
+    throw new RingsetError('USAGE', `${links} exists and is not a links file`)
   }
   const replay = await RevocationReplay.begin(chosen, options.data, {
     untilMs,
@@ -200,9 +200,9 @@ function reportRefused(
   const items = [...refused].map(
     ([change, code]) => `${Object.entries(listsOf([change]))[0]!.join(': ')} (${code})`
   )
-  const warning = clean(`the cluster has refused to replay ${items.join(', ')}`)
+  const warning = clean(`the cluster refused to replay ${items.join(', ')}`)
   if (!skipRefused)
-    throw new RingsetError('USAGE', `${warning}. Remove the causes, or add --skip-refused`)
+    throw new RingsetError('USAGE', `${warning}. Fix the causes, or add --skip-refused`)
   if (json) noteJson({ warning })
   else note(`warning: ${warning}`)
 }

@@ -74,30 +74,39 @@ const pauseMs = { usual: 1_800_000, clusterDown: 10_000 }
 /** Adds the options for a repository in S3. */
 export function withBucket(command: Command): Command {
   return command
-    .option('--s3-credentials <file>', 'instead of `backup.credentialsFile`')
-    .option('--s3-region <name>', 'instead of `backup.region`')
+    .option('--s3-credentials <file>', 'overrides `backup.credentialsFile`')
+    .option('--s3-region <name>', 'overrides `backup.region`')
 }
 
 /** The subcommands of `ringset backup` for a repository. */
 export function addRepositoryCommands(command: Command): void {
   const add = (name: string, about: string): Command =>
     withBucket(command.command(name).description(about))
-      .option('-c, --config <file>', 'configuration (default: that of the data folder)')
+      .option('-c, --config <file>', 'configuration (default: that of the data directory)')
       .option('--repository <place>', 'the repository, instead of `backup.to`')
   const finish = (added: Command, example: string) =>
     withExample(withJson(withFoundData(added)), example)
   const run = add('run', 'add a backup to the repository, verify it, and delete old ones')
-    .option('--check <percent>', 'of the files of earlier runs to read', wholeNumber(0, 100), 5)
+    .option(
+      '--check <percent>',
+      'fraction of previously backed-up files to verify',
+      wholeNumber(0, 100),
+      5
+    )
     .option('--unless-within <time>', 'do nothing if a backup is more recent', durationMs)
-    .option('--every <time>', 'keep running, and make one when the last is this old', durationMs)
+    .option(
+      '--every <time>',
+      'keep running, and take a backup whenever the latest is this old',
+      durationMs
+    )
   withCluster(withSsh(withContent(run)), 'ringset backup run --repository /mnt/backups').action(
     (options: RunOptions) => (options.every ? repeat(options, options.every) : runOnce(options))
   )
-  const list = add('list', 'list the backups of the repository')
+  const list = add('list', 'list the backups in the repository')
   finish(withSsh(list), 'ringset backup list --repository /mnt/backups').action(runList)
-  const check = add('check', 'check that the newest backup of the repository can be restored')
+  const check = add('check', 'check that the newest backup in the repository can be restored')
   check
-    .option('--cluster-id <hex>', 'only backups of this cluster count')
+    .option('--cluster-id <hex>', 'consider only backups of this cluster')
     .option('--quick', 'read only about 64 MiB of the messages, and three files')
     .option('--suspect <part>', 'with --quick: read this part first')
   finish(withSsh(check), 'ringset backup check').action(runCheck)
@@ -120,7 +129,7 @@ export function machinesOf(options: RepositoryOptions) {
   return isThere ? accessTo(options.data, options) : undefined
 }
 
-/** The configuration that the options name, or that of their data folder. */
+/** The configuration that the options name, or that of their data directory. */
 export function configFileOf({ data, config }: RepositoryOptions): string | undefined {
   const folder = dataFolder(data)
   const supervised = supervisedNodes(folder).map(({ configFile }) => configFile)
@@ -147,7 +156,7 @@ function openRepository(options: RepositoryOptions, mayCreate = false) {
   if (settings.to === undefined) {
     throw new RingsetError(
       'USAGE',
-      'name a repository with --repository, or with `backup.to` in --config'
+      'specify a repository with --repository, or with `backup.to` in --config'
     )
   }
   // Any other folder may be missing because its disk is not mounted.
@@ -210,9 +219,12 @@ async function runOnce(options: RunOptions): Promise<void> {
 async function runHere(options: RunOptions): Promise<void> {
   const { repository, config, ...limits } = openRepository(options, true)
   if (config === undefined) {
-    throw new RingsetError('USAGE', '--config is needed: it says what to encrypt and to keep')
+    throw new RingsetError(
+      'USAGE',
+      '--config is required: it contains the encryption and retention settings'
+    )
   }
-  // With another --credential, the data folder may hold the secrets of another cluster, or none.
+  // With another --credential, the data directory may hold the secrets of another cluster, or none.
   const secrets = secretsFolder(options.data)
   const bundle =
     credentialFileOf(options) === secrets.credentialFile
@@ -281,7 +293,8 @@ async function runList(options: RepositoryOptions): Promise<void> {
   const head = ['name', 'cluster', 'complete', ...(machines ? ['machines'] : [])]
   for (const line of tableLines(head, rows)) print(line)
   for (const { name, atMs } of backups) {
-    if (atMs > Date.now() + 60_000) note(`warning: a wrong clock has named ${clean(name)}`)
+    if (atMs > Date.now() + 60_000)
+      note(`warning: the clock was wrong when these backups were named: ${clean(name)}`)
   }
 }
 
@@ -299,13 +312,14 @@ async function runCheck(options: RepositoryOptions & CheckOptions): Promise<void
     : checkHere())
   if (options.json) printJson({ name, clusterId, atMs })
   else {
-    const state = options.quick ? 'has all its parts, those that were read are intact' : 'is intact'
-    print(`${clean(name)} ${state}, and it fits the configuration`)
+    const state = options.quick ? 'is complete, the parts that were read are intact' : 'is intact'
+    print(`${clean(name)} ${state}, and it matches the configuration`)
   }
 }
 
 async function makeKey(file: string, { json }: JsonOptions): Promise<void> {
-  if (existsSync(file)) throw new RingsetError('USAGE', `${file} exists, and is not replaced`)
+  if (existsSync(file))
+    throw new RingsetError('USAGE', `${file} already exists and will not be overwritten`)
   const recipient = await addRecoveryKey(file)
   if (json) return printJson({ file, recipient })
   note(`${keepKeyText(file)}\nAdd this public key to \`backup.recipients\`:`)

@@ -70,14 +70,14 @@ const replayChoices = ['newer', 'until', 'resetPasswords', 'deletions', 'links']
 export function configureRestore(command: Command): void {
   withPlanOptions(command)
     .argument('[backup]', backupArgument)
-    .option('--trial', 'test the backup: the cluster changes no other system')
+    .option('--trial', 'test the backup without modifying external systems')
     .option(
       '--break-in',
       "replace the secret, the CA and the recovery key, and reset administrators' passwords"
     )
-    .option('--hosts <hosts>', 'the new machines of a deployment, with commas', hostList)
+    .option('--hosts <hosts>', 'the new machines of a deployment, separated by commas', hostList)
     .option('-c, --config <file>', 'restore on this machine, with this configuration')
-    .option('--accept-loss', 'continue although files or archived messages are missing')
+    .option('--accept-loss', 'continue even if files or archived messages are missing')
     .option('--again', 'abandon an unfinished restore, or repeat a completed one')
   withReplayOptions(withSecrets(withBackupSource(command)))
     .addOption(
@@ -97,9 +97,12 @@ export function configureRestore(command: Command): void {
         "with --label: only install the data of this node's machine"
       ).conflicts(['trial', ...replayChoices])
     )
-    .option('--archive <file>', 'the program for the machines (default: the archive that runs)')
+    .option(
+      '--archive <file>',
+      'release archive to install on the machines (default: the running one)'
+    )
     .option('--downgrade', 'also replace a newer version')
-    .option('--timeout <seconds>', 'limit of each wait', seconds, 600)
+    .option('--timeout <seconds>', 'timeout for each step', seconds, 600)
   withCluster(
     command,
     'ringset restore latest',
@@ -110,7 +113,7 @@ export function configureRestore(command: Command): void {
       if (backup === undefined) return restoreStores(undefined, options)
       return withBackupFolder(backup, options, folder => restoreStores(folder, options))
     }
-    if (backup === undefined) throw new RingsetError('USAGE', `name a backup: ${backupArgument}`)
+    if (backup === undefined) throw new RingsetError('USAGE', `specify a backup: ${backupArgument}`)
     const defaults = options.breakIn && { resetPasswords: 'administrators' as const }
     return restore(backup, { ...defaults, ...options, data: folderOf(command, options) })
   })
@@ -119,14 +122,15 @@ export function configureRestore(command: Command): void {
 /** The folder to restore into. On a new server, it is that of a deployment. Throws USAGE. */
 function folderOf(command: Command, { data, config, label, node }: RestoreOptions): string {
   if (command.getOptionValueSource('connect') === 'cli')
-    throw new RingsetError('USAGE', 'a restore needs the folder of the cluster: use --data')
+    throw new RingsetError('USAGE', "a restore needs the cluster's directory: use --data")
   if (node !== undefined && label === undefined)
     throw new RingsetError('USAGE', '--node needs --label')
   if (label !== undefined) return data
   const isNamed = ['cli', 'env'].includes(command.getOptionValueSource('data')!)
   if (dataFolder(data).root === dataFolder(installed.data).root && existsSync(installed.sources)) {
     if (!isNamed && readJournal(defaultDeployDirectory)) return defaultDeployDirectory
-    const text = `this machine has a deployment: name its folder with --data, or rebuild that with \`ringset deploy pull\``
+    const text =
+      'this machine has a deployment: specify its folder with --data, or rebuild it with `ringset deploy pull`'
     throw new RingsetError('USAGE', text)
   }
   const isKnown = isNamed || config !== undefined || existsSync(dataFolder(data).configFile)
@@ -179,9 +183,12 @@ async function complete(
     return printText(`Nothing was changed: ${clean(backupText(journal))} is already restored.`)
   }
   if (until < origin.backupAtMs)
-    throw new RingsetError('USAGE', `--until precedes ${backupText(journal)}: name an earlier one`)
+    throw new RingsetError(
+      'USAGE',
+      `--until precedes ${backupText(journal)}: choose an earlier backup`
+    )
   const isBegun = () => readJournal(data)?.clusterId === clusterId
-  const title = `${isBegun() ? 'Continue to restore' : 'Restore'} ${backupText(journal)} to ${target.place}`
+  const title = `${isBegun() ? 'Resume restoring' : 'Restore'} ${backupText(journal)} to ${target.place}`
   const plan = { ...result, ...planOf(journal, options) }
   const replay = await withSurvivors(run.site, { journal, target }, async found => {
     const replay = await planReplay({ backup: journal.backupDirectory }, found, options)
@@ -213,12 +220,12 @@ function planOf(journal: Journal, { trial, breakIn, until }: RestoreOptions): Pl
   const steps = [...journal.steps, `start the restored data as cluster ${journal.clusterId}`]
   const warnings = [...journal.warnings]
   if (trial)
-    steps.push('keep it a trial, which changes no other system and never enters production')
+    steps.push('keep it a trial, which modifies no external system and never enters production')
   else {
     steps.push('take over the file store, the archive and the sinks, and refill the stores')
     warnings.unshift(
       'Messages and changes after the backup are lost.',
-      'If the former cluster still runs elsewhere, stop it first.'
+      'If the former cluster is still running elsewhere, stop it first.'
     )
   }
   if (breakIn && until === undefined)
@@ -242,7 +249,7 @@ async function confirm(
   const proceeds = await isConfirmed(options)
   if (proceeds) await replay?.confirm()
   else if (options.json) printJson({ ...plan, replay: replay?.report, done: false, changed: false })
-  else print('Nothing was changed. Add --yes to do it.')
+  else print('Nothing was changed. Add --yes to proceed.')
   return proceeds
 }
 
@@ -251,7 +258,7 @@ function machineOf(options: RestoreOptions): SupervisedMachine {
   if (isDeployment(data)) throw new RingsetError('USAGE', `${data} has a deployment: omit --label`)
   const configFile = configFileOf(options)
   if (configFile === undefined)
-    throw new RingsetError('USAGE', 'name the configuration with --config')
+    throw new RingsetError('USAGE', 'specify the configuration with --config')
   const { credential: credentialFile = dataFolder(secretsDirectory).credentialFile } = options
   return { label: options.label!, configFile, secretsDirectory, credentialFile }
 }
@@ -263,7 +270,7 @@ async function restoreMachine(run: RestoreRun, node: string, options: RestoreOpt
     return print('Nothing was changed: this machine already has that restore.')
   }
   const { clusterId, origin, warnings, replacedName, command } = planned.journal
-  const steps = [`move the present data to ${options.data}/${replacedName}`, 'install the backup']
+  const steps = [`move the current data to ${options.data}/${replacedName}`, 'install the backup']
   const plan = { clusterId, origin, steps, warnings }
   const title = `Restore ${backupText(planned.journal)} to this machine`
   if (!(await confirm(title, plan, undefined, options))) return

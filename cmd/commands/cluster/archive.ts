@@ -32,19 +32,19 @@ export function configureArchive(command: Command): void {
     'ringset backup archive refill backups/monday'
   )
   const status = command.command('status').description('check the archive, and list lost messages')
-  status.option('--full', 'look for every message, not only at the positions')
+  status.option('--full', 'check every message, not just the delivery positions')
   withCluster(status, 'ringset backup archive status').action(showStatus)
   const refill = command
     .command('refill')
     .argument('<backup>', backupArgument)
-    .description('put lost messages back from a backup')
+    .description('restore lost messages from a backup')
   withCluster(withBackupSource(refill), 'ringset backup archive refill backups/monday').action(
     (backup: string, options: ClusterOptions) =>
       withBackupFolder(backup, options, folder => refillFrom(folder, options))
   )
   const accept = command
     .command('accept-loss')
-    .description('end the alert for messages that no backup has')
+    .description('clear the alert for messages that no backup contains')
   withPlanOptions(accept)
   withCluster(accept, 'ringset backup archive accept-loss --yes').action(acceptLoss)
 }
@@ -91,7 +91,10 @@ function printGaps(gaps: ArchiveState['gaps']): void {
 function mustBeComplete(state: ArchiveState): void {
   const missing = sizeOf(missingIn(state))
   if (missing === 0) return
-  throw new RingsetError('ARCHIVE_INCOMPLETE', `the archive lacks ${counted(missing, 'message')}`)
+  throw new RingsetError(
+    'ARCHIVE_INCOMPLETE',
+    `the archive is missing ${counted(missing, 'message')}`
+  )
 }
 
 async function showStatus(options: ClusterOptions & { readonly full?: boolean }): Promise<void> {
@@ -111,14 +114,14 @@ async function refillFrom(directory: string, options: ClusterOptions): Promise<v
   await withControl(options, async control => {
     const { operator, table, state } = await inspect(control)
     if (!isInPast(backup, table)) {
-      const text = `${directory} is a backup of cluster ${backup.table.clusterId}, and not from the past of this one`
+      const text = `${directory} is a backup of cluster ${backup.table.clusterId}, which is not an ancestor of this one`
       throw new RingsetError('USAGE', text)
     }
     const stored = await operator.refill(backup, state.gaps)
     const after = await operator.state()
     if (options.json) printJson({ stored, ...after })
     else {
-      print(`put back ${counted(stored, 'message')}`)
+      print(`restore ${counted(stored, 'message')}`)
       printGaps(after.gaps)
     }
     mustBeComplete(after)

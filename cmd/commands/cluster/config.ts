@@ -92,7 +92,7 @@ function printField(doc: FieldDoc): void {
   printText(`${paint(doc.field, 'bold')}: ${doc.about}`)
   printText(`unit: ${doc.unit}; default: ${defaultOf(doc, 'none (required)')}`)
   if (doc.allowed !== '') printText(`allowed: ${doc.allowed}`)
-  if (doc.settable) printText('can be changed without a restart, by `config set`')
+  if (doc.settable) printText('can be changed without a restart, with `config set`')
   printText(`trade-off: ${doc.tradeOff}`)
 }
 

@@ -75,54 +75,67 @@ export function configureDeploy(command: Command): void {
     .command('init')
     .description('write configuration, secrets, systemd units and nginx files for a new cluster')
     .argument('[dir]', 'a new folder', defaultDeployDirectory)
-    .option('--hosts <hosts>', 'names or addresses of the machines, with commas', hostList)
+    .option('--hosts <hosts>', 'names or addresses of the machines, separated by commas', hostList)
     .addOption(
-      new Option('--site <name=hosts>', 'instead: the machines of a data centre; repeat it')
+      new Option(
+        '--site <name=hosts>',
+        'the machines of one data centre, instead of --hosts; may be repeated'
+      )
         .argParser(withDataCentre)
         .conflicts('hosts')
     )
     .option(
       '--public-url <url>',
-      'for users: https://HOST[:PORT] (default: the only host)',
+      'public URL: https://HOST[:PORT] (default: the only host)',
       publicUrl
     )
-    .option('--acme <email>', "get and renew its certificate; accepts the authority's terms", email)
+    .option(
+      '--acme <email>',
+      "obtain and renew the certificate through ACME; accepts the CA's terms",
+      email
+    )
     .addOption(
-      new Option('--acme-server <url>', "directory of that authority (default: Let's Encrypt)")
+      new Option('--acme-server <url>', "ACME directory URL (default: Let's Encrypt)")
         .env('RINGSET_ACME_SERVER')
         .argParser(acmeServer)
     )
     .addOption(
-      new Option('--behind <server>', 'your web server has port 443 and the certificate').choices(
-        webServers
-      )
+      new Option(
+        '--behind <server>',
+        'run behind your web server, which owns port 443 and the certificate'
+      ).choices(webServers)
     )
     .option('--calls', 'run coturn on each machine, for calls between networks')
-    .option('--certificate <file>', 'for the public address (default: a temporary one)')
+    .option('--certificate <file>', 'certificate for the public address (default: a temporary one)')
     .option('--key <file>', 'private key of that certificate')
     .option('--name <name>', 'name of the cluster', 'production')
     .option(
       '--sets <n>',
-      'number of sets (default: by machines and --cores)',
+      'number of sets (default: based on the machines and --cores)',
       wholeNumber(1, setsMax)
     )
     .option(
       '--cores <n>',
-      'cores of each machine, which decide the sets and processes',
+      'cores per machine; determines the number of sets and processes',
       wholeNumber(1, 4_096)
     )
     .addOption(
-      new Option('--processes <layout>', 'what gets its own process (default: by --cores)').choices(
-        processLayouts
-      )
+      new Option(
+        '--processes <layout>',
+        'what gets its own process (default: based on --cores)'
+      ).choices(processLayouts)
     )
-    .option('--proxies <networks>', 'addresses of the machines, if unknown here', list)
+    .option(
+      '--proxies <networks>',
+      'addresses of the machines, if they cannot be resolved locally',
+      list
+    )
     .option('--no-mqtt', 'do not accept MQTT at port 8883')
   withExample(withJson(withStore(init)), example).action(create)
   const update = command
     .command('update')
-    .description('write the folders of the machines again, after a change of file or secrets')
-    .argument('[dir]', 'the folder of `deploy init`', defaultDeployDirectory)
+    .description("regenerate the machines' folders after changing the configuration or secrets")
+    .argument('[dir]', 'the folder created by `deploy init`', defaultDeployDirectory)
   withExample(withJson(withRisk(update)), 'ringset deploy update').action(refresh)
   addInstallCommands(command)
   addLaterCommands(command)
@@ -149,7 +162,7 @@ function acmeServer(text: string): string {
 function withDataCentre(text: string, earlier: readonly DataCentre[] = []): DataCentre[] {
   const [name = '', hosts, ...rest] = text.split('=')
   if (hosts === undefined || rest.length > 0) {
-    throw new InvalidArgumentError('It must be like frankfurt=10.1.0.1,10.1.0.2.')
+    throw new InvalidArgumentError('It must have the form frankfurt=10.1.0.1,10.1.0.2.')
   }
   const sites = [...earlier, { name: siteName(name), hosts: hostList(hosts) }]
   hostList(interleaved(sites).join(','))
@@ -161,7 +174,7 @@ function withDataCentre(text: string, earlier: readonly DataCentre[] = []): Data
 function machinesOf({ hosts, site: sites = [] }: InitCommandOptions) {
   if (hosts !== undefined) return { hosts, zones: undefined }
   if (sites.length < 2) {
-    throw new RingsetError('USAGE', 'name the machines with --hosts, or with two or more --site')
+    throw new RingsetError('USAGE', 'specify the machines with --hosts, or with two or more --site')
   }
   const all = interleaved(sites)
   return { hosts: all, zones: all.map(host => sites.find(site => site.hosts.includes(host))!.name) }
@@ -172,9 +185,10 @@ async function create(directory: string, options: InitCommandOptions): Promise<v
   const { acme, behind, acmeServer: server = letsEncrypt } = options
   const files = certificateOf(options)
   if (acme && files) throw new RingsetError('USAGE', 'choose --acme or --certificate')
-  if (acme && behind) throw new RingsetError('USAGE', `omit --acme: ${behind} has the certificate`)
+  if (acme && behind)
+    throw new RingsetError('USAGE', `omit --acme: ${behind} provides the certificate`)
   if (options.publicUrl === undefined && (hosts.length > 1 || hosts[0]!.includes(':'))) {
-    throw new RingsetError('USAGE', 'name the address for users with --public-url')
+    throw new RingsetError('USAGE', 'specify the public URL with --public-url')
   }
   const { sets, processes, reason } = chooseProcesses(hosts.length, options)
   const deployment = await initDeployment({
@@ -196,7 +210,7 @@ async function create(directory: string, options: InitCommandOptions): Promise<v
   ) {
     note(
       withProgram(
-        'warning: this machine has a deployment already. If its folder is lost, run `ringset deploy pull`.'
+        'warning: this machine already has a deployment. If its folder is lost, run `ringset deploy pull`.'
       )
     )
   }
@@ -215,7 +229,7 @@ async function create(directory: string, options: InitCommandOptions): Promise<v
   if (block) print(`\nAdd this to the configuration of ${behind}, and reload it:\n\n${block}`)
   print('')
   report(deployment, options, `${directory} --admin NAME`)
-  print(`Keep ${directory} safe: it has the keys of the cluster.`)
+  print(`Keep ${directory} safe: it contains the cluster's keys.`)
   printText(keepKeyText(recoveryKey))
 }
 

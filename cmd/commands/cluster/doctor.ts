@@ -26,7 +26,10 @@ interface DoctorCommandOptions extends ClusterOptions {
 const colours: Readonly<Record<Level, Colour>> = { ok: 'green', warn: 'yellow', fail: 'red' }
 
 export function configureDoctor(command: Command): void {
-  command.option('-c, --config <file>', 'configuration file (default: the one in the data folder)')
+  command.option(
+    '-c, --config <file>',
+    'configuration file (default: the one in the data directory)'
+  )
   command.option('--verbose', 'also print the checks that passed')
   withCluster(
     withSecrets(command),

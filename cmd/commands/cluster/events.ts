@@ -47,7 +47,7 @@ export function configureEvents(command: Command): void {
     command.command(usage).description(summary)
   const list = sub('list', 'print the journal, one event per line')
     .option('--from <time>', `${times} (default: oldest)`, timeMsOf)
-    .option('--follow', 'continue with new events until Ctrl-C')
+    .option('--follow', 'keep printing new events until Ctrl-C')
     .option('--type <types>', 'only these types, such as message.*,group.changed', typesOf)
     .option('--count <n>', 'stop after this number of events', wholeNumber(1, 1e12))
   const examples = [
@@ -62,24 +62,33 @@ export function configureEvents(command: Command): void {
   const attempts = sub('attempts [sink]', 'list recent deliveries and their results')
   attempts.option('--failed', 'only the failed ones')
   withCluster(attempts, 'ringset app events attempts crm --failed').action(listAttempts)
-  const pause = sub('pause <sink>', 'stop the deliveries to a sink; its events wait')
+  const pause = sub('pause <sink>', 'pause delivery to a sink; its events are kept')
   withCluster(pause, 'ringset app events pause crm').action((sink, options) =>
     setPaused(sink, true, options)
   )
-  const resume = sub('resume <sink>', 'continue the deliveries to a paused sink')
+  const resume = sub('resume <sink>', 'resume delivery to a paused sink')
   withCluster(resume, 'ringset app events resume crm').action((sink, options) =>
     setPaused(sink, false, options)
   )
   const replay = sub('replay <sink>', 'deliver events again, or skip them')
   replay.requiredOption('--from <start>', `${times}; or the id of an event, for its slot`, startOf)
   withCluster(replay, 'ringset app events replay crm --from 2h').action(replayEvents)
-  const refused = sub('refused <sink>', 'list the events that are set aside after a refusal')
+  const refused = sub(
+    'refused <sink>',
+    'list the events that were dead-lettered after the sink rejected them'
+  )
   withCluster(refused, 'ringset app events refused crm').action(listRefused)
-  const resend = sub('resend <sink> [ids...]', 'send refused events again; all without ids')
+  const resend = sub(
+    'resend <sink> [ids...]',
+    'resend dead-lettered events; all of them if no ids are given'
+  )
   withCluster(resend, 'ringset app events resend crm').action((sink, ids, options) =>
     resolveRefused({ sink, ids, discard: false }, options)
   )
-  const discard = sub('discard <sink> <ids...>', 'delete refused events; the sink never gets them')
+  const discard = sub(
+    'discard <sink> <ids...>',
+    'delete dead-lettered events without delivering them'
+  )
   destructive(discard, (sink, ...ids) => `The sink ${sink} will never get ${ids.join(', ')}.`)
   withCluster(discard, 'ringset app events discard crm 627-2').action((sink, ids, options) =>
     resolveRefused({ sink, ids, discard: true }, options)
@@ -105,7 +114,7 @@ function typesOf(text: string): string[] {
   const patterns = text.split(',')
   if (patterns.every(pattern => eventTypes.some(type => matchesType(pattern, type))))
     return patterns
-  throw new InvalidArgumentError(`The types are ${eventTypes.join(', ')}.`)
+  throw new InvalidArgumentError(`Valid types are ${eventTypes.join(', ')}.`)
 }
 
 async function listEvents(options: ListOptions): Promise<void> {
@@ -205,7 +214,7 @@ async function listAttempts(
     .filter(one => one.sink === (sink ?? one.sink) && (one.error !== '' || !options.failed))
     .sort((a, b) => a.atMs - b.atMs)
   if (options.json) return printJson({ attempts })
-  if (attempts.length === 0) return print('no such attempts since the nodes have started')
+  if (attempts.length === 0) return print('no such attempts since the nodes started')
   const rows = attempts.map(({ atMs, sink, set, node, events, durationMs, error }) => {
     return [secondText(atMs), sink, set, node, events, durationMs, clean(error) || 'ok']
   })
@@ -243,7 +252,7 @@ async function listRefused(sink: string, options: ClusterOptions): Promise<void>
     control.any(({ calls }) => calls.listRefusedEvents({ sink }))
   )
   if (options.json) return printJson({ sink, count, events })
-  if (count === 0) return print(`no event of sink ${sink} is set aside`)
+  if (count === 0) return print(`sink ${sink} has no dead-lettered events`)
   const rows = events.map(({ id, atMs, subject, reason, resending }) => [
     id,
     secondText(atMs),

@@ -48,7 +48,7 @@ function printOne(code: ErrorCode): void {
   const { number, summary, remedy, outcome, retry } = errorCodes[code]
   const effect =
     outcome === 'not-done'
-      ? 'The request certainly had no effect.'
+      ? 'The request had no effect.'
       : 'The request may have taken effect. Retry it only with the same message id.'
   const again = retry ? 'The same request may succeed later.' : 'The same request will fail again.'
   printText(`${paint(code, 'bold')} (${number}): ${summary}`)

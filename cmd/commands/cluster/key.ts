@@ -51,7 +51,7 @@ export function configureKey(command: Command): void {
   )
   withCluster(
     destructive(
-      command.command('revoke <name>').description('make a key invalid on all nodes'),
+      command.command('revoke <name>').description('revoke a key on all nodes'),
       name => `This revokes the key ${name}: back ends that use it are refused at once.`
     ),
     'ringset app key revoke shop'
@@ -62,7 +62,7 @@ function scopes(text: string, before: readonly string[] = []): string[] {
   const known = Object.keys(apiScopes)
   const given = text.split(',').flatMap(one => (one.trim() === 'all' ? usualScopes : one.trim()))
   if (given.every(isScope)) return [...before, ...given]
-  throw new InvalidArgumentError(`The scopes are ${known.join(', ')}, and handlers:NAME.`)
+  throw new InvalidArgumentError(`Valid scopes are ${known.join(', ')}, and handlers:NAME.`)
 }
 
 const timeText = (ms: number): string => `${new Date(ms).toISOString().slice(0, 19)}Z`
@@ -75,7 +75,9 @@ function shown({ name, scopes, tenant, createdAtMs, expiresAtMs, callsPerSecond 
 
 function notePending({ pending }: KeyChange): void {
   if (pending.length === 0) return
-  note(`not confirmed by ${pending.join(', ')}: a node gets it when it reaches the cluster`)
+  note(
+    `not confirmed by ${pending.join(', ')}: a node applies the change when it rejoins the cluster`
+  )
 }
 
 async function create(name: string, options: CreateOptions): Promise<void> {

@@ -59,10 +59,10 @@ export function configurePki(command: Command): void {
 
   add(
     'init',
-    'create the authority and the cluster secret',
+    'create the certificate authority and the cluster secret',
     'ringset deploy pki init -c cluster.yaml'
   )
-    .option('-c, --config <file>', 'also issue a certificate for each node of this file')
+    .option('-c, --config <file>', 'also issue a certificate for each node in this file')
     .action(init)
   add('issue', 'issue a credential', 'ringset deploy pki issue node m4 --host 10.0.0.4')
     .addArgument(new Argument('<role>', 'what its holder may do').choices(credentialRoles))
@@ -83,7 +83,7 @@ export function configurePki(command: Command): void {
     'ringset deploy pki show'
   ).action(show)
   withCluster(command.command('rotate'), 'ringset deploy pki rotate ca begin')
-    .description('replace the authority or the cluster secret online, in three steps')
+    .description('rotate the CA or the cluster secret online, in three steps')
     .addArgument(new Argument('<key>', 'what to replace').choices(rotatedKeys))
     .addArgument(new Argument('<step>', 'in this order').choices(rotationSteps))
     .option('--force', 'do not check the nodes, and do not wait for sign-ins to expire')
@@ -230,7 +230,7 @@ async function awaitNodes(pki: Pki, key: RotatedKey, options: RotateOptions): Pr
     }
   }).catch(error => {
     if (!(error instanceof RingsetError) || error.code !== 'NOT_RUNNING') throw error
-    const text = 'the nodes cannot be checked: name one with --connect, or use --force'
+    const text = 'the nodes cannot be checked: specify one with --connect, or use --force'
     throw new RingsetError('ROTATION_OUT_OF_ORDER', text, {}, error)
   })
   if (behind.length === 0) return

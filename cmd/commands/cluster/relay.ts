@@ -30,24 +30,24 @@ export function configureRelay(command: Command): void {
   withExample(command, example)
   const init = command
     .command('init')
-    .description('write or update the folder for the machine of a relay')
+    .description("write or update the folder for a relay's machine")
     .argument('<id>', 'id of the relay in `cluster.relays`')
-    .option('-c, --config <file>', 'configuration (default: that of the data folder)')
-    .option('--out <dir>', 'the folder to write (default: relays/ID in the data folder)')
+    .option('-c, --config <file>', 'configuration (default: that of the data directory)')
+    .option('--out <dir>', 'the folder to write (default: relays/ID in the data directory)')
     .option('--certificate <file>', 'public certificate for the host of the relay')
     .option('--key <file>', 'private key of that certificate')
   withExample(withJson(withFoundData(init)), example).action(writeFolder)
   const run = command
     .command('run')
     .description('run a relay in the foreground; the log goes to stdout')
-    .argument('<dir>', 'the folder of `deploy relay init`')
+    .argument('<dir>', 'the folder created by `deploy relay init`')
   withExample(run, 'ringset deploy relay run /etc/ringset-relay').action(runHere)
 }
 
 async function writeFolder(id: string, options: InitOptions): Promise<void> {
   const { data, certificate, key, out: folder = join(data, 'relays', id) } = options
   if ((certificate === undefined) !== (key === undefined)) {
-    throw new RingsetError('USAGE', '--certificate and --key belong together')
+    throw new RingsetError('USAGE', '--certificate and --key must be used together')
   }
   const deployed = join(data, 'cluster.yaml')
   const path = options.config ?? (existsSync(deployed) ? deployed : dataFolder(data).configFile)

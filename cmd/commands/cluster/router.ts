@@ -18,7 +18,9 @@ function configureHandOver(command: Command): void {
   const handOver = command
     .command('hand-over [set]')
     .alias('transfer')
-    .description('hand leadership of a router group, or of the arbiter group, to another replica')
+    .description(
+      'transfer leadership of a router group, or of the arbiter group, to another replica'
+    )
     .option(
       '--replica <replica>',
       'number of the new leader (default: chosen automatically)',
@@ -33,7 +35,7 @@ function configureHandOver(command: Command): void {
   handOver.action(
     (set: string | undefined, options: ClusterOptions & { replica?: number; arbiters?: true }) => {
       if ((set === undefined) === (options.arbiters === undefined)) {
-        handOver.error('name a set or use --arbiters')
+        handOver.error('specify a set or use --arbiters')
       }
       const group = set ?? arbiterGroup
       return changeReplicas(

@@ -33,7 +33,10 @@ export function addSettingsCommands(config: Command): void {
   const changing = (usage: string, summary: string, ...examples: string[]): Command => {
     const command = config.command(usage).description(summary)
     withYes(command)
-    return withCluster(command.option('--comment <text>', 'reason, for the history'), ...examples)
+    return withCluster(
+      command.option('--comment <text>', 'reason to record in the history'),
+      ...examples
+    )
   }
   withCluster(
     config.command('get [field]').description('show the settings that are in force'),
@@ -51,7 +54,7 @@ export function addSettingsCommands(config: Command): void {
   })
   changing(
     'unset <field...>',
-    'use the value of the configuration file again',
+    'revert to the value in the configuration file',
     'ringset config unset log.level'
   ).action((fields: string[], options: ChangeOptions) =>
     change(options, (operator, yes) => operator.unset(fields, options.comment, yes))
@@ -129,7 +132,10 @@ async function change(
     )
   }
   if (pending.length > 0) {
-    note(`not confirmed by ${pending.join(', ')}: a node gets it when it reaches the cluster`)
+    note(
+      `not confirmed by ${pending.join(', ')}: a node applies the change when it rejoins the ` +
+        'cluster'
+    )
   }
   if (refused.length > 0) {
     note(`refused by ${refused.join(', ')}: \`settings_refused\` in the log gives the reason`)

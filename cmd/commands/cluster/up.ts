@@ -57,9 +57,12 @@ export function configureUp(command: Command): void {
   command
     .option(
       '-c, --config <file>',
-      'configuration file (default: the one of the last start from this data folder, or two sets of three nodes)'
+      'configuration file (default: the one last used with this data directory, or two sets of three nodes)'
     )
-    .option('--free-ports', 'replace the ports of the nodes by free ones; needs a new data folder')
+    .option(
+      '--free-ports',
+      'use free ports instead of the configured ones; requires a new data directory'
+    )
     .option('--detach', 'leave the cluster running in the background and return')
   withExample(
     withJson(withData(command)),

@@ -23,14 +23,17 @@ export function configureFiles(command: Command): void {
     .description('move the files of a deployment from their folder to another store')
   withChange(withStore(move), example).action((options: ChangeOptions) => {
     if (storeOf(options) === undefined && openRequest(options.data)?.store === undefined) {
-      throw new RingsetError('USAGE', 'name the new store with --seaweedfs, --s3 or --files-folder')
+      throw new RingsetError(
+        'USAGE',
+        'specify the new store with --seaweedfs, --s3 or --files-folder'
+      )
     }
     return change('deploy files move', { add: [], remove: [] }, options)
   })
   const copy = command
     .command('copy')
     .description(
-      'one step of a move: copy a folder of this machine to the store of a configuration'
+      'one step of a move: copy a folder on this machine to the store of a configuration'
     )
     .argument('<folder>', 'the former store')
     .requiredOption('-c, --config <file>', 'configuration with the new store')

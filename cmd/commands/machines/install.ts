@@ -29,12 +29,10 @@ interface InstallOptions extends SiteOptions {
 export function addInstallCommands(command: Command): void {
   const install = command
     .command('install')
-    .description(
-      'update the folders of the machines, install them with ssh, and start the services'
-    )
-    .argument('[dir]', 'the folder of `deploy init`', defaultDeployDirectory)
-    .option('--admin <name>', 'create the account of an administrator, and print its link')
-    .option('--without <hosts>', 'machines that are down, with commas', hostList)
+    .description("update the machines' folders, install them with ssh, and start the services")
+    .argument('[dir]', 'the folder created by `deploy init`', defaultDeployDirectory)
+    .option('--admin <name>', 'create an administrator account, and print its link')
+    .option('--without <hosts>', 'machines that are down, separated by commas', hostList)
     .option('--dry-run', 'only check the machines, and show what would change')
   withExample(withSite(install), 'ringset deploy install --admin ann').action(
     (directory: string, options: InstallOptions) =>
@@ -43,7 +41,7 @@ export function addInstallCommands(command: Command): void {
   const renew = command
     .command('renew')
     .description('on a machine: renew the public certificate if it is due; a timer does this')
-    .option('--force', 'also if it is not due')
+    .option('--force', 'renew even if it is not due')
   withExample(withJson(renew), 'ringset deploy renew').action(
     async ({ force = false, json }: JsonOptions & { force?: boolean }) => {
       const report = await renewCertificate(force)
@@ -58,7 +56,7 @@ async function run(
   { admin, without = [], dryRun, json }: InstallOptions
 ): Promise<void> {
   if (hostsOf(readDeployment(site.directory).config).every(host => without.includes(host))) {
-    throw new RingsetError('USAGE', '--without leaves no machine')
+    throw new RingsetError('USAGE', '--without excludes every machine')
   }
   const prepared = await prepareInstall(
     { ...site, acceptsRisk: site.acceptsRisk || dryRun },
@@ -89,10 +87,11 @@ async function run(
   if (json) return printJson({ ...deployment, link })
   deployment.warnings.forEach(site.onWarning)
   guaranteeLines(deployment.promises).forEach(printText)
-  print(`The cluster runs at ${deployment.publicUrl}.`)
+  print(`The cluster is running at ${deployment.publicUrl}.`)
   if (link) print(`Open this link to choose the password of ${admin}:\n${link}`)
   else
     print(
-      'Nodes that ran before use a changed configuration or program after `ringset node restart`.'
+      'Run `ringset node restart` to apply a new configuration or version to nodes that were ' +
+        'already running.'
     )
 }

@@ -27,16 +27,16 @@ interface UninstallOptions extends ChangeOptions {
   readonly without?: string[]
 }
 
-const unchanged = 'Nothing was changed. Add --yes to do it.'
+const unchanged = 'Nothing was changed. Add --yes to proceed.'
 
 /** The subcommands of `ringset deploy` for a deployment that is installed. */
 export function addLaterCommands(command: Command): void {
   const pulling = command
     .command('pull')
     .description('rebuild a lost or outdated folder from the machines')
-    .argument('[dir]', 'the folder; one that exists is renamed', defaultDeployDirectory)
+    .argument('[dir]', 'destination folder; an existing one is renamed', defaultDeployDirectory)
     .option('--machine <host>', 'any of the machines (default: this one)', hostList)
-    .option('--accept <id>', 'take this copy, after the command has shown what differs')
+    .option('--accept <id>', 'accept this copy after reviewing the differences')
   withExample(withSsh(withJson(pulling)), 'ringset deploy pull --machine a.example.com').action(
     pull
   )
@@ -44,14 +44,17 @@ export function addLaterCommands(command: Command): void {
     .command('domain')
     .description('change the public address')
     .argument('<url>', 'https://HOST[:PORT]', publicUrl)
-    .option('--certificate <file>', 'for the new name, unless the deployment uses ACME')
+    .option(
+      '--certificate <file>',
+      'certificate for the new hostname, unless the deployment uses ACME'
+    )
     .option('--key <file>', 'private key of that certificate')
   withChange(moving, 'ringset deploy domain talk.example.com').action(domain)
   const removing = command
     .command('uninstall')
     .description('stop the cluster, and remove its services and the program from the machines')
     .option('--purge', 'also delete the data, the keys and the backups on the machines')
-    .option('--without <hosts>', 'machines that are down, with commas', hostList)
+    .option('--without <hosts>', 'machines that are down, separated by commas', hostList)
   withPlan(removing, 'ringset deploy uninstall').action((options: UninstallOptions) =>
     atSite(options.data, options, site => remove(site, options))
   )
@@ -102,7 +105,7 @@ async function remove(site: Site, options: UninstallOptions): Promise<void> {
     printText(
       purge
         ? 'All messages, files and backups in these folders are lost permanently.'
-        : 'The data and the keys stay, so `ringset deploy install` brings the cluster back.'
+        : 'The data and the keys are kept, so `ringset deploy install` brings the cluster back.'
     )
   }
   const yes = await isConfirmed(options)

@@ -41,16 +41,16 @@ export function configureMachine(command: Command): void {
   const adding = command
     .command('add')
     .description('install new machines, and give them replicas')
-    .argument('<hosts>', 'names or addresses, with commas', hostList)
+    .argument('<hosts>', 'names or addresses, separated by commas', hostList)
     .option('--site <name>', 'their data centre, in a deployment with sites', siteName)
   withChange(withStore(adding), example).action((add: string[], options: ChangeOptions) =>
     change(`deploy machine add ${add}`, { add, remove: [] }, options)
   )
   const replacing = command
     .command('replace')
-    .description('give the work of a machine, running or lost, to a new one')
-    .argument('<old>', 'its host in the configuration; several with commas', hostList)
-    .argument('<new>', 'names or addresses, with commas', hostList)
+    .description('replace a running or lost machine with a new one')
+    .argument('<old>', 'its host in the configuration; separate several with commas', hostList)
+    .argument('<new>', 'names or addresses, separated by commas', hostList)
     .option('--site <name>', 'their data centre (default: that of the old ones)', siteName)
   withChange(
     withStore(replacing),
@@ -60,27 +60,27 @@ export function configureMachine(command: Command): void {
   )
   const removing = command
     .command('remove')
-    .description('give the work of a machine, running or lost, to the others')
-    .argument('<hosts>', 'hosts in the configuration, with commas', hostList)
+    .description('remove a running or lost machine, and move its work to the others')
+    .argument('<hosts>', 'hosts in the configuration, separated by commas', hostList)
   withChange(removing, 'ringset deploy machine remove d.example.com').action(
     (remove: string[], options: ChangeOptions) =>
       change(`deploy machine remove ${remove}`, { add: [], remove }, options)
   )
   const spreading = command
     .command('rebalance')
-    .description('spread the replicas and the store for files over the sites')
+    .description('spread the replicas and the file store over the sites')
   withChange(spreading, 'ringset deploy machine rebalance').action((options: ChangeOptions) =>
     change('deploy machine rebalance', { add: [], remove: [] }, options)
   )
 }
 
 export function withChange(command: Command, example: string): Command {
-  command.option('--abandon', 'give up an unfinished change, and plan from the present state')
+  command.option('--abandon', 'abandon an unfinished change, and plan from the current state')
   return withPlan(withLeaseOverride(command), example)
 }
 
 export function withPlan(command: Command, example: string): Command {
-  const data = new Option('--data <dir>', 'the folder of `deploy init`')
+  const data = new Option('--data <dir>', 'the folder created by `deploy init`')
   withPlanOptions(command).addOption(data.env('RINGSET_DATA').default(defaultDeployDirectory))
   return withExample(withSite(command), example)
 }
@@ -129,13 +129,13 @@ export function change(words: string, hosts: Request, options: ChangeOptions): P
     else if (yes)
       [
         request.domain
-          ? `The cluster runs at ${request.domain.url}.`
+          ? `The cluster is running at ${request.domain.url}.`
           : `Done. The machines are ${open.hosts.join(', ')}.`,
         ...open.notes.filter(text => !text.startsWith('First'))
       ].forEach(print)
     else
       print(
-        `Nothing was changed. Add --yes${weakened.length > 0 ? ' --accept-risk' : ''} to do it.`
+        `Nothing was changed. Add --yes${weakened.length > 0 ? ' --accept-risk' : ''} to proceed.`
       )
   })
 }

@@ -44,14 +44,14 @@ export interface RestartOptions extends ClusterOptions {
 export function withRestartOptions(command: Command): Command {
   return withLeaseOverride(withYes(withRate(command)))
     .option('--set <sets...>', 'only the nodes of these sets')
-    .option('--hosts <hosts>', 'only the nodes on these machines, with commas', hostList)
+    .option('--hosts <hosts>', 'only the nodes on these machines, separated by commas', hostList)
     .option(
       '--exec <command>',
       'shell command that restarts the node $RINGSET_NODE on $RINGSET_HOST (default: the node exits, and its supervisor starts it)'
     )
     .option(
       '--timeout <seconds>',
-      'time for a node to start, and to catch up',
+      'timeout for a node to start and catch up',
       seconds,
       restartTimeoutMs / 1_000
     )
@@ -176,7 +176,7 @@ export class RollingRestart {
 
 function pauseText({ left, pauseMs }: Roll): string {
   if (left.length === 0) return 'no node needs a restart'
-  if (pauseMs === 0) return `${counted(left.length, 'node')} can be restarted without a pause`
+  if (pauseMs === 0) return `${counted(left.length, 'node')} can be restarted without downtime`
   const each = left.length > 1 ? ` for each of ${left.length} nodes` : ''
   return `no other replica can take over: users will wait about ${Math.ceil(pauseMs / 1_000)} s${each}`
 }

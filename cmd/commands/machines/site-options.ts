@@ -36,15 +36,18 @@ const waitNoteMs = 5_000
 export function hostList(text: string): string[] {
   const all = text.split(',').map(item => item.trim().toLowerCase())
   const wrong = all.find(host => !isHost(host))
-  if (wrong !== undefined) throw new InvalidArgumentError(`"${wrong}" is not a name or an address.`)
+  if (wrong !== undefined)
+    throw new InvalidArgumentError(`"${wrong}" is not a hostname or an address.`)
   if (new Set(all).size === all.length && all.length <= hostsMax) return all
-  throw new InvalidArgumentError(`It must be at most ${hostsMax} different hosts.`)
+  throw new InvalidArgumentError(`It must list at most ${hostsMax} different hosts.`)
 }
 
 /** Of a data centre. YAML must read it as a text, and it must not be the default zone. */
 export function siteName(text: string): string {
   if (/^(?!(default|true|false|null)$)[a-z][a-z0-9-]{0,31}$/.test(text)) return text
-  throw new InvalidArgumentError('The name of a site has up to 32 of a-z, 0-9 and -, such as eu-1.')
+  throw new InvalidArgumentError(
+    'A site name can contain up to 32 characters from a-z, 0-9 and -, such as eu-1.'
+  )
 }
 
 export function publicUrl(text: string): string {
@@ -52,7 +55,9 @@ export function publicUrl(text: string): string {
   const url = URL.canParse(whole) ? new URL(whole) : undefined
   const isOrigin = url?.protocol === 'https:' && url.href === `${url.origin}/`
   if (isOrigin && /^[a-z0-9.-]+$/.test(url.hostname)) return url.origin
-  throw new InvalidArgumentError('It must be like https://chat.example.com, without a path.')
+  throw new InvalidArgumentError(
+    'It must be a URL such as https://chat.example.com, without a path.'
+  )
 }
 
 export interface CertificateOptions {
@@ -63,7 +68,8 @@ export interface CertificateOptions {
 /** Throws USAGE. */
 export function certificateOf({ certificate, key }: CertificateOptions) {
   if (certificate && key) return { certificate: resolve(certificate), key: resolve(key) }
-  if (certificate || key) throw new RingsetError('USAGE', '--certificate and --key belong together')
+  if (certificate || key)
+    throw new RingsetError('USAGE', '--certificate and --key must be used together')
   return undefined
 }
 
@@ -72,7 +78,7 @@ export function withStore(command: Command): Command {
     .option('--seaweedfs', 'keep files in a replicated SeaweedFS on the first three machines')
     .option('--files-folder <path>', 'keep files in a folder that all machines mount')
     .option('--s3 <url>', 'keep files in this bucket: https://HOST/BUCKET')
-    .option('--s3-key <file>', 'two lines: the id of its access key, and the secret')
+    .option('--s3-key <file>', 'file with two lines: the access key id and the secret key')
     .option('--s3-region <name>', 'its region')
 }
 
@@ -88,13 +94,17 @@ export function storeOf({
     throw new RingsetError('USAGE', 'choose one of --seaweedfs, --s3 and --files-folder')
   }
   if (s3 && s3Key) return { kind: 's3', url: s3, keyFile: resolve(s3Key), region: s3Region }
-  if (s3 || s3Key || s3Region) throw new RingsetError('USAGE', '--s3 and --s3-key belong together')
+  if (s3 || s3Key || s3Region)
+    throw new RingsetError('USAGE', '--s3 and --s3-key must be used together')
   if (filesFolder) return { kind: 'folder', path: posix.join(filesFolder, '.') }
   return seaweedfs && { kind: 'seaweedfs' }
 }
 
 export function withSsh(command: Command): Command {
-  const ssh = new Option('--ssh <command>', 'reaches a machine, such as "ssh -l root"')
+  const ssh = new Option(
+    '--ssh <command>',
+    'command used to reach a machine, such as "ssh -l root"'
+  )
   return command.addOption(ssh.env('RINGSET_SSH'))
 }
 
@@ -105,14 +115,14 @@ export function withRisk(command: Command): Command {
 export function withProgramChoice(command: Command): Command {
   return withRisk(withSsh(command)).option(
     '--archive <file>',
-    'the program for the machines (default: the archive that runs)'
+    'release archive to install on the machines (default: the running one)'
   )
 }
 
 export function withSite(command: Command): Command {
   return withProgramChoice(withJson(command))
     .option('--downgrade', 'also replace a newer version')
-    .option('--timeout <seconds>', 'limit of each wait', seconds, 600)
+    .option('--timeout <seconds>', 'timeout for each step', seconds, 600)
 }
 
 /** Runs `work` while no other command changes the deployment. */
@@ -129,7 +139,7 @@ export function atSite<T>(
     ) {
       throw new RingsetError('DATA_INACCESSIBLE', `${directory} belongs to another user`)
     }
-    const text = `${directory} has no deployment: name its folder, rebuild it with \`ringset deploy pull\`, or begin with \`ringset deploy init\``
+    const text = `${directory} has no deployment: specify its folder, rebuild it with \`ringset deploy pull\`, or create one with \`ringset deploy init\``
     throw new RingsetError('USAGE', text)
   }
   readDeployment(directory)

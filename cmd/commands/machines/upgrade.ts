@@ -79,10 +79,13 @@ export function configureUpgrade(command: Command): void {
     atTarget(command, target => {
       const { archive, exec, rollback, data, json } = options
       if (archive !== undefined && (!target.isDeployment || exec)) {
-        throw new RingsetError('USAGE', '--archive needs the folder of a deployment, and no --exec')
+        throw new RingsetError(
+          'USAGE',
+          '--archive needs a deployment folder and cannot be combined with --exec'
+        )
       }
       if (data === installed.data && !json) {
-        note('without the folder of a deployment (--data), nothing is installed or backed up')
+        note('without a deployment folder (--data), nothing is installed or backed up')
       }
       if (rollback !== undefined) {
         const previous = new PreviousProgram(rollback)
@@ -189,7 +192,7 @@ async function rollBackDamaged(
       previous,
       onRestarted
     })
-    say(`now repair the cluster with version ${previous}; its \`ringset doctor\` names the steps`)
+    say(`now repair the cluster with version ${previous}; its \`ringset doctor\` lists the steps`)
   }
   if (unreachable.length > 0)
     say(`not rolled back: ${unreachable.join(', ')}; run this command again if any of them returns`)
@@ -221,7 +224,8 @@ async function finalize(
   if (site && isOpen) await mustHaveInstalled(site, to)
   if (isOpen && !dryRun) await finalizeUpgrade(control, async () => site && backUpForUpgrade(site))
   if (json) return printJson({ clusterVersionBefore: from, clusterVersion: to })
-  if (!isOpen) return print(`the cluster version is ${to}, and no upgrade waits to be finalized`)
+  if (!isOpen)
+    return print(`the cluster version is ${to}, and no upgrade is waiting to be finalized`)
   if (!dryRun) return print(`cluster version raised from ${from} to ${to}: the upgrade is final`)
   print(
     `the cluster version rises from ${from} to ${to} ${backupText(site)}; no rollback is possible afterwards`

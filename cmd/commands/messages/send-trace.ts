@@ -90,7 +90,7 @@ export class SendTrace {
           .hops
       } catch (error) {
         this.#nodes = this.#nodes.filter(other => other !== id)
-        note(clean(`the trace lacks the hops to ${id}: ${(error as Error).message}`))
+        note(clean(`the trace is missing the hops to ${id}: ${(error as Error).message}`))
         return []
       }
     })

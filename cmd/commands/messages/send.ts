@@ -40,7 +40,7 @@ export function configureSend(command: Command): void {
     .option('--thread <msgid>', 'reply in the thread of this message', msgidArgument)
     .option('--broadcast', 'show the reply in the main timeline too')
     .option('--mention-all', 'mention all members of the group')
-    .option('--preview <url>', 'after sending, add the preview of this link of the text')
+    .option('--preview <url>', 'after sending, add a preview of this link in the text')
     .option('--trace', 'print each hop between the servers, with its stamp')
     .addOption(
       new Option(
@@ -64,7 +64,7 @@ async function send(text: string | undefined, options: SendOptions): Promise<voi
   if ((broadcast || mentionsAll) && options.group === undefined)
     throw new RingsetError('USAGE', '--broadcast and --mention-all need --group')
   if (text === undefined && paths.length === 0)
-    throw new RingsetError('USAGE', 'give a text or --file <path>')
+    throw new RingsetError('USAGE', 'specify a message text or --file <path>')
   checkPaths(paths)
   const content = { ...bodyOf(text ?? '', options), thread, broadcast, mentionsAll }
   if (options.trace || options.stale) return await sendTraced(session, content, options)
@@ -119,6 +119,6 @@ function printSent(sent: Result, { json }: SendOptions, hops?: readonly Hop[]): 
   if (json) printJson({ session, msgid, duplicate, ms, rewritten, files, hops })
   else {
     print(`#${msgid} in ${session}, stored by a majority after ${durationText(ms)}`)
-    if (rewritten) print(`a hook has changed it to: ${clean(rewritten.text)}`)
+    if (rewritten) print(`a hook changed it to: ${clean(rewritten.text)}`)
   }
 }

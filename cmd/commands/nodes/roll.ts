@@ -52,7 +52,7 @@ async function roll(
     node => restart.roll.left.includes(node.id) && !runsThisProgram(node)
   )
   if (other === undefined || options.exec) return restart.run([])
-  const text = `node ${other.id} has version ${other.version}, and this command only restarts: \`ringset upgrade\` changes to ${version}`
+  const text = `node ${other.id} has version ${other.version}, and this command only restarts: \`ringset upgrade\` upgrades it to ${version}`
   // The nodes of `up` would start with this program.
   if (target.local) throw new RingsetError('USAGE', text)
   await restart.run([text])

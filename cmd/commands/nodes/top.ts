@@ -61,7 +61,7 @@ async function top(control: ClusterControl, options: TopOptions): Promise<void> 
 async function firstLook(control: ClusterControl): Promise<ClusterSample> {
   const sample = await look(control)
   if (sample.nodes.some(({ status }) => status !== undefined)) return sample
-  throw new RingsetError(sample.nodes[0]?.error ?? 'UNREACHABLE', 'no node of the cluster responds')
+  throw new RingsetError(sample.nodes[0]?.error ?? 'UNREACHABLE', 'no cluster node is responding')
 }
 
 /** Finds nodes that were added since the last sample. */

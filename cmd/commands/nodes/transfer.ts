@@ -33,7 +33,7 @@ export function configureTransfer(command: Command): void {
   const drain = command
     .command('drain <id>')
     .description(
-      'move the clients of a gateway to the other gateways of its set, and accept no new ones'
+      "move the gateway's clients to the other gateways in its set, and accept no new ones"
     )
     .option(
       '--over <seconds>',
@@ -45,7 +45,7 @@ export function configureTransfer(command: Command): void {
       'finish when at most this number of connections is left (default: 0)',
       wholeNumber(0, 1_000_000)
     )
-    .option('--force', 'drain even if no other gateway of the set is up')
+    .option('--force', 'drain even if no other gateway in the set is up')
   withCluster(drain, 'ringset node gateway drain s1-t1 --over 60')
   drain.action((id: string, options: DrainOptions) => runDrain(id, options))
   const undrain = command

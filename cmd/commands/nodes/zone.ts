@@ -25,7 +25,7 @@ export function configureZone(command: Command): void {
   )
   const undrain = command
     .command('undrain <name>')
-    .description('end the drain of a zone: work returns to it gradually')
+    .description('cancel the drain of a zone: work returns to it gradually')
   withCluster(undrain, 'ringset node zone undrain east')
   undrain.action(async (name: string, options: ClusterOptions) => {
     const done = await withControl(options, control => new ZoneOperator(control).undrain(name))
@@ -56,7 +56,7 @@ async function runDrain(name: string, options: DrainOptions): Promise<void> {
     })
   ).finally(() => view.end())
   if (json) return printJson(done)
-  const state = done.changed ? 'is drained' : 'was drained already'
+  const state = done.changed ? 'is drained' : 'was already drained'
   print(
     `zone ${name} ${state}: no leader, connection or export is left, ${done.seconds.toFixed(1)} s`
   )

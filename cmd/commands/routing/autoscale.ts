@@ -35,7 +35,7 @@ export function configureAutoscale(command: Command): void {
   command
     .option('--apply', 'make the changes, until Ctrl-C; without this, only recommend')
     .option('--once', 'with --apply: make at most one change')
-    .option('--command <command>', 'shell command that provides and removes nodes and machines')
+    .option('--command <command>', 'shell command that provisions and removes nodes and machines')
     .option('-c, --config <file>', 'configuration file, for a cluster that `up` did not start')
     .option('--credential <file>', 'credential file for --config (default: the one in --data)')
   withExample(
@@ -87,7 +87,8 @@ class Autoscaler {
       const isNew = this.#show(first.advice, 'advice')
       if (!isNew || json || first.advice.step === undefined) return
       return note(
-        `Nothing was changed: that needs --apply${first.isPossible ? '' : ' and --command'}.`
+        'Nothing was changed: applying changes requires ' +
+          `--apply${first.isPossible ? '' : ' and --command'}.`
       )
     }
     await withSetTarget(this.#options, target =>
@@ -119,7 +120,7 @@ class Autoscaler {
     return { advice, isPossible, coolDownMs: settings.autoscale.coolDownMs }
   }
 
-  /** Prints nothing if only figures have changed. */
+  /** Prints nothing if only numbers have changed. */
   #show({ text, step }: Advice, state: 'advice' | 'started' | 'done' | 'failed'): boolean {
     const { json, apply } = this.#options
     const gist = state + text.replace(/ \d+/g, '')

@@ -40,7 +40,7 @@ export function configureCanary(command: Command): void {
     .description('route only the selected users to the handlers and logic services of this version')
     .option('--percent <share>', 'percentage of all users, 0 to 100, in steps of 0.01', share)
     .option('--uids <uids>', 'uids, separated by commas', names)
-    .option('--prefix <prefixes>', 'prefixes of uids, separated by commas', names)
+    .option('--prefix <prefixes>', 'uid prefixes, separated by commas', names)
     .option('--tenant <tenants>', 'tenants, separated by commas; their prefixes are used', names)
   withCluster(
     set,
@@ -56,14 +56,14 @@ export function configureCanary(command: Command): void {
   const undo = command
     .command('undo')
     .argument('[version]', 'version of the rule (default: that of the only rule)')
-    .description('remove a rule at once, and reject its version of handlers')
+    .description('remove a rule at once, and reject its handler version')
   withCluster(undo, 'ringset app canary undo 1.2.0')
   undo.action((version: string | undefined, options: ClusterOptions) => runUndo(version, options))
   const promote = command
     .command('promote')
     .argument('<version>', 'version of running instances')
     .argument('[name]', 'only the handlers NAME and NAME.* (default: all of this version)')
-    .description('make a version of handlers the stable one, and remove its rule')
+    .description('make a handler version the stable one, and remove its rule')
   withCluster(
     promote,
     'ringset app canary promote 1.2.0',
@@ -73,7 +73,7 @@ export function configureCanary(command: Command): void {
   const forget = command
     .command('forget')
     .argument('<name>', 'the handlers NAME and NAME.*')
-    .description('remove the stable version of retired handlers, which ends their alert')
+    .description('remove the stable version of retired handlers, which clears their alert')
   withCluster(forget, 'ringset app canary forget orders')
   forget.action(runForget)
 }
@@ -121,7 +121,11 @@ async function runForget(prefix: string, options: ClusterOptions): Promise<void>
   })
   if (options.json) return printJson({ forgotten })
   const names = briefly(forgotten.map(({ name }) => name))
-  print(names === '' ? `no stored handler of ${prefix} is without instances` : `forgot ${names}`)
+  print(
+    names === ''
+      ? `no handler matching ${prefix} is both recorded and without running instances`
+      : `forgot ${names}`
+  )
 }
 
 async function runSet(version: string, options: SetOptions): Promise<void> {
@@ -269,7 +273,7 @@ const servicesOf = (rows: readonly HandlerStatsView[]): string[] => [
 function onlyVersionOf(rules: readonly RuleView[]): string | undefined {
   if (rules.length <= 1) return rules[0]?.version
   const versions = rules.map(({ version }) => version).join(', ')
-  throw new RingsetError('USAGE', `there are rules for ${versions}: name the version to undo`)
+  throw new RingsetError('USAGE', `there are rules for ${versions}: specify the version to undo`)
 }
 
 async function handlersOf(control: ClusterControl): Promise<HandlerView[]> {
@@ -336,5 +340,5 @@ function share(text: string): number {
 function names(text: string): string[] {
   const list = text.split(',')
   if (list.every(name => name !== '')) return list
-  throw new InvalidArgumentError('It must be a list of names separated by single commas.')
+  throw new InvalidArgumentError('It must be a comma-separated list with no empty names.')
 }

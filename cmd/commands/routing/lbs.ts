@@ -53,7 +53,7 @@ function describe(uid: string, answer: ResponseOf<'explainGateways'>): void {
   const whose = tenant === '' ? '' : ` of tenant ${tenant}`
   print(`${paint(uid, 'bold')}${whose} belongs to set ${paint(set, 'bold')}`)
   print(`pool ${pool}: ${rule === '' ? 'no rule applies' : `rule ${rule} decides`}`)
-  const why = network === '' ? 'the home of the set' : `the client is in ${network}`
+  const why = network === '' ? "the set's home site" : `the client is in ${network}`
   print(zone === '' ? 'no preferred zone' : `zone ${zone}: ${why}`)
   for (const { id, addresses, selectedBy } of answer.relays) {
     const reason = selectedBy === 'rule' ? `rule ${rule}` : `network ${network}`
@@ -74,6 +74,6 @@ function describe(uid: string, answer: ResponseOf<'explainGateways'>): void {
     freeOf(row),
     row.addresses.join(' ')
   ])
-  const lines = rows.length === 0 ? ['no gateway has an address of these schemes'] : []
+  const lines = rows.length === 0 ? ['no gateway has an address with one of these schemes'] : []
   for (const line of [...lines, ...(rows.length > 0 ? tableLines(head, cells) : [])]) print(line)
 }

@@ -72,7 +72,7 @@ function withPinned(command: Command): void {
 function pinnedOf(uid: string | undefined, { group, tenant, prefix }: PinOptions): Pinned {
   const named = [uid, group, tenant, prefix].filter(name => name !== undefined)
   if (named.length !== 1) {
-    throw new RingsetError('USAGE', 'give exactly one of: a user, --group, --tenant, --prefix')
+    throw new RingsetError('USAGE', 'specify exactly one of: a user, --group, --tenant, --prefix')
   }
   if (uid !== undefined) return { uid }
   // The name of a group is routed like a uid.
@@ -128,7 +128,7 @@ async function runList(options: PinOptions): Promise<void> {
     placesText(pin)
   ])
   for (const line of tableLines(['who', 'slots', 'pinned to', 'location'], rows)) print(line)
-  print(`there are ${found.slotCount} slots; the pin of a user holds all users of the slot`)
+  print(`there are ${found.slotCount} slots; pinning a user pins all users in the same slot`)
 }
 
 function carried(

@@ -48,7 +48,7 @@ function describeHandlers(routes: readonly HandlerRoute[]): void {
   for (const line of ['', ...tableLines(['handler', 'version', 'instance', 'by'], rows)])
     print(line)
   for (const { name, pausedForMs } of routes.filter(one => one.pausedForMs > 0)) {
-    const reason = 'instances were lost while they ran requests of this user'
+    const reason = "instances disconnected while processing this user's requests"
     print(paint(`paused at ${name} for ${Math.ceil(pausedForMs / 1_000)} s: ${reason}`, 'yellow'))
   }
 }

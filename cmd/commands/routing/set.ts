@@ -116,7 +116,7 @@ async function run(
 ): Promise<void> {
   const { data } = options
   const leased = <T>({ control }: SetTarget, work: () => Promise<T>) =>
-    inMaintenance(control, 'a change of sets', options, work)
+    inMaintenance(control, 'a set change', options, work)
   if (!isDeployment(options)) {
     const reach: Reach = work =>
       withSetTarget(options, target => leased(target, () => work(target)))
@@ -142,7 +142,7 @@ async function runScene(
   deployed: DeployedSets | undefined,
   change: Change
 ): Promise<void> {
-  await withProgress('Ctrl-C stops; the same command continues later', (line, signal) =>
+  await withProgress('Ctrl-C stops; rerun the command to resume', (line, signal) =>
     reach(async target => {
       const operator = new SetOperator(target.control)
       const slowOperator = new SetOperator(target.control, longTimeoutMs)
@@ -321,11 +321,11 @@ function showRemovePlan({ id, moves, nodes, steps }: RemovePlan, { json }: JsonO
 
 const setId = matching(
   /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/,
-  '1 to 64 characters of A-Z a-z 0-9 . _ - and start with a letter or digit'
+  '1 to 64 characters from A-Z a-z 0-9 . _ - and start with a letter or digit'
 )
 
 /** Shorter than other set names, because the names of its nodes begin with it. */
 const newSetId = matching(
   /^[A-Za-z0-9][A-Za-z0-9_-]{0,59}$/,
-  '1 to 60 characters of A-Z a-z 0-9 _ - and start with a letter or digit'
+  '1 to 60 characters from A-Z a-z 0-9 _ - and start with a letter or digit'
 )

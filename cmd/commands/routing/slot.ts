@@ -51,7 +51,7 @@ export function configureSlot(command: Command): void {
   const abort = command
     .command('abort')
     .argument('[slots]', 'slots that are moving (default: all)', parseSlots)
-    .description('abort moves: the slots stay in their present sets')
+    .description('abort moves: the slots stay in their current sets')
   withCluster(abort, 'ringset set slot abort', 'ringset set slot abort 17')
   abort.action((slots: number[] | undefined, options: ClusterOptions) => runAbort(slots, options))
   const rebalance = command
@@ -132,7 +132,7 @@ async function runAbort(slots: number[] | undefined, options: ClusterOptions): P
   if (options.json) printJson(report)
   else for (const line of abortLines(report)) print(line)
   if (!options.json && report.aborted.length > 0)
-    note('a running `set add` or `set remove` begins these moves again: stop it with Ctrl-C')
+    note('a running `set add` or `set remove` will restart these moves: stop it with Ctrl-C')
 }
 
 function abortLines({ aborted, moved }: AbortReport): string[] {

@@ -47,7 +47,7 @@ export function configureTable(command: Command): void {
       wholeNumber(1, Number.MAX_SAFE_INTEGER)
     )
     .addOption(new Option('--watch', 'show how each new epoch reaches each node').conflicts('diff'))
-    .option('--seconds <n>', 'with --watch: end after this time', wholeTime('s', 1, 86_400))
+    .option('--seconds <n>', 'with --watch: exit after this time', wholeTime('s', 1, 86_400))
   withCluster(
     command,
     'ringset route table',

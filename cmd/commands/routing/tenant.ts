@@ -34,7 +34,7 @@ interface TenantOptions extends ClusterOptions, MovePace {
 const deletionHelp = 'confirm that a stricter retention policy deletes messages of these users'
 const suspensionHelp = {
   suspend: "close a tenant's connections, and refuse its users, bots and keys; nothing is deleted",
-  resume: 'end a suspension; sign-ins and keys work again'
+  resume: 'lift a suspension; sign-ins and keys work again'
 }
 /** A plan names this many groups or users; `--json` has all. */
 const namedMax = 20
@@ -44,8 +44,8 @@ export function configureTenant(command: Command): void {
   const add = command
     .command('add')
     .argument('<tenant>', 'name of the tenant')
-    .description('make the users, groups and rooms with a prefix a tenant, also existing ones')
-    .requiredOption('--prefix <prefix>', 'the beginning of their names')
+    .description('create a tenant from the new and existing users, groups and rooms with a prefix')
+    .requiredOption('--prefix <prefix>', 'their name prefix')
     .option('--yes', `${deletionHelp}, and that the users of a removed tenant join`)
   withCluster(withPlan(withPlace(add)), 'ringset tenant add acme --prefix acme- --set s3 --own')
   add.action((id: string, options: TenantOptions & { prefix: string }) =>
@@ -59,7 +59,7 @@ export function configureTenant(command: Command): void {
   withCluster(withPlan(withPlace(move)), 'ringset tenant move acme --site paris')
   move.action((id: string, options: TenantOptions) => {
     if ([options.set, options.site, options.anywhere].filter(Boolean).length !== 1) {
-      throw new RingsetError('USAGE', 'give exactly one of: --set, --site, --anywhere')
+      throw new RingsetError('USAGE', 'specify exactly one of: --set, --site, --anywhere')
     }
     return carry(options, operator => operator.planMove(id, placeOf(options)))
   })
@@ -99,7 +99,7 @@ function withPlan(command: Command): Command {
 
 /** Throws USAGE. */
 function placeOf({ set: sets, site, own }: TenantOptions): TenantPlace {
-  if (sets && site) throw new RingsetError('USAGE', 'give --set or --site, not both')
+  if (sets && site) throw new RingsetError('USAGE', 'specify --set or --site, not both')
   if (own && !sets && !site) throw new RingsetError('USAGE', '--own needs --set or --site')
   return { sets, site, isExclusive: own }
 }
@@ -116,13 +116,14 @@ async function carry(
     if (!json) for (const line of tenantPlanLines(plan)) print(line)
     if (dryRun) return json && printJson(plan)
     const report = await confirmingDeletion(options, yes =>
-      withProgress('Ctrl-C stops; the same command continues', (line, signal) =>
+      withProgress('Ctrl-C stops; rerun the command to resume', (line, signal) =>
         operator.carry(plan, {
           atOnce,
           perSecond,
           isConfirmed: yes,
           signal,
-          onUsers: count => line.show(`the handles of ${counted(count, 'user')} are done`),
+          onUsers: count =>
+            line.show(`the handles of ${counted(count, 'user')} have been migrated`),
           onProgress: progress => line.show(progressText(progress))
         })
       )
@@ -148,7 +149,9 @@ function tenantPlanLines(plan: TenantPlan): string[] {
   })
   return [
     ...effectLines(plan),
-    ...(reindexes && !plan.names ? ['an earlier command has not finished the handles'] : []),
+    ...(reindexes && !plan.names
+      ? ['an earlier command has not finished migrating the handles']
+      : []),
     ...placed,
     ...(commands.at(-1)!.type === 'addTenant' ? ['no slot moves'] : planLines(moves))
   ]
@@ -162,7 +165,7 @@ function effectLines(plan: TenantPlan): string[] {
   const who = `${counted(names.users, 'user')} and ${counted(names.groups, 'group')}`
   const examples = names.examples.length > 0 ? `, such as ${clean(names.examples.join(', '))}` : ''
   const isolation = joins
-    ? `they can no longer write to users, groups and rooms without "${prefix}", nor these to them; all keep their conversations, and stay in their groups`
+    ? `they can no longer exchange messages with users, groups and rooms without "${prefix}"; existing conversations and group memberships are kept`
     : 'they can reach all users, groups and rooms without a tenant, and be reached by them'
   return [
     `${who} with the prefix "${prefix}" ${joins ? 'join' : 'leave'} tenant ${tenant}${examples}`,
@@ -170,8 +173,8 @@ function effectLines(plan: TenantPlan): string[] {
       ? `tenants are isolated: ${isolation}`
       : 'tenants are not isolated: all users can write to each other as before',
     joins
-      ? `the search for people shows them only each other; other users reach them as @HANDLE@${tenant}`
-      : 'their handles count in the whole cluster again; a user whose handle is taken gets a new one',
+      ? `people search shows them only each other; other users reach them as @HANDLE@${tenant}`
+      : 'their handles must be unique across the cluster again; a user whose handle is taken gets a new one',
     ...listed(
       'these users get new handles, unless you first change those of the others',
       Object.entries(names.takenHandles).map(([uid, handle]) => `${uid} (@${handle})`)
@@ -186,7 +189,7 @@ function effectLines(plan: TenantPlan): string[] {
     ...(formerTenant === undefined
       ? []
       : [
-          `they were of the removed tenant ${formerTenant}, and keep their sign-ins and messages; it needs --yes`
+          `they belonged to the removed tenant ${formerTenant}, and keep their sign-ins and messages; this requires --yes`
         ]),
     ...(joins && isIsolated
       ? ['an incoming webhook stops if only its creator or only its group joins']
@@ -196,7 +199,7 @@ function effectLines(plan: TenantPlan): string[] {
     ...(hasRetention
       ? [`their retention policy becomes that of the ${joins ? 'tenant' : 'cluster'}`]
       : []),
-    ...(deletion === undefined ? [] : [`this deletes ${deletion}; it needs --yes`])
+    ...(deletion === undefined ? [] : [`this deletes ${deletion}; this requires --yes`])
   ]
 }
 

@@ -48,19 +48,27 @@ function configureMessages(command: Command): void {
   command
     .description('Measures messages between users: throughput, latency, and the work for each.')
     .addOption(layoutOption('local').conflicts(['sets', 'processes', 'machines']))
-    .option('--sets <n>', 'instead: the layout of `deploy init`', wholeNumber(1, setsMax))
+    .option('--sets <n>', 'use the layout of `deploy init` instead', wholeNumber(1, setsMax))
     .addOption(
-      new Option('--processes <layout>', 'of that layout (default: machine)').choices(
+      new Option('--processes <layout>', 'process model of that layout (default: machine)').choices(
         processLayouts
       )
     )
-    .option('--machines <n>', 'of that layout, all on this one (default: 1)', wholeNumber(1, 9))
+    .option(
+      '--machines <n>',
+      'number of machines in that layout, all run locally (default: 1)',
+      wholeNumber(1, 9)
+    )
     .option('--users <count>', 'number of users', wholeNumber(3, onlineMax), 500)
     .option('--cached', '5,000 conversations, which fit into the caches, instead of 125,000', false)
-    .option('--contacts <count>', 'instead: conversations of each user', wholeNumber(2, 20_000))
+    .option(
+      '--contacts <count>',
+      'use this many conversations per user instead',
+      wholeNumber(2, 20_000)
+    )
     .option('--rate <list>', 'messages per second (default: 1000)', numberList)
-    .option('--in-flight <list>', 'unfinished messages at saturation (default: 64,512)', numberList)
-    .option('--warm-up <seconds>', 'time at each rate before it is measured', seconds, 2)
+    .option('--in-flight <list>', 'in-flight messages at saturation (default: 64,512)', numberList)
+    .option('--warm-up <seconds>', 'warm-up time at each rate', seconds, 2)
     .option('--against <file>', 'ringset.js of another build: measure it alternately, with ratios')
     .option('--rounds <count>', 'measurements of each build', wholeNumber(1, 100), 1)
     .addOption(
@@ -114,16 +122,12 @@ function configurePopulation(command: Command): void {
         'all'
       )
     )
-    .option(
-      '--heartbeat <seconds>',
-      'fixed interval of heartbeats (default: from 30 s up)',
-      seconds
-    )
+    .option('--heartbeat <seconds>', 'fixed heartbeat interval (default: from 30 s up)', seconds)
     .option('--settle <seconds>', 'wait before silence, until receipts are stored', seconds, 35)
     .option('--rate <count>', 'messages per second at the fixed rate', wholeNumber(1, 1e6), 500)
-    .option('--in-flight <count>', 'unfinished messages in saturation', wholeNumber(1, 1e5), 512)
+    .option('--in-flight <count>', 'in-flight messages at saturation', wholeNumber(1, 1e5), 512)
     .option('--overload <factor>', 'multiple of saturation in overload', wholeNumber(1, 100), 5)
-    .option('--timeout <seconds>', 'time for an acknowledgement in overload', seconds, 2)
+    .option('--timeout <seconds>', 'acknowledgement timeout during overload', seconds, 2)
   withExample(
     command,
     'ringset bench population',
@@ -158,7 +162,8 @@ function phaseList(text: string): Phase[] {
   return text.split(',').map(item => {
     const [given, duration] = item.split(':')
     const name = phaseNames.find(name => name === given)
-    if (name === undefined) throw new InvalidArgumentError(`Phases are ${phaseNames.join(', ')}.`)
+    if (name === undefined)
+      throw new InvalidArgumentError(`Valid phases are ${phaseNames.join(', ')}.`)
     return { name, seconds: duration === undefined ? undefined : seconds(duration) }
   })
 }

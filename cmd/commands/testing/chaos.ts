@@ -105,7 +105,7 @@ export function configureChaos(command: Command): void {
     'Runs failure drills on real processes: a temporary cluster, load from users and backends, faults, and a verdict.'
   )
   const list = command.command('list').description('list the built-in scenarios')
-  list.option('--attach', 'say which can run on the cluster of --data or --connect')
+  list.option('--attach', 'show which can run on the cluster of --data or --connect')
   withCluster(list, 'ringset chaos list', 'ringset chaos list --attach --connect m1:7011')
   list.action(async (options: RunOptions) => {
     await serveIfSampleInstance()
@@ -156,7 +156,7 @@ function configureFollow(command: Command): void {
 
 function configureUndo(command: Command): void {
   command.description(
-    'Undoes the changes that a killed drill with --attach has left in the cluster: starts nodes, ends drains of gateways, moves slots back, and erases its users.'
+    'Undoes the changes that a killed drill with --attach has left in the cluster: starts nodes, undrains gateways, moves slots back, and erases its users.'
   )
   withExample(withJson(withFoundData(command)), 'ringset chaos undo')
   command.action(async ({ data, json }: DataOptions & JsonOptions) => {
@@ -170,7 +170,7 @@ function configureUndo(command: Command): void {
 function configureRun(command: Command): void {
   command
     .description(
-      'Runs a scenario on a temporary cluster and checks the results. Processes and folder are removed at the end, also after an interruption. With --attach, it injects faults into a running cluster and then repairs it.'
+      'Runs a scenario on a temporary cluster and checks the results. Processes and folder are removed at the end, even after an interruption. With --attach, it injects faults into a running cluster and then repairs it.'
     )
     .argument('<scenario>', 'name of a built-in scenario (see chaos list), or a YAML file')
     .addOption(seedOption())
@@ -207,10 +207,10 @@ function configureRun(command: Command): void {
     )
     .option('--verbose', 'also print the checks that passed')
     .option('--attach', 'use the running cluster of --data or --connect; this disturbs its users')
-    .option('--accept-outages', 'with --attach: consent to outages of the cluster')
+    .option('--accept-outages', 'with --attach: accept cluster outages')
     .option(
       '--accept-damaged-data',
-      'with --attach: consent to damaged data folders, if the scenario includes them'
+      'with --attach: consent to damaged data directories, if the scenario includes them'
     )
   withCluster(
     withRate(command),
@@ -268,7 +268,7 @@ function seedOption(): Option {
 }
 
 function safetyOption(): Option {
-  const about = 'let only the verdict on safety decide the exit code, as on a shared CI machine'
+  const about = 'let only the safety verdict decide the exit code, as on a shared CI machine'
   return new Option('--safety-only', about)
 }
 
@@ -282,7 +282,7 @@ function faultKinds(text: string): ProgramFault[] {
   const given = names(text)
   const kinds = programFaults.filter(kind => given.includes(kind))
   if (kinds.length === given.length) return kinds
-  throw new InvalidArgumentError(`It must be none, or some of ${programFaults.join(', ')}.`)
+  throw new InvalidArgumentError(`It must be none, or one or more of ${programFaults.join(', ')}.`)
 }
 
 function names(text: string): string[] {

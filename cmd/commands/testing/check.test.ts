@@ -71,6 +71,6 @@ describe('ringset chaos check', () => {
     const usage = expect.objectContaining({ code: 'USAGE' })
     expect(() => run(join(folder, 'none'))).toThrow(usage)
     expect(() => run(folder)).toThrow(usage)
-    expect(() => run(folder, '--skip', 'truth')).toThrow(/The checks are loss/)
+    expect(() => run(folder, '--skip', 'truth')).toThrow(/Valid checks are loss/)
   })
 })

@@ -98,5 +98,5 @@ function opened(file: string): number {
 function collectJudge(text: string, before: readonly JudgeName[]): readonly JudgeName[] {
   const name = judgeNames.find(known => known === text)
   if (name !== undefined) return [...before, name]
-  throw new InvalidArgumentError(`The checks are ${judgeNames.join(', ')}.`)
+  throw new InvalidArgumentError(`Valid checks are ${judgeNames.join(', ')}.`)
 }

@@ -17,7 +17,7 @@ export function printJourney(recording: Recording, message: string, isJson: bool
   // The text of a violation may be copied from wrapped output.
   const [journey] = follow(recording, [message.replaceAll(/\n */g, ' ')])
   if (journey === undefined) {
-    throw new RingsetError('USAGE', `the run has no message ${message}: give ${messageHelp}`)
+    throw new RingsetError('USAGE', `the run has no message ${message}: specify ${messageHelp}`)
   }
   if (isJson) {
     printJson(journey)

@@ -59,9 +59,10 @@ const shrinkRunsMax = 80
 export function configureSim(command: Command): void {
   command
     .description(
-      'Simulates whole clusters with users in virtual time. The seed determines all schedules, crashes, partitions and disk faults.\n' +
-        'Equal seeds give equal runs. Without --seed or --seeds, new seeds are used. A failing seed is reduced: it is run again\n' +
-        'with fewer faults and a simpler cluster as long as it still fails.'
+      'Simulates whole clusters with users in virtual time. The seed determines all schedules, ' +
+        'crashes, partitions and disk faults.\nThe same seed always gives the same run. Without ' +
+        '--seed or --seeds, new seeds are used. A failing seed is reduced: it is run again\nwith ' +
+        'fewer faults and a simpler cluster as long as it still fails.'
     )
     .option('--seed <n>', 'one seed', wholeNumber(0, seedMax))
     .addOption(
@@ -268,7 +269,7 @@ function world(text: string): Partial<Swarm> {
     if (kinds.get(name) === typeof value) continue
     const names = [...kinds.keys()].join(', ')
     throw new InvalidArgumentError(
-      `"${name}" is unknown or has a value of the wrong type. The names are ${names}.`
+      `"${name}" is unknown or has a value of the wrong type. Valid names are ${names}.`
     )
   }
   return given

@@ -18,7 +18,7 @@ interface SoakCommandOptions extends JsonOptions {
 
 export function configureSoak(command: Command): void {
   command
-    .summary('check that nodes do not grow under a steady load')
+    .summary('check that nodes do not leak resources under a steady load')
     .description(
       'Runs three temporary nodes under a steady mixed load with faults. Exit code 0 only if their memory, descriptors, timers and listeners show no trend.'
     )
@@ -71,6 +71,6 @@ function reportLines({ ok, problems, operations, nodes }: SoakReport): string[] 
     ...tableRows(['node', 'size', 'first', 'last', 'trend'], sizes).flat(),
     '',
     ...problems,
-    ok ? 'passed: no node grows' : 'failed'
+    ok ? 'passed: no node leaks resources' : 'failed'
   ]
 }

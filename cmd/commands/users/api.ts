@@ -32,7 +32,7 @@ const nameOf = ({ localName }: DescMethod): string =>
 export function configureApi(command: Command): void {
   command
     .argument('[method]', 'such as send-message (default: list the methods)')
-    .argument('[fields...]', 'NAME=VALUE or OUTER.INNER=VALUE; repeat the name of a list')
+    .argument('[fields...]', 'NAME=VALUE or OUTER.INNER=VALUE; repeat the name to build a list')
     .option('--input <file>', 'read the request as JSON from this file, or from stdin for -')
     .option('--describe', 'list the fields of the method instead of calling it')
   withCluster(
@@ -63,7 +63,7 @@ async function call(name: string | undefined, pairs: string[], options: ApiOptio
   }
   const { input } = options
   if (input !== undefined && pairs.length > 0) {
-    throw new RingsetError('USAGE', 'give either fields or --input')
+    throw new RingsetError('USAGE', 'specify either fields or --input')
   }
   const json =
     input === undefined
@@ -109,7 +109,7 @@ function setField(
   } else if (isNested(field)) {
     body[name] = { ...(body[name] as Body) }
     setField(body[name] as Body, field.message!, inner, text)
-  } else throw new RingsetError('USAGE', `give ${name} as one value (${typeOf(field)})`)
+  } else throw new RingsetError('USAGE', `specify ${name} as one value (${typeOf(field)})`)
 }
 
 function parseValue(field: DescField, text: string): unknown {

@@ -78,7 +78,7 @@ async function talk(screen: Interface, client: BasicClient, session: string): Pr
   for await (const line of screen) {
     const command = slashCommandIn(line)
     if (command !== undefined && !(await isDeclared(client, session, command))) {
-      const text = `no bot here has the command /${command}; begin with // to send it as a text`
+      const text = `no bot here has the command /${command}; begin with // to send it as text`
       above(screen, paint(`not sent (${text}): ${line}`, 'red'))
     } else if (line.trim() !== '') {
       const send = async (): Promise<void> => {

@@ -27,7 +27,10 @@ interface DownloadOptions extends ConversationOptions {
 /** Throws USAGE unless a message can have these files. */
 export function checkPaths(paths: readonly string[]): void {
   if (paths.length > fileLimits.filesPerMessage) {
-    throw new RingsetError('USAGE', `a message has at most ${fileLimits.filesPerMessage} files`)
+    throw new RingsetError(
+      'USAGE',
+      `a message can have at most ${fileLimits.filesPerMessage} files`
+    )
   }
   const wrong = paths.find(path => !statSync(path, { throwIfNoEntry: false })?.isFile())
   if (wrong !== undefined) throw new RingsetError('USAGE', `${wrong} is not a file`)
@@ -86,7 +89,7 @@ async function download(client: BasicClient, session: string, msgid: number, dir
   const [message] = (await client.history(session, { from: msgid, limit: 1 })).messages
   if (message?.msgid !== msgid) throw new RingsetError('MESSAGE_NOT_FOUND')
   const { files = [] } = message.content
-  if (files.length === 0) throw new RingsetError('FILE_NOT_FOUND', `#${msgid} has no files`)
+  if (files.length === 0) throw new RingsetError('FILE_NOT_FOUND', `#${msgid} has no attachments`)
   await mkdir(directory, { recursive: true })
   const saved: { id: string; path: string; sizeBytes: number }[] = []
   for (const { id, name } of files) {
@@ -105,7 +108,7 @@ export async function saveFile(directory: string, name: string, body: ReadableSt
     .finally(cancelRemoval)
     .catch(async cause => {
       await rm(path)
-      throw new RingsetError('UNREACHABLE', `the download of ${path} has failed`, {}, cause)
+      throw new RingsetError('UNREACHABLE', `the download of ${path} failed`, {}, cause)
     })
   return { path, sizeBytes: output.bytesWritten }
 }

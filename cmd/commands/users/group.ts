@@ -59,7 +59,7 @@ type Change = (group: Target, operand: string[], options: GroupOptions) => Promi
 const userChanges = {
   add: 'add users, or approve their requests to join',
   remove: 'remove members',
-  decline: 'refuse the requests of users to join',
+  decline: 'decline join requests',
   unmute: 'let muted members write again'
 } as const
 
@@ -70,7 +70,7 @@ export function configureGroup(command: Command): void {
     'ringset send --as bob --group team "hello"'
   )
   const creating = subcommand(command, 'create <name>', 'create a group', 'team --members bob,cid')
-  creating.option('--members <uids>', 'first members, separated by commas', uidList)
+  creating.option('--members <uids>', 'initial members, separated by commas', uidList)
   onChange(withSettings(creating), (group, _, options) =>
     group.create({ ...settingsOf(options), members: options.members })
   )
@@ -79,8 +79,11 @@ export function configureGroup(command: Command): void {
   onChange(withSettings(setting), (group, _, options) => group.update(settingsOf(options)))
   configureMembers(command)
   configureJoining(command)
-  const dissolving = subcommand(command, 'dissolve <name>', 'end a group permanently', 'team')
-  destructive(dissolving, name => `This ends the group ${name} permanently, for all its members.`)
+  const dissolving = subcommand(command, 'dissolve <name>', 'dissolve a group permanently', 'team')
+  destructive(
+    dissolving,
+    name => `This dissolves the group ${name} permanently, for all its members.`
+  )
   onChange(dissolving, group => group.dissolve())
 }
 
@@ -139,7 +142,12 @@ function configureMembers(command: Command): void {
       group[verb as keyof typeof userChanges](uids)
     )
   }
-  const muting = subcommand(command, 'mute <name> <uid...>', 'forbid members to write', 'team bob')
+  const muting = subcommand(
+    command,
+    'mute <name> <uid...>',
+    'prevent members from posting',
+    'team bob'
+  )
   muting.option('--for <seconds>', 'duration (default: until unmute)', seconds)
   onChange(muting, (group, uids, options) => group.mute(uids, { untilMs: endOf(options) }))
   const role = subcommand(command, 'role <name> <uid>', "change a member's role", 'team bob admin')
@@ -157,7 +165,7 @@ function configureMembers(command: Command): void {
 function configureJoining(command: Command): void {
   subcommand(command, 'invite <name>', 'replace or revoke the invitation', 'team --for 3600')
     .option('--for <seconds>', 'time until it expires (default: never)', seconds)
-    .addOption(new Option('--revoke', 'only revoke the present one').conflicts('for'))
+    .addOption(new Option('--revoke', 'only revoke the current one').conflicts('for'))
     .action(invite)
   const joining = command.command('join <name>').description('join a group, or request to join')
   withCluster(withUser(joining), 'ringset group join team --as dora')
@@ -242,7 +250,7 @@ async function invite(name: string, options: GroupOptions): Promise<void> {
     return null
   })
   if (options.json) printJson({ group: name, invitation })
-  else print(invitation?.code ?? `${name} has no invitation now`)
+  else print(invitation?.code ?? `${name} no longer has an invitation`)
 }
 
 async function listAll(options: ClusterOptions): Promise<void> {

@@ -28,7 +28,7 @@ export function configureListen(command: Command): void {
     .requiredOption('--as <uid>', 'uid of the receiver')
     .option('--count <n>', 'stop after this number of messages', wholeNumber(1, 1_000_000_000))
     .option('--timeout <seconds>', 'stop after this time; fail if --count was not reached', seconds)
-    .option('--changes', 'with --json: also print edits, reactions and changes of groups')
+    .option('--changes', 'with --json: also print edits, reactions and group changes')
   withCluster(
     command,
     'ringset listen --as bob',

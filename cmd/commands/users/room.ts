@@ -45,7 +45,7 @@ export function configureRoom(command: Command): void {
   const listen = command
     .command('listen <name>')
     .alias('join')
-    .description('join a room and print its messages, beginning with the kept ones')
+    .description('join a room and print its messages, beginning with its backlog')
     .requiredOption('--as <uid>', 'uid of the listener')
     .option('--count <n>', 'stop after this number of messages', wholeNumber(1, 1_000_000_000))
     .option('--timeout <seconds>', 'stop after this time; fail if --count was not reached', seconds)
@@ -63,10 +63,14 @@ export function configureRoom(command: Command): void {
   const set = command
     .command('set <name>')
     .description('change the settings of a room')
-    .option('--backlog <n>', 'messages for those who join', wholeNumber(0, roomLimits.keptMessages))
+    .option(
+      '--backlog <n>',
+      'number of recent messages to keep for new listeners',
+      wholeNumber(0, roomLimits.keptMessages)
+    )
     .addOption(new Option('--senders <who>', 'who may send').choices(['everyone', 'backends']))
     .option('--ban <uids>', 'users who may neither listen nor send, separated by commas', uids)
-    .option('--unban <uids>', 'users whose ban ends', uids)
+    .option('--unban <uids>', 'users to unban', uids)
     .option('--exact', 'ban a uid even if it looks like a mistake for another user')
   withCluster(set, 'ringset group room set lobby --backlog 50 --ban eve').action(setRoom)
 }
@@ -140,7 +144,7 @@ async function showRoom(room: string, options: ClusterOptions): Promise<void> {
 async function setRoom(room: string, options: SetOptions): Promise<void> {
   const { backlog: keep, senders, ban = [], unban = [] } = options
   if (keep === undefined && senders === undefined && ban.length + unban.length === 0) {
-    throw new RingsetError('USAGE', 'give --backlog, --senders, --ban or --unban')
+    throw new RingsetError('USAGE', 'specify --backlog, --senders, --ban or --unban')
   }
   const readOnly = senders && senders === 'backends'
   const change = { room, keep, readOnly, ban, unban, exact: options.exact }

@@ -78,7 +78,7 @@ async function search(words: string, options: SearchOptions): Promise<void> {
     note('the archive, its index or a set is not available, so messages may be missing')
 }
 
-/** `2026-03-01 12:03 [team] #7 ann: hello`, or `[with bob]` for a conversation of two. */
+/** `2026-03-01 12:03 [team] #7 ann: hello`, or `[with bob]` for a direct conversation. */
 function resultLine(message: Message, uid: string): string {
   const id = parseSession(message.session)
   const place = id.type === 'group' ? id.routingKey : `with ${peerOf(id, uid)}`

@@ -34,7 +34,7 @@ const progressMs = 5_000
 /** `user export` and `user erase`. */
 export function addUserDataCommands(user: Command): void {
   const exporting = user.command('export <uid>').description('print the data of a user as JSON')
-  exporting.option('--save-files <dir>', 'also save the files of the messages there')
+  exporting.option('--save-files <dir>', 'also save the attachments there')
   withCluster(exporting, 'ringset user export ann')
   exporting.action((uid: string, options: ExportOptions) =>
     withApi(options, api => printExport(api, uid, options))
@@ -42,7 +42,7 @@ export function addUserDataCommands(user: Command): void {
   const erasing = user
     .command('erase <uid>')
     .description("ban a user, and erase the user's messages and settings")
-    .option('--no-wait', 'return when it has begun')
+    .option('--no-wait', 'return as soon as the erasure has started')
   destructive(erasing, uid => `This bans ${uid}, and erases all messages of that user.`)
   withCluster(erasing, 'ringset user erase ann --yes').action(erase)
 }
@@ -74,7 +74,7 @@ async function printExport(
     await write('\n]')
   }
   await write(`,\n"isPartial":${isPartial}}\n`)
-  if (isPartial) notePartial('the export lacks its rooms; retry it when the set is back')
+  if (isPartial) notePartial('the export is missing its rooms; retry it when the set is back')
 }
 
 function notePartial(effect: string): void {
@@ -124,7 +124,7 @@ async function fetchFile(
     if (answer?.ok) return { content: answer.body! }
     await answer?.body?.cancel()
     if (answer?.status === 429) return false
-    throw new RingsetError('UNREACHABLE', `the download of the file ${id} has failed`)
+    throw new RingsetError('UNREACHABLE', `the download of the file ${id} failed`)
   }
   return (await waitUntil(look, { intervalMs: progressMs }))?.content
 }
@@ -133,7 +133,7 @@ async function erase(uid: string, options: EraseOptions): Promise<void> {
   checkUid(uid)
   const { state, finishedAtMs, isPartial } = await withApi(options, async api => {
     let erasure = await api.eraseUser({ uid, exact: options.exact })
-    if (!options.json) note(`${clean(uid)} is banned; the erasure continues if this command ends`)
+    if (!options.json) note(`${clean(uid)} is banned; the erasure continues if this command exits`)
     for (let polls = 1; options.wait && erasure.state === 'running'; polls++) {
       await pause(pollMs)
       erasure = await api.getErasure({ uid })

@@ -29,9 +29,7 @@ function expiryMs(text: string): number {
 }
 
 export const untilOption = (): Option =>
-  new Option('--until <date>', 'last day of the access in UTC, a time, or never').argParser(
-    expiryMs
-  )
+  new Option('--until <date>', 'last day of access in UTC, a time, or never').argParser(expiryMs)
 
 /** The subcommands of `ringset user` for guests. `ringset user invite --guest` creates one. */
 export function addGuestCommands(command: Command): void {
@@ -42,7 +40,10 @@ export function addGuestCommands(command: Command): void {
     .description("change a guest's access, or convert between guest and member")
     .addOption(untilOption())
     .option('--group <names...>', 'add the guest to these groups')
-    .option('--demote', 'make a member a guest, who loses all groups but --group, and their past')
+    .option(
+      '--demote',
+      'make a member a guest, who loses all groups but --group, and their history'
+    )
     .addOption(
       new Option('--promote', 'make the guest a member').conflicts(['demote', 'until', 'group'])
     )
@@ -50,7 +51,7 @@ export function addGuestCommands(command: Command): void {
     async (uid: string, options: GuestOptions) => {
       if (options.demote && !options.group) changing.error('error: --demote needs --group')
       if ((options.until ?? options.group ?? options.promote) === undefined) {
-        changing.error('error: give --until, --group or --promote')
+        changing.error('error: specify --until, --group or --promote')
       }
       await changeGuest(uid, options)
     }
@@ -66,7 +67,7 @@ async function changeGuest(uid: string, options: GuestOptions): Promise<void> {
   )
   if (options.json) printJson({ uid, isGuest: !promote })
   else if (demote) print(`${uid} is a guest of ${groups.join(', ')}`)
-  else print(promote ? `${uid} is a member` : `The access of ${uid} is changed`)
+  else print(promote ? `${uid} is a member` : `Updated the access of ${uid}`)
 }
 
 async function listGuests(options: ClusterOptions): Promise<void> {

@@ -19,7 +19,7 @@ interface LinkOptions extends ClusterOptions {
 }
 
 const changes = {
-  deactivate: 'for a person who has left: ban, label, and pass the groups on',
+  deactivate: 'deactivate a user who has left: ban and label them, and transfer their groups',
   reactivate: 'undo a deactivation'
 }
 
@@ -27,7 +27,7 @@ const changes = {
 export function addTeamCommands(command: Command): void {
   const creating = command
     .command('team-link')
-    .description('print a link with which several people create their accounts')
+    .description('print a link that lets several people create their accounts')
     .requiredOption('--limit <n>', 'number of accounts', wholeNumber(1, 5_000))
     .option('--hours <n>', 'lifetime (default: entry.accounts.linkMs)', wholeTime('h', 1, 90 * 24))
     .option('--prefix <prefix>', 'prefix of the tenant of the new users')
@@ -35,7 +35,7 @@ export function addTeamCommands(command: Command): void {
   const listing = command
     .command('team-links')
     .description('list the team links')
-    .option('--end <id>', 'first end this one')
+    .option('--end <id>', 'revoke this link first')
   withCluster(listing, 'ringset user team-links').action(listLinks)
   for (const change of ['deactivate', 'reactivate'] as const) {
     withCluster(
@@ -96,5 +96,5 @@ async function changeUser(
       clean(owner === uid ? `${group} has no other active member` : `${owner} now owns ${group}`)
     )
   }
-  if (!result.isComplete) note('A set is down. The cluster does the rest when it is back.')
+  if (!result.isComplete) note('A set is down. The remaining steps will complete when it recovers.')
 }

@@ -81,7 +81,7 @@ async function signOutUsers(
 ): Promise<void> {
   const { tenant, all, json } = options
   if ([uid, tenant, all].filter(given => given !== undefined).length !== 1) {
-    throw new RingsetError('USAGE', 'name exactly one of a uid, --tenant and --all')
+    throw new RingsetError('USAGE', 'specify exactly one of a uid, --tenant and --all')
   }
   if (uid !== undefined) return await changeUser(uid, 'sign-out', options)
   await mustConfirm(options, `This signs out all users of ${tenant ?? 'the cluster'}.`)
@@ -93,7 +93,7 @@ async function signOutUsers(
   })
   if (json) return printJson({ tenant: tenant ?? null, change: 'sign-out', pending })
   print(`all users of ${tenant === undefined ? 'the cluster' : `tenant ${tenant}`} are signed out`)
-  note('Passwords, links, API keys and the keys of bots still work.')
+  note('Passwords, links, API keys and bot keys still work.')
   if (tenant !== undefined) note(`To stop those too, run \`ringset tenant suspend ${tenant}\`.`)
 }
 
@@ -115,7 +115,7 @@ function changeText(
   const ended = `${connections} ${connections === 1 ? 'connection' : 'connections'} closed`
   if (change === 'kick') return `${uid}: ${ended}`
   if (change === 'sign-out' && isBotUid(uid)) {
-    return `the key of ${uid} is revoked; \`ringset app bot update ${uid} --new-key\` makes a new one`
+    return `the key of ${uid} is revoked; \`ringset app bot update ${uid} --new-key\` creates a new one`
   }
   if (change === 'sign-out') return `${uid} is signed out: ${ended}`
   return `${uid} is banned${changed ? '' : ' already'}: ${ended}`

@@ -83,7 +83,7 @@ it('the list has each version once, and does not depend on the order', () => {
   expect(listedLibraries(root)).toEqual(libraries)
 })
 
-it('the needed glibc is the highest version in the binaries for the processor of Node.js', () => {
+it('the needed glibc is the highest version in the binaries for the CPU architecture of Node.js', () => {
   const binary = (name: string, machine: string, ...versions: string[]) => {
     const names = versions.map(version => `GLIBC_${version}\0`).join('')
     writeFileSync(join(root, name), `${'\x7fELF'.padEnd(18, '\0')}${machine}\0${names}`)

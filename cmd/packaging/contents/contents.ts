@@ -54,7 +54,7 @@ function distinct(components: readonly Component[]): Component[] {
 
 function notices(artefact: string, components: readonly Component[]): string {
   const { version, license } = manifestOf(root)
-  const head = `${artefact} ${version} is under the licence ${license}. It uses these works of others.`
+  const head = `${artefact} ${version} is under the licence ${license}. It includes the following third-party software.`
   const entries = components.map(
     ({ name, version, license, notice }) => `==== ${name} ${version} (${license})\n\n${notice}`
   )

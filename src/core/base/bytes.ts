@@ -277,7 +277,7 @@ export class ByteReader {
       if (high < 0x200_0000) return high * 0x1000_0000 + low
       break
     }
-    throw new RingsetError('BAD_PACKET', 'a number is over 53 bits')
+    throw new RingsetError('BAD_PACKET', 'a number exceeds 53 bits')
   }
 
   /** Reads a varint length, and limits the reader to that many bytes until `endSized(result)`. */
@@ -321,7 +321,10 @@ export class ByteReader {
   bytes(limitBytes: number): Buffer {
     const length = this.varint()
     if (length > limitBytes) {
-      throw new RingsetError('BAD_PACKET', 'a byte field is over its limit', { length, limitBytes })
+      throw new RingsetError('BAD_PACKET', 'a byte field exceeds its size limit', {
+        length,
+        limitBytes
+      })
     }
     return this.raw(length)
   }
@@ -334,7 +337,10 @@ export class ByteReader {
   string(limitBytes: number): string {
     const length = this.varint()
     if (length > limitBytes) {
-      throw new RingsetError('BAD_PACKET', 'a string is over its limit', { length, limitBytes })
+      throw new RingsetError('BAD_PACKET', 'a string exceeds its size limit', {
+        length,
+        limitBytes
+      })
     }
     const at = this.#position
     if (length > this.#end - at) throw pastEnd()
@@ -344,17 +350,18 @@ export class ByteReader {
     const text = platformBytes.decode(this.#buffer, at, at + length)
     // The decoder replaces invalid bytes by this character, which may also be part of a valid text.
     if (text.includes('\ufffd') && !platformBytes.isUtf8(this.#buffer.subarray(at, at + length))) {
-      throw new RingsetError('BAD_PACKET', 'a text is not UTF-8')
+      throw new RingsetError('BAD_PACKET', 'a string is not valid UTF-8')
     }
     return text
   }
 
   /** Throws if bytes are left over. */
   end(): void {
-    if (this.#position !== this.#end) throw new RingsetError('BAD_PACKET', 'bytes left over')
+    if (this.#position !== this.#end)
+      throw new RingsetError('BAD_PACKET', 'unexpected trailing bytes')
   }
 }
 
 function pastEnd(): RingsetError {
-  return new RingsetError('BAD_PACKET', 'a field runs past the end')
+  return new RingsetError('BAD_PACKET', 'a field is truncated')
 }

@@ -55,7 +55,7 @@ export function uintTo(limit: number): Field<number> {
     type: `uint ≤ ${limit}`,
     read: r => {
       const value = r.varint()
-      if (value > limit) throw new RingsetError('BAD_PACKET', 'a number is over its limit')
+      if (value > limit) throw new RingsetError('BAD_PACKET', 'a number exceeds its limit')
       return value
     }
   }
@@ -159,7 +159,7 @@ export function oneOf<const T extends readonly string[]>(
     write: (w, v) => w.u8(words.indexOf(v)),
     read: r => {
       const word = words[r.u8()] ?? fallback
-      if (word === undefined) throw new RingsetError('BAD_PACKET', 'an unknown word number')
+      if (word === undefined) throw new RingsetError('BAD_PACKET', 'unknown enum value')
       return word
     }
   }
@@ -182,7 +182,7 @@ export function list<T>(item: Field<T>, limit = Number.MAX_SAFE_INTEGER): Field<
     read: r => {
       const count = r.varint()
       if (count > limit || count * item.minBytes > r.remaining) {
-        throw new RingsetError('BAD_PACKET', 'a list is over its limit', { count, limit })
+        throw new RingsetError('BAD_PACKET', 'a list exceeds its length limit', { count, limit })
       }
       if (count === 0) return []
       // Most lists have few items. An empty array would grow to 17 elements for them.

@@ -35,7 +35,7 @@ it.each([
 })
 
 it('refuses a key that an object has twice', () => {
-  expect(() => parseExactJson('[{"a": 1, "\\u0061": 2}]')).toThrow('twice')
+  expect(() => parseExactJson('[{"a": 1, "\\u0061": 2}]')).toThrow('duplicate key')
   expect(parseExactJson('[{"a": {"a": ":"}}, {"a": 1}]')).toHaveLength(2)
 })
 

@@ -79,7 +79,7 @@ export function parseExactJson(json: string): unknown {
     }
   }
   for (const [key] of partsOf(value)) if (key !== undefined) keys--
-  if (keys > 0) throw new SyntaxError('an object has a key twice')
+  if (keys > 0) throw new SyntaxError('an object has a duplicate key')
   return value
 }
 

@@ -40,75 +40,63 @@ const workSetting = 'limits.readBytesPerSecondPerUser'
  * here and create a `Limiter` with its name: see docs/internals/rate-limiting.md.
  */
 export const limitTable = {
-  sentBytes: perSecond('the bytes that a user sends', 250, sendSetting),
-  work: perSecond('the work for the requests of a user', 2_000, workSetting),
-  delivery: perSecond('the work for events to a user by HTTP and MQTT', 2_000, workSetting),
-  handlerWork: perSecond('the requests of a user to handlers', 2_000, workSetting),
-  handlerBytes: perSecond('the bytes that a user sends to handlers', 2_000, workSetting),
-  handlerStarts: perSecond('the new instances of handlers with one API key', 96_000),
-  keyCalls: perSecond('the calls of an API key', 2_000, 'api.callsPerSecond'),
-  keyWork: perSecond('the work and the unread answers of an API key', 250, tenantSetting),
-  tenantWork: perSecond('the work for the users and keys of a tenant', 250, tenantSetting),
-  tenantReads: perSecond('the reads of a tenant that are in progress', 1_000),
-  userCalls: perSecond('the calls of a user or a bot to the server API', 2_000),
-  syncCalls: perSecond('the calls with which a user or a bot waits for events', 2_000),
-  handlerCalls: perSecond('the calls of a user or a key that wait for handlers', 2_000),
-  refusals: perSecond('the refused calls of a user or a key', 5_000),
-  unknownBotKeys: perSecond('the keys of bots that a server does not know yet', 1_000),
-  signals: perSecond('the signals of a user', 5_000),
-  roomJoins: perSecond('the rooms that a user joins', 4_000),
-  roomMessages: perSecond('the messages of a user to rooms', 4_000),
-  roomBytes: perSecond('the bytes that are sent to a room', 1_000),
-  parsing: perSecond('the time that the bytes of an address take in the parsers of HTTP', 500),
+  sentBytes: perSecond('bytes sent per user', 250, sendSetting),
+  work: perSecond('request work per user', 2_000, workSetting),
+  delivery: perSecond('HTTP and MQTT event delivery work per user', 2_000, workSetting),
+  handlerWork: perSecond('handler requests per user', 2_000, workSetting),
+  handlerBytes: perSecond('bytes sent to handlers per user', 2_000, workSetting),
+  handlerStarts: perSecond('new handler instances per API key', 96_000),
+  keyCalls: perSecond('calls per API key', 2_000, 'api.callsPerSecond'),
+  keyWork: perSecond('work and unread responses per API key', 250, tenantSetting),
+  tenantWork: perSecond('work per tenant', 250, tenantSetting),
+  tenantReads: perSecond('concurrent reads per tenant', 1_000),
+  userCalls: perSecond('server API calls per user or bot', 2_000),
+  syncCalls: perSecond('event polls per user or bot', 2_000),
+  handlerCalls: perSecond('pending handler calls per user or key', 2_000),
+  refusals: perSecond('rejected calls per user or key', 5_000),
+  unknownBotKeys: perSecond('lookups of uncached bot keys', 1_000),
+  signals: perSecond('signals per user', 5_000),
+  roomJoins: perSecond('room joins per user', 4_000),
+  roomMessages: perSecond('room messages per user', 4_000),
+  roomBytes: perSecond('bytes sent per room', 1_000),
+  parsing: perSecond('HTTP parsing time per address', 500),
   newConnections: perSecond(
-    'the new connections of an address',
+    'new connections per address',
     2_000,
     'limits.connectionsPerSecondPerAddress'
   ),
   addressRequests: perMinute(
-    'the requests of an address to an entry point',
+    'entry point requests per address',
     'entry.requestsPerMinutePerAddress'
   ),
   documentBytes: perMinute(
-    'the bytes of web pages and API descriptions that an address downloads',
+    'web page and API description bytes per address',
     'entry.requestsPerMinutePerAddress'
   ),
-  userRequests: perMinute(
-    'the requests of a user to an entry point',
-    'entry.requestsPerMinutePerUser'
-  ),
-  recoveryRequests: perMinute('the requests of a device that recover an account'),
-  addressGuesses: perMinute(
-    'the refused sign-ins of an address',
-    'entry.failuresPerMinutePerAddress'
-  ),
+  userRequests: perMinute('entry point requests per user', 'entry.requestsPerMinutePerUser'),
+  recoveryRequests: perMinute('account recovery requests per device'),
+  addressGuesses: perMinute('failed sign-ins per address', 'entry.failuresPerMinutePerAddress'),
   // People sometimes type a password into the user name field.
   nameGuesses: {
-    ...perMinute('the refused sign-ins for a name', 'entry.failuresPerMinutePerUser'),
+    ...perMinute('failed sign-ins per user name', 'entry.failuresPerMinutePerUser'),
     hidesCallers: true
   },
   deviceGuesses: {
-    ...perMinute('the refused sign-ins of a known device', 'entry.failuresPerMinutePerUser'),
+    ...perMinute('failed sign-ins per known device', 'entry.failuresPerMinutePerUser'),
     hidesCallers: true
   },
-  downloads: perMinute('the downloads of a reader', 'files.downloadsPerMinute'),
-  downloadBytes: perMinute('the bytes that a reader downloads', 'files.downloadBytesPerMinute'),
-  groupJoins: perHour('how often a user joins one group', 'limits.joinsPerHour'),
+  downloads: perMinute('downloads per reader', 'files.downloadsPerMinute'),
+  downloadBytes: perMinute('bytes downloaded per reader', 'files.downloadBytesPerMinute'),
+  groupJoins: perHour('joins per user and group', 'limits.joinsPerHour'),
   // The next two limits count different conversations, so `Quotas` applies them, and not a
   // `Limiter`.
-  newGroups: perHour('the groups that a user creates', 'limits.newGroupsPerHour'),
-  newConversations: perHour(
-    'the conversations that a user begins',
-    'limits.newConversationsPerHour'
-  ),
-  tenantStorage: perHour(
-    'the writes of a tenant that has reached its storage quota',
-    'retention.quotas'
-  ),
-  uploads: perSecond('the uploads of a user that are in progress', 1_000),
-  contentParsing: perSecond('the time for parsing the files and pages of a user', 10_000),
-  groupSearches: perMinute('the searches of a user for groups'),
-  profileChanges: perMinute('the changes of a profile')
+  newGroups: perHour('new groups per user', 'limits.newGroupsPerHour'),
+  newConversations: perHour('new conversations per user', 'limits.newConversationsPerHour'),
+  tenantStorage: perHour('writes by a tenant that is over its storage quota', 'retention.quotas'),
+  uploads: perSecond('concurrent uploads per user', 1_000),
+  contentParsing: perSecond('file and page parsing time per user', 10_000),
+  groupSearches: perMinute('group searches per user'),
+  profileChanges: perMinute('profile changes')
 } as const satisfies Record<string, LimitRule>
 
 export type LimitName = keyof typeof limitTable

@@ -52,8 +52,8 @@ it('forgets idle callers, but no debt and no seat', () => {
     limiter.of(`passing ${i}`).take()
   }
   expect(limiter.size).toBeLessThan(100)
-  expect(() => limiter.of('debtor').take()).toThrow(/the calls of an API key/)
-  expect(() => limiter.of('seated').enter()).toThrow(/the calls of an API key/)
+  expect(() => limiter.of('debtor').take()).toThrow(/calls per API key/)
+  expect(() => limiter.of('seated').enter()).toThrow(/calls per API key/)
 })
 
 it('a changed setting also applies to work that waits', () => {

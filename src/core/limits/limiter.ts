@@ -104,7 +104,9 @@ export class Limiter {
         env.metrics.limited(rule, shownName, action)
       },
       refusal: retryAfterMs =>
-        new RingsetError('RATE_LIMITED', `the limit on ${rule.counts} is reached`, { retryAfterMs })
+        new RingsetError('RATE_LIMITED', `the limit on ${rule.counts} has been reached`, {
+          retryAfterMs
+        })
     }
   }
 

@@ -101,11 +101,14 @@ class QueueModel {
 }
 
 describe.each([1, 3])('a set behind %i gateways', gateways => {
-  it.each([250, 1_000, 2_700])('queues 512 waiting callers at %i messages a second', perSecond => {
-    const { refusals, longestMs } = new QueueModel(perSecond, gateways).closedLoop(512, 25)
-    expect(refusals).toBe(0)
-    expect(longestMs).toBeLessThan(512_000 / perSecond + 2 * batchMs)
-  })
+  it.each([250, 1_000, 2_700])(
+    'queues 512 waiting callers at %i messages per second',
+    perSecond => {
+      const { refusals, longestMs } = new QueueModel(perSecond, gateways).closedLoop(512, 25)
+      expect(refusals).toBe(0)
+      expect(longestMs).toBeLessThan(512_000 / perSecond + 2 * batchMs)
+    }
+  )
 
   it('accepts a standing queue of a length at which it stops a growing one', () => {
     const model = new QueueModel(10_000, gateways)

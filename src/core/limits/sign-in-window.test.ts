@@ -7,7 +7,7 @@ interface Set {
   readonly perSecond: number
 }
 
-/** A storm at a set with one queue. Returns the figures of its second half. */
+/** A storm at a set with one queue. Returns the metrics of its second half. */
 function storm(window: SignInWindow, { usualMs, perSecond }: Set, fromMs: number, forMs: number) {
   let signIns = 0
   let slowestMs = 0

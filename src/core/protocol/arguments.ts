@@ -87,7 +87,7 @@ export function integer(min: number, max: number = Number.MAX_SAFE_INTEGER): Rul
 /** A duration for a timer, 1 ms to 24 days. */
 export const durationMs: Rule<number> = (value, name) => {
   if (typeof value === 'number' && value >= 1 && value <= maxTimerMs) return value
-  throw invalid(name, `milliseconds, 1 to ${maxTimerMs}`, value)
+  throw invalid(name, `a number of milliseconds from 1 to ${maxTimerMs}`, value)
 }
 
 /** A message body: bytes, or a string that is encoded as UTF-8. */
@@ -102,7 +102,7 @@ export const body: Rule<Buffer> = (value, name) => {
     throw invalid(name, 'a string or a Uint8Array', value)
   }
   if (bytes.length > hardLimits.bodyBytes) {
-    const message = `${name} has ${bytes.length} bytes; the limit is ${hardLimits.bodyBytes}`
+    const message = `${name} is ${bytes.length} bytes; the limit is ${hardLimits.bodyBytes}`
     throw new RingsetError('BODY_TOO_LARGE', message, { bytes: bytes.length })
   }
   return bytes

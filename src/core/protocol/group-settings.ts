@@ -65,13 +65,13 @@ export const slowModeSeconds: Readonly<Record<GroupSettings['slowMode'], number>
 
 /** Metadata the SDK does not need: `--help` text, and feature levels of post-3.0.0 choices. */
 export const groupChoiceFacts: Record<GroupChoice, { level?: number; help: string }> = {
-  joining: { help: 'joins without invitation' },
+  joining: { help: 'how users join without an invitation' },
   history: { help: 'what new members may read' },
   reading: { help: 'who may read an open group without joining' },
   posting: { help: 'who may write' },
   adding: { help: 'who may add users' },
   alerting: { help: 'who may mention all' },
-  slowMode: { help: 'time between two messages of a member' },
+  slowMode: { help: "minimum interval between a member's messages" },
   status: { help: 'archived: read-only' }
 }
 

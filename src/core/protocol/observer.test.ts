@@ -60,7 +60,7 @@ describe('observer', () => {
     expect(harness.look().answers).toEqual([[false]])
   })
 
-  it('reports the nodes that do not answer at the end of the time limit', () => {
+  it('reports the nodes that do not answer before the timeout', () => {
     const harness = new Harness()
     harness.ask([life('x'), life('y')])
     harness.sign('y', harness.probe('y'))

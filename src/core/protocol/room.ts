@@ -18,7 +18,7 @@ export function checkRoomMessage(message: { room: string; type: number; body: Bu
   const { room, type, body } = message
   checkRoom(room)
   if (body.length > roomLimits.bodyBytes) {
-    const text = `the body has ${body.length} bytes; the limit in rooms is ${roomLimits.bodyBytes}`
+    const text = `the body is ${body.length} bytes; the limit in rooms is ${roomLimits.bodyBytes}`
     throw new RingsetError('BODY_TOO_LARGE', text, { bytes: body.length })
   }
   checkContent(type, body)

@@ -3,8 +3,7 @@ import { RingsetError } from '#base/errors.ts'
 import { platformBytes } from '#base/platform-bytes.ts'
 import { hardLimits } from './packets/layouts.ts'
 
-// biome-ignore lint/suspicious/noControlCharactersInRegex: refusing control characters is the
-// point.
+// biome-ignore lint/suspicious/noControlCharactersInRegex: refusing control characters is the point.
 const controlCharacters = /[\u0000-\u001f\u007f-\u009f]/
 
 /**
@@ -58,7 +57,7 @@ export function p2pSession(a: string, b: string): string {
  */
 export function groupSession(name: string): string {
   if (isUid(name)) return groupPrefix + escapeUid(name)
-  const text = 'the name of a group has 1 to 64 bytes, without control characters'
+  const text = 'a group name must be 1 to 64 bytes, without control characters'
   throw new RingsetError('BAD_SESSION', text, { group: String(name).slice(0, 80) })
 }
 

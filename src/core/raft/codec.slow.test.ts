@@ -216,7 +216,7 @@ describe('Raft codec', () => {
       bytes.subarray(0, -1 - trailerBytes),
       Buffer.from([0xff, 0xff, 0xff, 0x7f])
     ])
-    expect(() => decodeRaftMessage(lie)).toThrow('more entries than bytes')
+    expect(() => decodeRaftMessage(lie)).toThrow('the entry count exceeds the message size')
   })
 
   it('gives back every membership and refuses unsound ones', () => {

@@ -138,7 +138,7 @@ export function decodeRaftMessage(input: Buffer): RaftMessage {
   const reader = new ByteReader(input)
   const number = reader.u8()
   const type = types[number]
-  if (type === undefined) throw badRaftBytes('an unknown Raft message', { number })
+  if (type === undefined) throw badRaftBytes('unknown Raft message type', { number })
   const from = replicaId.read(reader)
   const to = replicaId.read(reader)
   const term = reader.varint()
@@ -184,13 +184,14 @@ function readAppend(
   const reader = new ByteReader(platformBytes.copyOf(input, head.position, input.length))
   const count = reader.varint()
   // An entry takes at least three bytes. The check prevents a huge allocation for a false count.
-  if (count > reader.remaining / 3) throw badRaftBytes('more entries than bytes', { count })
-  if (prevIndex + count > Number.MAX_SAFE_INTEGER) throw badRaftBytes('an index is over 53 bits')
+  if (count > reader.remaining / 3)
+    throw badRaftBytes('the entry count exceeds the message size', { count })
+  if (prevIndex + count > Number.MAX_SAFE_INTEGER) throw badRaftBytes('an index exceeds 53 bits')
   const entries: LogEntry[] = []
   let lastTerm = prevTerm
   for (let i = 1; i <= count; i++) {
     const kind = reader.u8()
-    if (kind > highestKind) throw badRaftBytes('an unknown kind of entry', { kind })
+    if (kind > highestKind) throw badRaftBytes('unknown entry kind', { kind })
     const term = reader.varint()
     if (term < lastTerm || term > messageTerm)
       throw badRaftBytes('an entry has an invalid term', { term })

@@ -24,7 +24,7 @@ export const membershipField: Field<Membership> = {
   read: reader => {
     const membership = fields.read(reader)
     const { voters, outgoing, learners } = membership
-    if (voters.length === 0) throw badRaftBytes('a membership without voters')
+    if (voters.length === 0) throw badRaftBytes('the membership has no voters')
     for (const group of [[...voters, ...learners], outgoing]) {
       if (new Set(group).size < group.length) throw badRaftBytes('a replica is listed twice')
     }

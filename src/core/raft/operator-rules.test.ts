@@ -77,9 +77,11 @@ describe('any change', () => {
       () => withVoter(follower, 4),
       () => without(follower, 3)
     ]) {
-      expect(refusal(ask)).toBe('NOT_LEADER: replica 1 leads, not replica 2')
+      expect(refusal(ask)).toBe('NOT_LEADER: replica 1 is the leader, not replica 2')
     }
-    expect(refusal(() => withLearner({ ...follower, leader: 0 }, 5))).toMatch(/knows no leader/)
+    expect(refusal(() => withLearner({ ...follower, leader: 0 }, 5))).toMatch(
+      /does not know which replica is/
+    )
   })
 
   it('waits for the previous one', () => {
@@ -140,14 +142,16 @@ describe('handing over', () => {
       return refusal(() => successorOf(leader({ progress }), id))
     }
     expect(to(9)).toBe(
-      'REPLICA_UNKNOWN: replica 9 is no member of the group; its members are 1, 2, 3, 4'
+      'REPLICA_UNKNOWN: replica 9 is not a member of the group; its members are 1, 2, 3, 4'
     )
     expect(to(4)).toBe('NOT_VOTER: replica 4 is a learner')
-    expect(to(3, { reachable: false })).toBe('REPLICA_DOWN: replica 3 does not answer its leader')
+    expect(to(3, { reachable: false })).toBe(
+      'REPLICA_DOWN: replica 3 is not responding to its leader'
+    )
     expect(to(3, { quarantined: true })).toMatch(/^REPLICA_QUARANTINED: replica 3/)
     expect(to(3, { match: 1_000 - behindEntriesMax })).toBe('no refusal')
     expect(to(3, { match: 1_000 - behindEntriesMax - 1, state: 'snapshot' })).toBe(
-      'REPLICA_BEHIND: replica 3 lacks 201 of 1000 entries and is receiving a snapshot; at most 200 are allowed'
+      'REPLICA_BEHIND: replica 3 is missing 201 of 1000 entries and is receiving a snapshot; at most 200 are allowed'
     )
     expect(refusal(() => successorOf(transferring, 2))).toMatch(/^CHANGE_PENDING: .*replica 3/)
     expect(successorOf(transferring, 3)).toBe(3)
@@ -174,7 +178,9 @@ describe('promoting', () => {
       const progress = [peer(1), peer(2), peer(3), peer(4, more)]
       return refusal(() => withVoter(leader({ progress }), 4))
     }
-    expect(as({ match: 0, state: 'snapshot' })).toMatch(/^REPLICA_BEHIND: .* lacks 1000 of 1000/)
+    expect(as({ match: 0, state: 'snapshot' })).toMatch(
+      /^REPLICA_BEHIND: .* is missing 1000 of 1000/
+    )
     expect(as({ reachable: false })).toMatch(/^REPLICA_DOWN/)
     expect(as({ quarantined: true })).toMatch(/^REPLICA_QUARANTINED/)
   })

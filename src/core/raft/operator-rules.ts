@@ -33,7 +33,7 @@ export function successorOf(status: RaftStatus, to: ReplicaId | undefined): Repl
   }
   mustKeepUp(status, target)
   if (status.handingOverTo !== 0 && status.handingOverTo !== target) {
-    const text = `leadership is being handed to replica ${status.handingOverTo}`
+    const text = `leadership is being transferred to replica ${status.handingOverTo}`
     throw refusal('CHANGE_PENDING', text, status.handingOverTo)
   }
   return target
@@ -94,8 +94,8 @@ function mustLead(status: RaftStatus): void {
   if (status.role === 'leader') return
   const text =
     status.leader === 0
-      ? `replica ${status.id} is not the leader and knows no leader`
-      : `replica ${status.leader} leads, not replica ${status.id}`
+      ? `replica ${status.id} is not the leader and does not know which replica is`
+      : `replica ${status.leader} is the leader, not replica ${status.id}`
   throw new RingsetError('NOT_LEADER', text, { leader: status.leader })
 }
 
@@ -103,7 +103,7 @@ function mustBeMember({ membership }: RaftStatus, id: ReplicaId): void {
   const { voters, outgoing, learners } = membership
   const members = [...new Set([...voters, ...outgoing, ...learners])].sort((a, b) => a - b)
   if (members.includes(id)) return
-  const text = `replica ${id} is no member of the group; its members are ${members.join(', ')}`
+  const text = `replica ${id} is not a member of the group; its members are ${members.join(', ')}`
   throw refusal('REPLICA_UNKNOWN', text, id)
 }
 
@@ -115,7 +115,7 @@ function mustNotChange(status: RaftStatus): void {
     throw new RingsetError('CHANGE_PENDING', 'the previous membership change is not complete yet')
   }
   if (status.handingOverTo === 0) return
-  const text = `leadership is being handed to replica ${status.handingOverTo}`
+  const text = `leadership is being transferred to replica ${status.handingOverTo}`
   throw refusal('CHANGE_PENDING', text, status.handingOverTo)
 }
 
@@ -126,12 +126,12 @@ function mustKeepUp(status: RaftStatus, id: ReplicaId): void {
     throw refusal('REPLICA_QUARANTINED', `replica ${id} is in quarantine`, id)
   }
   if (peer === undefined || !peer.reachable) {
-    throw refusal('REPLICA_DOWN', `replica ${id} does not answer its leader`, id)
+    throw refusal('REPLICA_DOWN', `replica ${id} is not responding to its leader`, id)
   }
   const behind = status.lastIndex - peer.match
   if (behind <= behindEntriesMax) return
   const how = peer.state === 'snapshot' ? ' and is receiving a snapshot' : ''
-  const text = `replica ${id} lacks ${behind} of ${status.lastIndex} entries${how}; at most ${behindEntriesMax} are allowed`
+  const text = `replica ${id} is missing ${behind} of ${status.lastIndex} entries${how}; at most ${behindEntriesMax} are allowed`
   throw new RingsetError('REPLICA_BEHIND', text, { replica: id, behind })
 }
 

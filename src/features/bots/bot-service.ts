@@ -89,7 +89,7 @@ function addPosts(routes: ServiceRoutes, webhooks: IncomingWebhooks, parser: Pos
   const shared = {
     method: 'POST',
     access: 'public',
-    statuses: { 200: 'The message is stored. The answer is `ok`.' },
+    statuses: { 200: 'The message is stored. The response is `ok`.' },
     options: { bodyLimit: webhookLimits.requestBytes }
   } as const
   for (const address of addresses) {

@@ -92,7 +92,7 @@ async function post(url: string, body: string | URLSearchParams = '{"text":"a"}'
 const textsIn = async (group: string) =>
   (await api.listMessages({ uid: 'ann', group })).messages.map(message => message.text)
 
-it('the key of a bot acts only as that bot, with the rights of a user', async () => {
+it('the key of a bot acts only as that bot, with the permissions of a user', async () => {
   const { uid, group, call } = await botIn('thief')
   await api.createGroup({ group: 'secret', owner: 'ann' })
   const { msgid } = await api.sendMessage({ from: 'ann', group, text: 'mine' })
@@ -173,7 +173,7 @@ it('a deleted bot leaves its handle to a new bot, but not its uid', async () => 
   await api.updateProfile({ uid: (await api.createBot({ uid: 'pilot2' })).uid, handle: 'pilot' })
 })
 
-it('a webhook gets only the conversations of its bot, in order, also after failures', async () => {
+it('a webhook gets only the conversations of its bot, in order, even after failures', async () => {
   const events: PublicEvent[] = []
   let failures = 1
   const url = await serve(async (request, response) => {
@@ -211,7 +211,7 @@ it('a webhook gets only the conversations of its bot, in order, also after failu
   await expect.poll(received, patient).toMatchObject([...expected, { text: 'direct' }])
 })
 
-it('an incoming webhook needs its secret, and ends with the rights of its creator', async () => {
+it('an incoming webhook needs its secret, and ends with the permissions of its creator', async () => {
   const group = 'ops/数据'
   await api.createGroup({ group, owner: 'ann', members: ['eve'] })
   const ann = new Bots(await connected('ann'))

@@ -67,7 +67,7 @@ export class Bots {
   async create(uid: string, name: string | undefined, change: Omit<BotChange, 'newKey'>) {
     const { directory } = this.#context
     this.#checkUrl(change)
-    const exists = new RingsetError('ACCOUNT_EXISTS', `${uid} exists already`)
+    const exists = new RingsetError('ACCOUNT_EXISTS', `${uid} already exists`)
     if (await this.#bots.get(uid, uid)) throw exists
     // Of a bot that version 3.0 has deleted, only the unlisted profile remains.
     const profile = await directory.fullProfile(uid)
@@ -93,7 +93,10 @@ export class Bots {
    */
   async signOut(uid: string): Promise<void> {
     if (/hook:[^:]+:bot$/.test(uid)) {
-      throw new RingsetError('BAD_REQUEST', 'an incoming webhook has no sign-in: remove or ban it')
+      throw new RingsetError(
+        'BAD_REQUEST',
+        'an incoming webhook cannot be signed out: remove or ban it instead'
+      )
     }
     // The new key is discarded.
     const change = { newKey: true, isTrusted: false }
@@ -145,7 +148,7 @@ export class Bots {
       /^[a-z][a-z0-9_-]{0,31}$/.test(name) && Buffer.byteLength(description) <= descriptionBytes
     const isUnique = new Set(commands.map(({ name }) => name)).size === commands.length
     if (commands.length > count || !isUnique || !commands.every(isValid)) {
-      const text = `a bot has up to ${count} commands, each with its own name of up to 32 of a-z, 0-9, _ and -, and a description of up to ${descriptionBytes} bytes`
+      const text = `a bot can have up to ${count} commands, each with a unique name of up to 32 characters from a-z, 0-9, _ and -, and a description of up to ${descriptionBytes} bytes`
       throw new RingsetError('BAD_REQUEST', text)
     }
     await this.#existing(uid)

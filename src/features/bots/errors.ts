@@ -4,6 +4,6 @@ export const errors = {
   STREAM_ENDED: refusal(
     830,
     'The streamed message has ended.',
-    'Begin a stream with another id. Send an empty piece to keep an idle stream open.'
+    'Start a new stream with a different id. Send an empty piece to keep an idle stream open.'
   )
 }

@@ -77,7 +77,7 @@ export class IncomingWebhooks {
     await asUser(admin).check(groupSession(group))
     this.#creations.of(admin).take()
     if ((await this.#webhooks.list(group)).items.length >= webhooksPerGroup) {
-      throw new RingsetError('FORBIDDEN', `a group has at most ${webhooksPerGroup} webhooks`)
+      throw new RingsetError('FORBIDDEN', `a group can have at most ${webhooksPerGroup} webhooks`)
     }
     const shown = {
       field: 'profile.name',
@@ -264,6 +264,6 @@ export class IncomingWebhooks {
     if (this.#isSeparated(uid, group)) throw new RingsetError('OUTSIDE_TENANT')
     const role = (await this.#context.asUser(uid).roleIn(group)) ?? 'member'
     if (role === 'member')
-      throw new RingsetError('FORBIDDEN', 'only an admin of the group manages its webhooks')
+      throw new RingsetError('FORBIDDEN', 'only a group admin can manage webhooks')
   }
 }

@@ -44,7 +44,7 @@ const botMethods = {
       ) {
         throw new RingsetError(
           'BAD_REQUEST',
-          'the name of a bot has up to 60 of a-z, 0-9 and . _ -'
+          'a bot name can contain up to 60 characters from a-z, 0-9 and . _ -'
         )
       }
       return new Bots(call).create(uid, name, {
@@ -98,7 +98,7 @@ const botMethods = {
     users: { principals: ['bot'], ownField: 'from' },
     audit: {
       of: 'people',
-      title: ({ from, index }) => (index === 0 ? `Stream a message of ${from}` : undefined)
+      title: ({ from, index }) => (index === 0 ? `Stream a message from ${from}` : undefined)
     },
     names: request => namesAt(request.from, request),
     async run(request, call) {
@@ -106,7 +106,7 @@ const botMethods = {
       if (!isUid(from) || !isBotUid(from))
         throw new RingsetError('BAD_REQUEST', 'from must be a bot')
       if (!/^[ -}]{1,64}$/.test(id))
-        throw new RingsetError('BAD_REQUEST', 'id has 1 to 64 ASCII characters')
+        throw new RingsetError('BAD_REQUEST', 'id must be 1 to 64 ASCII characters')
       inRange('the length of text', text.length, 0, streamLimits.pieceLength)
       const idleMs = inRange('idleSeconds', idleSeconds, 1, 300) * 1_000
       const piece = {

@@ -40,7 +40,7 @@ export async function slackPostText(
   if (converted === '')
     throw new RingsetError(
       'BAD_REQUEST',
-      'the message has no `text`, `attachments` or `blocks` with a text'
+      'the message has no `text`, `attachments` or `blocks` containing text'
     )
   const isCut = Object.values(parts).some(part => part.isCut)
   const users = [...targets].filter(target => target[0] === '@')
@@ -63,7 +63,7 @@ async function payloadOf(request: Buffer, contentType: string): Promise<unknown>
     throw new RingsetError('BAD_REQUEST', 'the body or the form field `payload` must be JSON')
   }
   if (!hasLoneSurrogate(payload)) return payload
-  throw new RingsetError('BAD_REQUEST', 'a text has half of a surrogate pair')
+  throw new RingsetError('BAD_REQUEST', 'a string contains an unpaired surrogate')
 }
 
 /** Some senders encode their form as JSON, so that the message is in its field `payload`. */

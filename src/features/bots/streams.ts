@@ -27,7 +27,7 @@ export const streamLimits = {
   endedMs: 3_600_000
 } as const
 
-/** A chunk fits into a record also if JSON escapes each character. */
+/** A chunk fits into a record even if JSON escapes each character. */
 const chunkLength = 400
 const hashesPerBlock = 32
 /** The part of a message's body that is not its text. */
@@ -65,7 +65,7 @@ function wholeCharacters(before: StoredStream, piece: Piece): { text: string; ha
   const half = piece.last ? undefined : /[\ud800-\udbff]$/.exec(joined)?.[0]
   const text = half ? joined.slice(0, -1) : joined
   if (text.isWellFormed()) return { text, ...(half && { half }) }
-  throw new RingsetError('BAD_REQUEST', 'the text has half of a surrogate pair without the other')
+  throw new RingsetError('BAD_REQUEST', 'the text contains an unpaired surrogate')
 }
 
 /**
@@ -172,7 +172,7 @@ export class Streams {
       digests?.[index] ??
       (await this.#hashes.get(owner, chunkKey(id, blockOf(index))))?.value[index]
     if (hash === undefined || hash === hashOf(id, piece)) return
-    const text = `piece ${index} of the stream ${piece.id} was sent with other content`
+    const text = `piece ${index} of the stream ${piece.id} was already sent with different content`
     throw new RingsetError('IDEMPOTENCY_KEY_REUSED', text)
   }
 
@@ -195,7 +195,7 @@ export class Streams {
     if (items.length === streamLimits.open) {
       throw new RingsetError(
         'RATE_LIMITED',
-        `the bot has ${items.length} open streams in this conversation`
+        `the bot already has ${items.length} open streams in this conversation`
       )
     }
     await this.#context.asUser(from).check(session, { text: ' ', replyTo, thread })
@@ -218,7 +218,7 @@ export class Streams {
   async #extend({ owner, key }: Place, version: number, before: StoredStream, piece: Piece) {
     const { clock, config, records } = this.#context
     if (piece.index !== before.pieces) {
-      throw new RingsetError('BAD_REQUEST', `the next piece has the index ${before.pieces}`)
+      throw new RingsetError('BAD_REQUEST', `the next piece must have index ${before.pieces}`)
     }
     const { text, half } = wholeCharacters(before, piece)
     if (config.limits.storedBytesPerUser > 0)

@@ -42,7 +42,7 @@ export class ActiveCalls {
       if (used.length >= callLimits.perUser)
         throw new RingsetError(
           'CALL_NOT_ALLOWED',
-          `a user can be in ${callLimits.perUser} calls at once`
+          `a user can be in at most ${callLimits.perUser} calls at once`
         )
       const entries = [...used.map(({ entry }) => entry), { place: id, leg, atMs }]
       const isStored = await this.#calls.put(uid, '', entries, { version, dueAtMs: atMs + keptMs })

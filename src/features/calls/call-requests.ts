@@ -10,7 +10,7 @@ const place = z.string().max(hardLimits.sessionBytes).describe('A session, or `r
 const leg = z
   .string()
   .regex(/^[\da-f]{12}$/)
-  .describe('Random for each time that a device joins.')
+  .describe('A random value, generated each time a device joins.')
 const inCall = z.object({ place, leg, id: z.string().max(32) })
 const number = z.int().min(0)
 const chunk = z.object({
@@ -30,8 +30,8 @@ export const callRequests = {
     place,
     leg,
     hasVideo: z.boolean(),
-    number: z.string().regex(phoneNumber).optional().describe('Of a telephone.'),
-    hasEncoder: z.boolean().optional().describe('The stream comes by SRTP.')
+    number: z.string().regex(phoneNumber).optional().describe('Only for a phone participant.'),
+    hasEncoder: z.boolean().optional().describe('The stream is sent over SRTP.')
   }),
   answer: inCall,
   leave: inCall.extend({ hasFailed: z.boolean().default(false) }),

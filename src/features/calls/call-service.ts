@@ -62,14 +62,17 @@ export function callService(context: ServiceContext): EntryService {
         method: 'GET',
         path: '/calls',
         access,
-        summary: 'The running call of a place',
+        summary: 'Get the active call in a conversation or room',
         answer,
         query: callRequests.status
       },
       ({ caller, query }) => signalling.status(caller.uid, query).then(status => ({ ...status }))
     )
-    post('start', 'Starts a call, or joins that of the place', callRequests.start, (caller, body) =>
-      signalling.start(caller, body)
+    post(
+      'start',
+      'Starts a call, or joins the one in progress',
+      callRequests.start,
+      (caller, body) => signalling.start(caller, body)
     )
     post(
       'answer',

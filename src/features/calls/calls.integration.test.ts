@@ -185,7 +185,7 @@ it('a block stops the ringing, and a sign-out removes the device', async () => {
   await expect.poll(states, { interval: 500 }).toEqual(['ringing', undefined, undefined])
 })
 
-it('a user is in at most four calls, also if they start at once', async () => {
+it('a user is in at most four calls, even if they start at once', async () => {
   const devices = [1, 2, 3, 4, 5, 6].map(i => device('lee', `callee${i}`))
   const codes = await Promise.all(devices.map(device => codeOf(device.post('start'))))
   expect(codes.filter(code => code !== 'OK')).toEqual(['CALL_NOT_ALLOWED', 'CALL_NOT_ALLOWED'])

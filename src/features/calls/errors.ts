@@ -5,20 +5,20 @@ export const errors = {
   CALL_NOT_ALLOWED: {
     ...refusal(
       900,
-      'The cluster does not offer this call to this user.',
-      'An operator can change the section `calls`.'
+      'This type of call is not enabled for this user.',
+      'An operator can enable it in the `calls` section.'
     ),
     routeStatus: 403
   },
   CALL_OVER: {
-    ...refusal(901, 'The call has ended, or continues on another device.', 'Start a new call.'),
+    ...refusal(901, 'The call has ended or moved to another device.', 'Start a new call.'),
     routeStatus: 409
   },
   CALL_FULL: {
     ...refusal(
       902,
-      'The call has no free place.',
-      'A room has one publisher. More than four members need `calls.mediaServers`.'
+      'The call is full.',
+      'A room allows only one publisher. Calls with more than four participants require `calls.mediaServers`.'
     ),
     routeStatus: 409
   },
@@ -32,7 +32,7 @@ export const errors = {
   },
   LINE_BUSY: refusal(
     980,
-    'The user already has a call to telephones.',
-    'Wait for its end, end it with `EndCall`, or use another user of `calls.phone.users`.'
+    'The user already has a phone call in progress.',
+    'Wait for the call to finish, end it with `EndCall`, or call as another user listed in `calls.phone.users`.'
   )
 }

@@ -46,7 +46,8 @@ const methods = {
   getCallServers: {
     names: () => [],
     async run(_, { caller, config, table }, { calls }) {
-      if (caller.tenant) throw new RingsetError('SCOPE_MISSING', 'it needs a key without a tenant')
+      if (caller.tenant)
+        throw new RingsetError('SCOPE_MISSING', 'this method requires a key without a tenant')
       const [{ urls: turnUrls = [], username = '', credential = '' } = {}] = turnCredentials(
         config.calls.turn
       )('', calls.nowMs())

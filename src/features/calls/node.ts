@@ -10,7 +10,7 @@ export const calls: NodeFeature = {
   errors,
   records: callRecords,
   metrics: {
-    calls_started_total: 'Calls, conferences and live streams that have begun.',
+    calls_started_total: 'Calls, conferences and live streams that have started.',
     calls_ended_total: 'Calls that have ended, for any reason.',
     calls_failed_total: 'Calls that have ended because their media could not connect.',
     calls_moved_total: 'Calls that have moved to another media server.'

@@ -1,7 +1,7 @@
 import { featureLimit } from '@ringset/core/limits'
 
 export const rateLimits = {
-  callStarts: featureLimit('callStarts', 'the voice and video calls that a user starts'),
-  callChunks: featureLimit('callChunks', 'the signalling data of a user'),
-  mediaLinks: featureLimit('mediaLinks', 'the requests of a user to media servers')
+  callStarts: featureLimit('callStarts', 'voice and video calls started per user'),
+  callChunks: featureLimit('callChunks', 'signalling data per user'),
+  mediaLinks: featureLimit('mediaLinks', 'media server requests per user')
 }

@@ -13,23 +13,23 @@ import { numberPrefix } from '@ringset/server/config/schema/phone-numbers.ts'
 import { z } from 'zod'
 
 const hourMs = 3_600_000
-const keepPrivate = 'Only the user of the node should be able to read it.'
+const keepPrivate = "Only the node's system user should be able to read it."
 const uid = z.string().min(1).max(64)
 
 const turn = z.strictObject({
   urls: listOf(
     z.string().regex(/^turns?:[\w.:[\]-]+(\?transport=(udp|tcp))?$/, {
-      error: 'must be like turn:HOST:3478'
+      error: 'must be a URL such as turn:HOST:3478'
     }),
     16,
     {
       about:
         'Address of a [TURN server](../operate/calls.md#turn), such as `turn:chat.example.com:3478?transport=tcp`.',
-      tradeOff: 'Without any, devices connect only within one network.'
+      tradeOff: 'Without a TURN server, devices can connect only within one network.'
     }
   ),
   secretFile: file({
-    about: 'File on each node with the `static-auth-secret` of coturn.',
+    about: "File on each node with coturn's `static-auth-secret`.",
     tradeOff: keepPrivate
   })
 })
@@ -56,7 +56,7 @@ const mediaServer = z.strictObject({
 const phone = z.strictObject({
   trunk: line(260, {
     about: '`HOST` or `HOST:PORT` of the [SIP trunk](../operate/calls.md#telephones).',
-    tradeOff: 'Calls to telephones cost money. They are off without it.'
+    tradeOff: 'Phone calls incur charges. They are disabled unless this is set.'
   }),
   user: line(64, {
     about: 'The account at the trunk, which is usually the number that the callee sees.',
@@ -67,7 +67,7 @@ const phone = z.strictObject({
     tradeOff: keepPrivate
   }),
   allowedPrefixes: listOf(numberPrefix, 256, {
-    about: 'The beginning of the numbers that may be called, such as `"+49"`.',
+    about: 'A prefix of the phone numbers that may be called, such as `"+49"`.',
     tradeOff: '`"+"` allows all, including expensive ones.'
   }),
   deniedPrefixes: listOf(numberPrefix, 256, {
@@ -75,17 +75,17 @@ const phone = z.strictObject({
     tradeOff: 'A denied prefix wins over every allowed one.'
   }),
   users: listOf(uid, 1_000, {
-    about: 'The uid of a user who may call telephones, and for whom back ends may dial them.',
-    tradeOff: 'Each has one such call at a time.',
+    about: 'The uid of a user who may make phone calls, and on whose behalf back ends may dial.',
+    tradeOff: 'Each user can have one phone call at a time.',
     isSettable: true
   }),
   maxDurationMs: milliseconds({
     range: { initial: 2 * hourMs, min: 60_000, max: 24 * hourMs },
-    about: 'A call to a telephone ends after this time.',
+    about: 'Maximum duration of a phone call.',
     tradeOff: 'It limits the cost of a forgotten call.'
   }),
   codec: word(['pcma', 'pcmu'], 'pcma', {
-    about: 'The variant of G.711 that conferences of telephones offer to the trunk.',
+    about: 'The G.711 variant that phone conferences offer to the trunk.',
     tradeOff: 'Trunks in North America and Japan may accept only `pcmu`.'
   })
 })
@@ -123,7 +123,7 @@ export const settings: FeatureSettings = {
       for (const [i, { id, url, secretFile }] of mediaServers.entries()) {
         const isFirst = mediaServers.findIndex(other => other.id === id) === i
         if (!url || !secretFile || !isFirst)
-          report(['calls', 'mediaServers', i], 'must have url, secretFile and an id of its own')
+          report(['calls', 'mediaServers', i], 'must have url, secretFile and a unique id')
       }
       if (
         phone.trunk &&
@@ -152,6 +152,6 @@ export const settings: FeatureSettings = {
   titles: {
     'calls.enabled': 'Calls',
     'calls.streamers': 'Users who may stream',
-    'calls.phone.users': 'Users who may call telephones'
+    'calls.phone.users': 'Users who may make phone calls'
   }
 }

@@ -94,7 +94,7 @@ const reasonMax = 300
 /** The message of an error of ClickHouse, up to the place where it begins to quote a row. */
 export function reasonIn(answer: string): string {
   const message = /DB::Exception: ([^\p{Cc}]+)/u.exec(answer)?.[1]
-  if (message === undefined) return 'no answer of ClickHouse'
+  if (message === undefined) return 'the response is not from ClickHouse'
   // Errors of parsing quote the input, and those of constraints list its values.
   const hasRow = /\b(parse|at row)\b/i.test(message)
   const end = hasRow ? /:|(?<!\w)['"]|Column values/ : /, e\.what\(\)| \(version /

@@ -9,7 +9,7 @@ export const errors = {
   EXPORT_INVALID: {
     ...refusal(
       832,
-      'The file is not a usable export.',
+      'The file is not a valid export.',
       'Download the export again, and pass the ZIP file unchanged.'
     ),
     isToolOnly: true
@@ -19,14 +19,14 @@ export const errors = {
       833,
       'unknown',
       false,
-      'The import has stopped before its end.',
-      'Remove the cause and retry the command, which continues where it has stopped.'
+      'The import stopped before it was complete.',
+      'Fix the problem and rerun the command; the import resumes where it left off.'
     ),
     isToolOnly: true
   },
   CONVERSATION_IN_USE: refusal(
     838,
-    'People have used the conversation, so it takes no more history.',
+    'History cannot be imported into a conversation that is already in use.',
     'Call `ImportConversation` again, and continue in the archived group that it returns.'
   ),
   IMPORT_INCOMPLETE: {
@@ -34,8 +34,8 @@ export const errors = {
       839,
       'unknown',
       false,
-      'The import has ended, but a part of the history is missing.',
-      'The report lists each part with its reason. Keep the export.'
+      'The import finished, but some history is missing.',
+      'See the report for what is missing and why. Keep the export file.'
     ),
     isToolOnly: true
   }

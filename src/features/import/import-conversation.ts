@@ -109,7 +109,7 @@ class Preparation {
     const { name, members } = this.#request
     if (name !== undefined) return await this.#newGroup(0)
     if (members.length > 2)
-      throw new RingsetError('BAD_REQUEST', 'a conversation without a name has two members')
+      throw new RingsetError('BAD_REQUEST', 'a conversation without a name must have two members')
     return { session: p2pSession(members[0]!, members.at(-1)!), isComplete: false }
   }
 
@@ -146,7 +146,8 @@ class Preparation {
     const request = this.#request
     const { prefix, source, description, open, dryRun } = request
     const { name = `${source}-${request.id.toLowerCase()}`, title = name } = request
-    if (this.#members.length === 0) throw new RingsetError('USER_UNKNOWN', 'all members are erased')
+    if (this.#members.length === 0)
+      throw new RingsetError('USER_UNKNOWN', 'all members have been erased')
     const other = request.name === undefined ? name : `${name}-${source}`
     const unique = `_${uniqueName(request)}`
     const names =

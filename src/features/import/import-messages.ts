@@ -81,7 +81,7 @@ export async function importMessages(
     one.position > (messages[i - 1]?.position ?? 0) &&
     uidsOf(one).length <= importLimits.additions + 1
   if (!messages.every(isValid) || new Set(fileIds).size < fileIds.length) {
-    const text = `positions must ascend, a file belongs to one message, and a message has at most ${importLimits.additions} reactions`
+    const text = `positions must be ascending, a file can belong to only one message, and a message can have at most ${importLimits.additions} reactions`
     throw new RingsetError('BAD_REQUEST', text)
   }
   // The members of a released group are no longer the concern of the import.

@@ -150,7 +150,7 @@ it('imports a team with its original times, and leaves nothing unread', async ()
   await expect(run(team(), { token: undefined })).rejects.toThrow('SLACK_TOKEN')
   const { counts, losses } = await run(team())
   expect(counts).toEqual({ messages: 4, skipped: 4, replies: 1, reactions: 2, pins: 1, files: 2 })
-  expect(losses).toEqual(['files that have become links (not stored at Slack)'])
+  expect(losses).toEqual(['files converted to links (not stored at Slack)'])
 
   expect((await api.getProfiles({ uids: [ann, bob, eve, 'x@slack'] })).profiles).toMatchObject([
     { name: 'Ann Lee' },
@@ -195,7 +195,7 @@ it('imports a team with its original times, and leaves nothing unread', async ()
   await expect.poll(() => notified, patient).toEqual(['news'])
 })
 
-it('a repetition undoes nothing, and a later export adds only its new messages', async () => {
+it('a rerun undoes nothing, and a later export adds only its new messages', async () => {
   await api.leaveGroup({ uid: bob, group: 'dev' })
   await api.eraseUser({ uid: cy })
   await expect.poll(() => api.getErasure({ uid: cy }), patient).toMatchObject({ state: 'finished' })
@@ -269,7 +269,7 @@ function beforeCall(call: number, action: () => Promise<unknown>): Partial<Slack
   return { api: { ...api, importMessages } }
 }
 
-it('leaves a conversation of two alone that is in use, or comes into use', async () => {
+it('leaves a direct conversation alone that is in use, or comes into use', async () => {
   const fay = 'fay@a.test'
   const gus = 'gus@a.test'
   const hal = 'hal@a.test'

@@ -45,7 +45,7 @@ describe('a page', () => {
         brotliCompressSync(page, { params: { [constants.BROTLI_PARAM_QUALITY]: 1 } })
     ]
   ] as const)(
-    'is decompressed up to a limit, also if it is cut: %s',
+    'is decompressed up to a limit, even if it is cut: %s',
     async ([coding, compress]) => {
       const body = compress(
         `<title>a</title>${' '.repeat(2 ** 21)}<meta name=description content=b>`

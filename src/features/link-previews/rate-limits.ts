@@ -1,5 +1,5 @@
 import { featureLimit } from '@ringset/core/limits'
 
 export const rateLimits = {
-  linkPreviews: featureLimit('linkPreviews', 'the link previews of a user')
+  linkPreviews: featureLimit('linkPreviews', 'link previews per user')
 }

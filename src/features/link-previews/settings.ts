@@ -4,13 +4,13 @@ import { z } from 'zod'
 export const linkPreviews = z.strictObject({
   enabled: yesOrNo(true, {
     about:
-      'Whether entry points fetch [previews of links](../reference/rules.md#link-previews) for senders.',
+      'Whether entry points fetch [link previews](../reference/rules.md#link-previews) for senders.',
     tradeOff: 'The linked site learns the address of the node, and when the link was sent.',
     isSettable: true
   }),
   allowedNetworks: listOf(networkText, 64, {
     about:
-      'An IP address or network whose pages get previews although it is not public, also without TLS. `outbound.allowedNetworks` does not apply to previews.',
+      'A private IP address or network from which previews may be fetched, even without TLS. `outbound.allowedNetworks` does not apply to previews.',
     tradeOff: 'Each user can request every page there, and read its title and description.'
   })
 })

@@ -30,7 +30,7 @@ export function connectRequestOf(packet: IConnectPacket): ConnectRequest {
     throw violation('unsupportedVersion', 'use MQTT 3.1.1 or 5')
   }
   if (properties.authenticationMethod !== undefined) {
-    throw violation('badAuthenticationMethod', 'the password is the only authentication')
+    throw violation('badAuthenticationMethod', 'only password authentication is supported')
   }
   if (packet.will !== undefined)
     throw violation('implementationSpecific', 'wills are not supported')
@@ -42,7 +42,7 @@ export function connectRequestOf(packet: IConnectPacket): ConnectRequest {
   if (uid === undefined || uid !== username) {
     throw new RingsetError(
       'BAD_TOKEN',
-      'the user name is a uid, and the password its connect token'
+      'the user name must be a uid, and the password its connect token'
     )
   }
   const assignedClientId = clientId === '' ? randomBytes(11).toString('hex') : undefined

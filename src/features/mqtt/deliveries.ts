@@ -13,7 +13,7 @@ import { type Publication, publicationOf, roomPublication } from './payloads.ts'
 import type { Match, Subscriptions } from './subscriptions.ts'
 import { jsonPrefix } from './topics.ts'
 
-/** Limit of the messages without a PUBACK, also if the Receive Maximum of the client is higher. */
+/** Limit of the messages without a PUBACK, even if the Receive Maximum of the client is higher. */
 const inFlightMax = 64
 /** No further message is written while the client has not read this much. */
 const backlogBytesMax = 64 * 1024

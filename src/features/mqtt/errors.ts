@@ -4,7 +4,7 @@ import { refusal } from '@ringset/core/base/error-codes/error-code-entry.ts'
 export const errors = {
   BAD_TOPIC: refusal(
     595,
-    'The MQTT topic or topic filter is not one of those that ringset has.',
+    'The MQTT topic or topic filter is not supported.',
     'docs/build/mqtt.md lists the topics. In a name, write `%`, `/`, `+` and `#` as `%25`, `%2F`, `%2B` and `%23`.'
   ),
   TOO_MANY_SUBSCRIPTIONS: refusal(

@@ -83,7 +83,7 @@ export class MqttCodec {
   #nextSizeBytes(): number | undefined {
     const sizeBytes = endOfSized(this.#unread, 1)
     if (sizeBytes === undefined || sizeBytes <= this.limitBytes) return sizeBytes
-    throw new RingsetError('FRAME_TOO_LARGE', `a packet may have ${this.limitBytes} bytes`)
+    throw new RingsetError('FRAME_TOO_LARGE', `a packet must not exceed ${this.limitBytes} bytes`)
   }
 
   /** Where the payload of a PUBLISH begins; otherwise the end of the packet. */
@@ -102,7 +102,7 @@ export class MqttCodec {
   #parse(bytes: Buffer): MqttPacket {
     const fieldsBytes = this.#endOfFields(bytes)
     if (fieldsBytes > fieldsBytesMax) {
-      const text = `a packet may have ${fieldsBytesMax} bytes in addition to its payload`
+      const text = `a packet must not exceed ${fieldsBytesMax} bytes, excluding its payload`
       throw new RingsetError('FRAME_TOO_LARGE', text)
     }
     let packet: MqttPacket | undefined
@@ -140,7 +140,7 @@ function endOfSized(bytes: Buffer, start: number): number | undefined {
     length += (byte & 0x7f) * 128 ** i
     if (byte < 0x80) return start + i + 1 + length
   }
-  throw violation('malformedPacket', 'a length has more than four bytes')
+  throw violation('malformedPacket', 'a length field exceeds four bytes')
 }
 
 /** The parser makes null of a truncated property, and lets the last one reach into the payload. */

@@ -249,7 +249,9 @@ export class MqttConnection implements ClientWire {
     this.#close()
   }
 
-  /** MQTT 3.1.1 cannot tell a client why it is refused or disconnected. The log has the reason. */
+  /**
+   * MQTT 3.1.1 cannot tell a client why it is refused or disconnected. The log gives the reason.
+   */
   #report({ code, message }: RingsetError): void {
     this.#env.metrics.count('mqtt_disconnects_total')
     if (code === 'MOVED') return
@@ -380,7 +382,11 @@ export class MqttConnection implements ClientWire {
 
 /** A connection with a higher connSeq may come from a gateway whose clock is ahead. */
 function kickError({ payload: { reason, connSeq } }: Packet<'KICK'>): RingsetError {
-  if (connSeq > 0) return new RingsetError('OVERLOADED', 'this client has a newer connection')
+  if (connSeq > 0)
+    return new RingsetError(
+      'OVERLOADED',
+      'the connection was replaced by a newer one from the same client'
+    )
   const isReplaced = reason === 'same-device' || reason === 'device-limit'
   return new RingsetError(isReplaced ? 'DEVICE_REPLACED' : 'KICKED')
 }

@@ -77,7 +77,7 @@ it('the codec reads packets in any pieces, and has only coded errors for damaged
     const expected = [{ messageId: 7, properties }, { topic: 'a/b' }]
     expect(read(Buffer.concat([bytes, bytes]), pieceBytes)).toMatchObject(expected)
   }
-  expect(() => read(Buffer.from([0x30, 0xff, 0x7f]), 1)).toThrow('may have 300 bytes')
+  expect(() => read(Buffer.from([0x30, 0xff, 0x7f]), 1)).toThrow('must not exceed 300 bytes')
   fc.assert(
     fc.property(fc.nat(30), fc.nat(255), (at, byte) => {
       try {

@@ -42,7 +42,10 @@ export function bodyOf({ payload, properties }: IPublishPacket): unknown {
   try {
     return parseExactJson(json)
   } catch (error) {
-    throw new RingsetError('BAD_PACKET', `the payload is not exact JSON: ${reasonOf(error)}`)
+    throw new RingsetError(
+      'BAD_PACKET',
+      `the payload cannot be parsed as JSON without loss: ${reasonOf(error)}`
+    )
   }
 }
 

@@ -56,7 +56,7 @@ export function targetOf(topic: string, uid: string, keyProperty?: string): Targ
     throw new RingsetError('BAD_TOPIC', text)
   }
   if (key !== undefined && (key === '' || Buffer.byteLength(key) > keyBytesMax)) {
-    throw new RingsetError('BAD_TOPIC', `a key has 1 to ${keyBytesMax} bytes`)
+    throw new RingsetError('BAD_TOPIC', `a key must be 1 to ${keyBytesMax} bytes`)
   }
   if (tree === 'rooms') return { action: 'room', room: name, key }
   const session = tree === 'users' ? p2pSession(uid, name) : groupSession(name)
@@ -88,7 +88,7 @@ export class TopicFilter {
   /** Throws BAD_TOPIC, also for a valid filter that no message would ever match. */
   constructor(text: string) {
     if (Buffer.byteLength(text) > filterBytesMax) {
-      throw new RingsetError('BAD_TOPIC', `a filter has at most ${filterBytesMax} bytes`)
+      throw new RingsetError('BAD_TOPIC', `a filter must be at most ${filterBytesMax} bytes`)
     }
     this.text = text
     this.#isJson = text.startsWith(jsonPrefix)
@@ -107,7 +107,7 @@ export class TopicFilter {
       isRoom === (this.room !== undefined) &&
       topics.some(topic => this.matches(topic, this.#isJson))
     if (isValid) return
-    throw new RingsetError('BAD_TOPIC', 'subscribe below inbox/, or to rooms/ID/messages')
+    throw new RingsetError('BAD_TOPIC', 'subscribe to topics under inbox/, or to rooms/ID/messages')
   }
 
   /** Only a filter that names a room matches its topic. @param topic without `jsonPrefix`. */

@@ -33,7 +33,7 @@ import { streamFault, streamProblem } from './nats-stream.ts'
 const duplicateWindowMs = 600_000
 /** Reserved for the headers of a message. */
 const headerBytes = 512
-/** With a lower limit for messages, NATS refuses ordinary events, so none is set aside. */
+/** With a lower limit for messages, NATS refuses ordinary events, so none is dead-lettered. */
 const ordinaryEventBytes = 1_024
 /** Error codes of JetStream. */
 const natsCodes = { tooLarge: 10_054, otherStream: 10_060 } as const
@@ -149,7 +149,7 @@ export class NatsSink implements Sink {
       return undefined
     const limit = fits ? 'max_msg_size' : 'max_payload'
     if (Buffer.byteLength(payload) > ordinaryEventBytes) return limit
-    throw failure(`${limit} of NATS is too low for ordinary events`)
+    throw failure(`${limit} in NATS is too low for ordinary events`)
   }
 
   #publish({ client }: Link, event: PublicEvent, payload = JSON.stringify(event)) {

@@ -6,7 +6,7 @@ const duplicateWindowMinMs = 60_000
 /** Why a stream cannot take any event, or would confirm and drop it. */
 export function streamFault({ config, state }: StreamInfo): string | undefined {
   if (config.sealed) return 'is sealed'
-  if (config.no_ack) return 'has no_ack, so it confirms nothing'
+  if (config.no_ack) return 'has no_ack, so it does not acknowledge messages'
   const drops = config.retention === 'interest' && state.consumer_count === 0
   return drops ? 'has the retention `interest` and no consumer, so it drops all events' : undefined
 }
@@ -28,7 +28,7 @@ export function streamProblem(
     exceeds(state.bytes + sizeBytes, config.max_bytes)
   if (isFull && config.discard === 'new') return 'is full'
   if (config.storage === 'memory' && config.num_replicas < 2)
-    return 'is only in the memory of one server'
+    return 'is stored only in memory on one server'
   const isShort = (config.duplicate_window ?? 0) < duplicateWindowMinMs * 1e6
   return isShort ? `needs a duplicate_window of ${duplicateWindowMinMs / 1_000} s` : undefined
 }

@@ -12,7 +12,7 @@ export const settings: FeatureSettings = {
   sinkType: {
     name: 'nats',
     about:
-      'a stream of NATS JetStream, at `nats://…` or `tls://…` (several with commas); `secretFile` is a credentials file, if the server needs one',
+      'a NATS JetStream stream, at `nats://…` or `tls://…` (separate multiple URLs with commas); `secretFile` is a credentials file, if the server needs one',
     schemes: ['nats', 'tls'],
     fields: {
       stream: text('RINGSET', 64, {

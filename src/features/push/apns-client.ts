@@ -82,7 +82,7 @@ export class ApnsClient implements PushClient {
     try {
       return await jwt.setProtectedHeader({ alg: 'ES256', kid: keyId! }).sign(createPrivateKey(pem))
     } catch {
-      throw new RingsetError('CONFIG_INVALID', '`push.apns.keyFile` is not a signing key of APNs')
+      throw new RingsetError('CONFIG_INVALID', '`push.apns.keyFile` is not an APNs signing key')
     }
   }
 

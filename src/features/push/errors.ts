@@ -4,7 +4,7 @@ export const errors = {
   PUSH_DISABLED: {
     ...refusal(
       572,
-      'The cluster sends no push notifications of this kind.',
+      'This type of push notification is not enabled on the cluster.',
       'An operator can set `push.enabled`. APNs and FCM also need `push.apns` or `push.fcm`.'
     ),
     routeStatus: 403

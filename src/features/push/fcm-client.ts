@@ -124,5 +124,5 @@ export class FcmClient implements PushClient {
 function readAccount(path: string) {
   const { data } = serviceAccount.safeParse(parseJson(readKeyFile(path)))
   if (data !== undefined) return data
-  throw new RingsetError('CONFIG_INVALID', '`push.fcm.keyFile` is not the key of a service account')
+  throw new RingsetError('CONFIG_INVALID', '`push.fcm.keyFile` is not a service account key')
 }

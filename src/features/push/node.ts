@@ -12,19 +12,19 @@ export const push: NodeFeature = {
   errors,
   records: senderRecords,
   metrics: {
-    push_notifications_total: 'On a leader: push notifications that it has made.',
+    push_notifications_total: 'On a leader: push notifications that it has generated.',
     push_sent_total: 'Notifications that a push service has accepted.',
     push_failed_total: 'Requests that a push service has refused, or has not answered.',
-    push_ended_total: 'Subscriptions that a push service has declared as ended.',
-    push_dropped_total: 'Notifications that were given up: at a limit, or after the last attempt.',
-    push_waiting: 'Notifications that wait for their push service.'
+    push_ended_total: 'Subscriptions that a push service reported as expired.',
+    push_dropped_total: 'Notifications that were dropped: at a limit, or after the last attempt.',
+    push_waiting: 'Notifications queued for their push service.'
   },
   checks: topic('push', {
     PushFailing: {
       severity: 'warning',
       alertMinutes: 10,
       remedy:
-        'allow it to resolve names and to open HTTPS connections; `push_failed` in the log has the reason, and `ringset user push test UID` tries again',
+        'allow it to resolve hostnames and to open HTTPS connections; `push_failed` in the log gives the reason, and `ringset user push test UID` tries again',
       ...perNode(({ metrics }) => metrics.push_failing && 'cannot deliver push notifications')
     }
   }),

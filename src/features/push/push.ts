@@ -31,7 +31,7 @@ const base64url = (sizeBytes: number) =>
     .regex(/^[\w-]{1,100}={0,2}$/)
     .refine(
       text => Buffer.from(text, 'base64url').length === sizeBytes,
-      `must have ${sizeBytes} bytes`
+      `must be ${sizeBytes} bytes`
     )
 const address = z
   .string()
@@ -42,7 +42,7 @@ const newSubscription = z.union([
   z.object({
     endpoint: address,
     keys: z.object({
-      p256dh: base64url(65).refine(isPublicKey, 'must be a point of P-256'),
+      p256dh: base64url(65).refine(isPublicKey, 'must be a point on the P-256 curve'),
       auth: base64url(16)
     }),
     showsText

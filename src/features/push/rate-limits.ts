@@ -1,5 +1,5 @@
 import { featureLimit } from '@ringset/core/limits'
 
 export const rateLimits = {
-  pushTests: featureLimit('pushTests', 'the test notifications of a user')
+  pushTests: featureLimit('pushTests', 'test notifications per user')
 }

@@ -8,7 +8,7 @@ import {
 } from '@ringset/server/config/schema/fields.ts'
 import { z } from 'zod'
 
-const keepPrivate = 'Only the user of the node should be able to read it.'
+const keepPrivate = "Only the node's system user should be able to read it."
 
 const apns = z.strictObject({
   keyFile: file({
@@ -18,7 +18,7 @@ const apns = z.strictObject({
   }),
   keyId: line(64, { about: 'The id of that key.', tradeOff: 'Change it together with the file.' }),
   teamId: line(64, {
-    about: 'The id of your team at Apple.',
+    about: 'Your Apple team id.',
     tradeOff: 'It must own the key and the app.'
   }),
   topic: line(200, { about: 'The bundle id of the app.', tradeOff: 'A cluster serves one app.' }),
@@ -49,27 +49,28 @@ export const push = z.strictObject({
     isSettable: true
   }),
   showsText: yesOrNo(true, {
-    about: 'Whether notifications may contain the message. Each device can also decline it.',
+    about: 'Whether notifications may contain the message. Each device can also opt out.',
     tradeOff: 'A locked screen may show it. APNs and FCM can read it; Web Push is encrypted.',
     isSettable: true
   }),
   delayMs: milliseconds({
     range: { initial: 2_000, min: 0, max: 20_000 },
     about: 'Time from a message to its notification.',
-    tradeOff: 'A message that is read on another device in this time causes none.',
+    tradeOff: 'A message that is read on another device within this time triggers no notification.',
     isSettable: true
   }),
   pauseMs: milliseconds({
     range: { initial: 10_000, min: 0, max: 300_000 },
-    about: 'Minimum time between two notifications of one conversation to one user.',
-    tradeOff: 'Longer merges more messages. Above 25 s, a change of the leader can lose some.',
+    about: 'Minimum time between two notifications to a user about the same conversation.',
+    tradeOff: 'A higher value merges more messages. Above 25 s, a leader change can lose some.',
     isSettable: true
   }),
   contact: line(200, {
     about:
       'A `mailto:` or `https:` address at which push services can reach you. Default: the first HTTPS address of `cluster.origins`.',
     tradeOff:
-      'Without any, a placeholder is sent, and a service cannot warn you before it blocks you.'
+      'If there is none, a placeholder is sent, and a service cannot warn you before it blocks ' +
+      'you.'
   }).refine(value => value === undefined || /^(mailto:\S+@|https:\/\/)[\w.-]+\S*$/.test(value), {
     error: 'must be a mailto: or https: address'
   }),

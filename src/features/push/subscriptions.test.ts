@@ -14,7 +14,7 @@ const browser = {
 it.each([
   [[], 'bob'],
   [['cid'], 'cid']
-])('an address ends with its last user, also if a set was down: %j', async (later, last) => {
+])('an address ends with its last user, even if a set was down: %j', async (later, last) => {
   let nowMs = 1
   const memory = new MemoryRecords(() => nowMs++)
   const subscriptions = new Subscriptions(memory.records, memory.wallMs)

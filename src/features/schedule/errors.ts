@@ -6,7 +6,7 @@ export const errors = {
     ...refusal(
       961,
       'The user has no reminder or scheduled message with this id.',
-      'List them again. The cluster remembers one that was sent or cancelled for a day.'
+      'List the items again to check the id. Sent and cancelled items are kept for one day.'
     ),
     routeStatus: 404,
     apiStatus: 404
@@ -21,17 +21,17 @@ export const errors = {
   },
   SCHEDULE_MISSED: refusal(
     963,
-    'The scheduled message could not be sent within a day after its time.',
-    'Give it a new time, or cancel it.'
+    'The message could not be sent within a day of its scheduled time.',
+    'Reschedule or cancel the message.'
   ),
   SCHEDULE_RESTORED: refusal(
     964,
-    'The scheduled message is from a backup or a recovered set, and may have been sent, changed or cancelled since.',
-    'Change it to confirm it, or cancel it.'
+    'The scheduled message was restored from a backup or a recovered set, and may have been sent, changed or cancelled since.',
+    'Edit the message to confirm it, or cancel it.'
   ),
   SCHEDULE_SIGNED_OUT: refusal(
     1012,
-    'The message was scheduled on a device that has been signed out since.',
-    'Change it to confirm it, or cancel it.'
+    'The message was scheduled on a device that has since been signed out.',
+    'Edit the message to confirm it, or cancel it.'
   )
 }

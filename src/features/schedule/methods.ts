@@ -20,7 +20,10 @@ function newId({ caller, idempotency }: Call, chosen: string | undefined): strin
   if (chosen !== undefined) {
     // By guessing ids, a key could find items outside its tenant.
     if (caller.actsAs && /^[\w-]{1,64}$/.test(chosen)) return chosen
-    throw new RingsetError('BAD_REQUEST', 'only a user can choose an id, of 1 to 64 of A-Za-z0-9_-')
+    throw new RingsetError(
+      'BAD_REQUEST',
+      'only a user can choose an id, which must be 1 to 64 characters from A-Za-z0-9_-'
+    )
   }
   const seed = idempotency?.contentId ?? randomBytes(16)
   return createHash('sha256').update(seed).digest('hex').slice(0, 24)

@@ -9,7 +9,8 @@ export const schedule: NodeFeature = {
     scheduled_sent_total: 'Scheduled messages that the node has sent.',
     scheduled_failed_total: 'Scheduled messages that were refused, too late, or from a backup.',
     reminders_sent_total: 'Reminders that the node has sent.',
-    scheduled_delay_ms: 'Time from the moment of a reminder or scheduled message until it was sent.'
+    scheduled_delay_ms:
+      'Delay between the due time of a reminder or scheduled message and its delivery.'
   },
   entry: async context => (await import('./schedule-routes.ts')).scheduleService(context),
   api: async () => ({ methods: (await import('./methods.ts')).scheduleMethods }),

@@ -57,11 +57,10 @@ function explainQuota(error: unknown): never {
   if (!(error instanceof RingsetError) || error.code !== 'STORAGE_QUOTA_EXCEEDED') throw error
   const { parts, partBytes, partValues, items } = scheduleLimits
   const text =
-    `a user can have ${parts} reminders and scheduled messages that wait or have failed ` +
-    `(each further ${partBytes} bytes or ${partValues} values count as one more): ` +
-    'remove some with CancelScheduled. ' +
-    `With those that have ended within a day, the limit is ${items}. ` +
-    'The storage quota of the tenant applies too'
+    `a user can have at most ${parts} pending or failed reminders and scheduled messages ` +
+    `(every additional ${partBytes} bytes or ${partValues} values count as one more): remove ` +
+    'some with CancelScheduled. Including items completed in the last day, the limit is ' +
+    `${items}. The tenant's storage quota also applies`
   throw new RingsetError(error.code, text, error.facts)
 }
 

@@ -284,7 +284,7 @@ it('messages with one time keep their order, and a repeated request adds none', 
   expect(world.textsIn(session)).toEqual(['c', 'A', 'd', 'b'])
 })
 
-it('keeps the files of a message until a week after its time, or until its cancellation', async () => {
+it('keeps the attachments of a message until a week after its time, or until its cancellation', async () => {
   const world = new World()
   const files = world.memory.records.collection(fileRecords.file)
   const file = { id: 'f'.repeat(32), name: 'a', type: 'a/b', sizeBytes: 1 }
@@ -313,7 +313,7 @@ it('a short content with many values takes several parts of the quota', async ()
 })
 
 it.each([{ notBeforeMs: 6 }, { endedSignIns: [5] }])(
-  'a message of an ended sign-in waits for a confirmation (%j)',
+  'a message of a revoked sign-in waits for a confirmation (%j)',
   async revocation => {
     const world = new World()
     const [ended, valid] = [new Schedule(world.context, 5), new Schedule(world.context, 7)]

@@ -12,7 +12,8 @@ export function zonedTimeMs(localTime: string, timeZone: string): number {
   const isValid =
     /^\d{4}-\d\d-\d\dT\d\d:\d\d(:\d\d)?$/.test(localTime) &&
     new Date(shownMs).toJSON()?.startsWith(localTime)
-  if (!isValid) throw new RingsetError('BAD_REQUEST', 'localTime must be like 2027-03-28T09:00')
+  if (!isValid)
+    throw new RingsetError('BAD_REQUEST', 'localTime must have the form 2027-03-28T09:00')
   const format = offsetFormat(timeZone)
   const offsetAt = (atMs: number): number => {
     const [, sign = '+', hours = 0, minutes = 0] =

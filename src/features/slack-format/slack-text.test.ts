@@ -68,7 +68,7 @@ it.for([
   ['#800080', '🟣 '],
   ['#dddddd', ''],
   ['constructor', '']
-])('shows the colour %s, also without a title', ([color, mark]) => {
+])('shows the colour %s, even without a title', ([color, mark]) => {
   expect(textOf({ attachments: [{ color, text: 'Disk' }] })).toBe(`${mark}Disk`)
   expect(textOf({ attachments: [{ color, fallback: 'Disk' }] })).toBe(`${mark}Disk`)
 })

@@ -17,7 +17,7 @@ export const sms = z.strictObject({
   }),
   urlFile: file({
     about: 'File on each node that contains the address, instead of `url`.',
-    tradeOff: 'Only the user of the node should be able to read it.'
+    tradeOff: "Only the node's system user should be able to read it."
   }),
   format: word(['kannel', 'json'], 'kannel', {
     about: '`kannel`: its `sendsms` interface. `json`: a POST with `to`, `from` and `text`.',
@@ -29,7 +29,7 @@ export const sms = z.strictObject({
   }),
   allowedPrefixes: listOf(numberPrefix, 256, {
     about:
-      'The beginning of the numbers that may get messages, such as `"+49"`. At least one is required.',
+      'A prefix of the phone numbers that may receive messages, such as `"+49"`. At least one is required.',
     tradeOff: '`"+"` allows all, including expensive ones.'
   }),
   deniedPrefixes: listOf(numberPrefix, 256, {
@@ -39,7 +39,7 @@ export const sms = z.strictObject({
   partsPerDay: count({
     range: { initial: 100, min: 0, max: 1_000_000 },
     about:
-      'The quota of each API key, and that of all operators, for a day in UTC. A long text has several parts.',
+      'Daily (UTC) quota of SMS parts for each API key, and for all operators together. A long text uses several parts.',
     tradeOff: 'It limits the cost of a stolen key.',
     isSettable: true
   })

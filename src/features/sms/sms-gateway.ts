@@ -47,13 +47,13 @@ export class SmsGateway {
     const { url, urlFile } = this.#config.sms
     if ((url ?? urlFile) === undefined) throw refused('`sms` is not configured')
     if (!/^\+[1-9]\d{6,14}$/.test(to))
-      throw refused('a phone number is +, the country code, and digits')
+      throw refused('a phone number must be + followed by the country code and digits')
     if (!isNumberAllowed(this.#config.sms, to))
       throw refused('the number is not in `sms.allowedPrefixes`, or is in `sms.deniedPrefixes`')
   }
 
   /**
-   * Resolves when the gateway has accepted the text. An attempt counts also if it fails. Rejects
+   * Resolves when the gateway has accepted the text. An attempt counts even if it fails. Rejects
    * with BAD_REQUEST, RATE_LIMITED and HTTP_FAILED.
    * @param payer names the budget. For a tenant, it begins with its prefix.
    */
@@ -65,14 +65,14 @@ export class SmsGateway {
     this.checkRecipient(to)
     const parts = partsOf(text)
     if (text === '' || parts > partsMax || !text.isWellFormed())
-      throw refused(`a text has 1 to ${partsMax} parts of 153 Latin or 67 other characters`)
+      throw refused(`a text must fit in 1 to ${partsMax} parts of 153 Latin or 67 other characters`)
     const charge = () => this.#charge(payer, parts)
     const charged = this.#lastCharges.get(payer)?.then(charge, charge) ?? charge()
     this.#lastCharges.set(payer, charged)
     const partsLeft = await charged
     const { status } = await this.#request(to, text)
     if (status >= 200 && status < 300) return { parts, partsLeft }
-    throw new RingsetError('HTTP_FAILED', `the SMS gateway has answered with status ${status}`)
+    throw new RingsetError('HTTP_FAILED', `the SMS gateway returned status ${status}`)
   }
 
   /** Returns what is left of the budget. */
@@ -85,7 +85,7 @@ export class SmsGateway {
       const retryAfterMs = Math.ceil(endMs - this.#wallMs())
       throw new RingsetError(
         'RATE_LIMITED',
-        `the quota of ${partsPerDay} SMS parts a day is used up`,
+        `the daily quota of ${partsPerDay} SMS parts is used up`,
         { retryAfterMs }
       )
     }

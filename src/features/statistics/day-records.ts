@@ -1,6 +1,6 @@
 import { timeUnits } from '@ringset/core/base/units/units.ts'
 
-/** The statistics cover two years, also if one of them is a leap year. */
+/** The statistics cover two years, even if one of them is a leap year. */
 export const statisticsDays = 731
 export const weekDays = 7
 export const monthDays = 30

@@ -6,12 +6,15 @@ import { type Call, inRange, type Methods } from '@ringset/server/services/api/m
 import { dayOfDate, monthDays, statisticsDays } from './day-records.ts'
 import { csvOf, readStatistics, type StatisticsQuery } from './statistics.ts'
 
-/** The tenant whose figures the caller gets. Throws OUTSIDE_TENANT and TENANT_UNKNOWN. */
+/** The tenant whose statistics the caller gets. Throws OUTSIDE_TENANT and TENANT_UNKNOWN. */
 function tenantFor({ caller, table }: Call, id: string | undefined): StatisticsQuery['tenant'] {
   if (caller.key?.tenant) {
     const { tenant } = caller
     if (tenant !== undefined && (id ?? tenant.id) === tenant.id) return tenant
-    throw new RingsetError('OUTSIDE_TENANT', 'a key with a tenant gets only its own statistics')
+    throw new RingsetError(
+      'OUTSIDE_TENANT',
+      "a tenant API key can read only its own tenant's statistics"
+    )
   }
   if (id === undefined) return undefined
   // A removed tenant keeps its statistics, so the name need not be in the table.

@@ -1,7 +1,7 @@
 import type { NodeFeature } from '@ringset/server/host/node-feature.ts'
 import { statisticsRecords } from './records.ts'
 
-/** Daily figures of users, messages and bytes. */
+/** Daily statistics of users, messages and bytes. */
 export const statistics: NodeFeature = {
   name: 'statistics',
   records: statisticsRecords,

@@ -41,7 +41,7 @@ interface Scope {
 const sum = (values: readonly number[]): number => values.reduce((all, one) => all + one, 0)
 
 /**
- * Saves the figures of one set as records, while this replica leads it (ADR 391). A save only
+ * Saves the statistics of one set as records, while this replica leads it (ADR 391). A save only
  * raises counts and merges sketches, so it may be repeated, also by another leader.
  */
 export class StatisticsRecorder {
@@ -64,8 +64,8 @@ export class StatisticsRecorder {
   }
 
   /**
-   * Measures and saves the figures when that is due. Call it every second. If it rejects, the next
-   * save makes up for the failed one.
+   * Measures and saves the statistics when that is due. Call it every second. If it rejects, the
+   * next save makes up for the failed one.
    */
   async check(): Promise<void> {
     const { figures: stats, records, setId } = this.#ports
@@ -156,7 +156,7 @@ export class StatisticsRecorder {
     saved.set(key, input)
     if (this.#saved.get(key) === input) return
     const days = records.collection(statisticsRecords.day)
-    // Older figures of the partition may be those of a former tenant with this prefix.
+    // Older statistics of the partition may be those of a former tenant with this prefix.
     if (tenant && day < today - 1 && (await days.get(owner, key)) === undefined) return
     const dueAtMs = (day + keptDays) * timeUnits.d
     // The sketch comes first, so that a day with a record has its users.

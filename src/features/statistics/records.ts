@@ -18,7 +18,7 @@ export type SetDay = z.output<typeof setDay>
 
 /** The collections of the daily statistics: see ADR 391. */
 export const statisticsRecords = {
-  /** The figures of one set on one day, for all users or for one tenant. The key is `dayKey`. */
+  /** The statistics of one set on one day, for all users or for one tenant. The key is `dayKey`. */
   day: collection({ name: 'local-day', schema: setDay, erasure: 'kept', export: 'operational' }),
   /** The active users of a day, as the text of a `UserSketch`. The key is `dayKey`. */
   users: collection({

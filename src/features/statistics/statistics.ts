@@ -85,7 +85,7 @@ export async function readStatistics(
       ...unknownStats,
       date: dateOf(day),
       ...(bySet && { ...activeUsersOn(day, users), ...totalsOf(bySet, setId) }),
-      // After a day without figures, the counting may have begun late.
+      // After a day without statistics, the counting may have begun late.
       isPartial: lacksSet || day >= today || day === query.restoredDay || !figures.has(day - 1)
     })
   }

@@ -106,7 +106,7 @@ export class WebhookSink implements Sink {
     if (large?.ok) return
     if (small.ok || large?.status === tooLarge) {
       const result = large === undefined ? 'no answer' : `status ${large.status}`
-      const text = `${result} for a request of ${sizeBytes} bytes: raise the receiver's limit for bodies`
+      const text = `${result} for a request of ${sizeBytes} bytes: raise the receiver's body size limit`
       throw new RingsetError('SINK_FAILED', text)
     }
     // A receiver may insist on at least one event.

@@ -83,7 +83,7 @@ export type Translate = (stream: Duplex, charge: (sizeBytes: number) => void) =>
 /** @param link returns the connection of the transport, after this function has returned. */
 type OpenTransport = (charge: (sizeBytes: number) => void, link: () => ClientLink) => Transport
 
-/** A port for clients. */
+/** A client port. */
 export interface ClientPort extends HostPort {
   /** The scheme of the address that clients use. A proxy may have terminated TLS. */
   readonly scheme: ClientScheme

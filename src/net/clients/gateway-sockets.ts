@@ -16,7 +16,7 @@ const untrusted = new Set([
   'UNABLE_TO_GET_ISSUER_CERT_LOCALLY',
   'UNABLE_TO_VERIFY_LEAF_SIGNATURE'
 ])
-const authorityHint = ' (for a private authority, set NODE_EXTRA_CA_CERTS or the option `ca`)'
+const authorityHint = ' (for a private CA, set NODE_EXTRA_CA_CERTS or the option `ca`)'
 
 const sharedTurn = new WriteTurn(turnEnd)
 /** All sockets read into it. A read through a stream allocates several times as much. */

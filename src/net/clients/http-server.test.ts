@@ -6,7 +6,7 @@ import { expect, it, onTestFinished } from 'vitest'
 import type { HttpTimeouts } from './http-protocol.ts'
 import { HttpServer } from './http-server.ts'
 
-it('held requests displace no connection, also when all are answered and repeated', async () => {
+it('held requests displace no connection, even when all are answered and repeated', async () => {
   let refused = 0
   const waiting: ServerResponse[] = []
   const limits = {

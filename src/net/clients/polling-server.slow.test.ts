@@ -96,7 +96,7 @@ describe('a gateway with clients by long polling', () => {
   })
 
   // A load balancer takes a socket that closes without a response for a failure of the gateway.
-  it('answers an upload that its repetition has replaced', async () => {
+  it('answers an upload that its retry has replaced', async () => {
     const { ports, open, kinds } = await start()
     const { bodyOf, call } = await open()
     const body = bodyOf('send', 0, connect, bye)

@@ -437,7 +437,7 @@ export class PeerLink implements StreamOwner, ProcessLink {
     const { role, name } = this.peer ?? {}
     if (role === 'node' && name === nodeId) return true
     const shown = role === 'instance' ? 'an API key' : `the certificate of ${role} ${name}`
-    this.fail('UNAUTHENTICATED', `${shown} is not that of node ${nodeId}`)
+    this.fail('UNAUTHENTICATED', `${shown} does not belong to node ${nodeId}`)
     return false
   }
 

@@ -116,7 +116,7 @@ function isText(value: unknown): value is string {
   return typeof value === 'string'
 }
 
-const streamCut = new Error('the stream was cut')
+const streamCut = new Error('the stream was interrupted')
 
 /** One stream of a link. Like a TCP socket, it closes when either side has ended. */
 export class StreamTransport implements Transport {

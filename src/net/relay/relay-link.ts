@@ -94,7 +94,7 @@ export class RelayLink {
       if (sizeBytes <= directoryBytesMax) chunks.push(chunk)
       else this.#fail('its directory is too large')
     })
-    stream.setTimeout(answerMs, () => this.#fail('it does not send its directory'))
+    stream.setTimeout(answerMs, () => this.#fail('it did not send its directory'))
     return new Promise(resolve => {
       stream.once('close', () => {
         const directory = decodeDirectory(Buffer.concat(chunks))
@@ -150,7 +150,7 @@ export class RelayLink {
 
   #awaitAnswer(): void {
     clearTimeout(this.#timer)
-    this.#timer = setTimeout(() => this.#fail(`no answer within ${answerMs} ms`), answerMs)
+    this.#timer = setTimeout(() => this.#fail(`no response within ${answerMs} ms`), answerMs)
   }
 
   #fail(reason: string): void {

@@ -40,7 +40,7 @@ export function keyCredential(apiKey: string, text: string, source = 'the CA'): 
   try {
     const all = pemBlocks(text, 'CERTIFICATE').map(block => new X509Certificate(block))
     const authorities = all.filter(certificate => certificate.ca)
-    if (authorities.length === 0) throw new Error('it has no certificate of an authority')
+    if (authorities.length === 0) throw new Error('it contains no CA certificate')
     const context = createSecureContext({ ca: authorities.map(String), minVersion: 'TLSv1.3' })
     return { apiKey, authorities, context }
   } catch (cause) {
@@ -99,7 +99,7 @@ function parse(text: string): Credential {
   }
   const authorities = all.filter(certificate => certificate.ca)
   const issuer = issuerOf(certificate, authorities)
-  if (issuer === undefined) throw new Error('it lacks the certificate of its authority')
+  if (issuer === undefined) throw new Error("it does not include its issuer's certificate")
   const ca = authorities.map(String)
   const settings = {
     cert: String(certificate),

@@ -38,7 +38,7 @@ export function dialOptions(
     checkServerIdentity: (_, { raw }) => {
       const peer = identityOf(new X509Certificate(raw))
       if (peer?.role !== role) {
-        return new RingsetError('UNAUTHENTICATED', `its certificate is not that of a ${role}`)
+        return new RingsetError('UNAUTHENTICATED', `its certificate does not belong to a ${role}`)
       }
       if (nodeId === '' || peer.name === nodeId) return undefined
       return new RingsetError('WRONG_NODE', `it is ${role} ${peer.name}, not ${nodeId}`)
@@ -74,7 +74,7 @@ export function recordError(error: NodeJS.ErrnoException | null): RingsetError |
 /** Completes "the certificate …". @param code of OpenSSL. */
 export function distrustOf(code: string): string {
   if (code === 'CERT_HAS_EXPIRED') return 'has expired'
-  if (code === 'CERT_NOT_YET_VALID') return 'is not valid yet; compare the clocks'
-  if (code === 'INVALID_PURPOSE') return 'is not for this purpose'
+  if (code === 'CERT_NOT_YET_VALID') return 'is not valid yet; check for clock skew'
+  if (code === 'INVALID_PURPOSE') return 'is not valid for this purpose'
   return `is not from a trusted authority (${code})`
 }

@@ -251,7 +251,7 @@ export class TlsListener {
   #identify(socket: TLSSocket): { certificate: X509Certificate; peer: Identity } {
     const { port } = this.#options
     const refused = (reason: string) =>
-      new RingsetError('UNAUTHENTICATED', `the certificate of the client ${reason}`)
+      new RingsetError('UNAUTHENTICATED', `the client certificate ${reason}`)
     const certificate = socket.getPeerX509Certificate()
     if (certificate === undefined) throw refused('is missing')
     if (!socket.authorized) throw refused(distrustOf(String(socket.authorizationError)))
@@ -262,7 +262,7 @@ export class TlsListener {
       throw refused(`has the role ${peer.role}, which may not use a ${port} port`)
     }
     if (socket.alpnProtocol === forwardProtocol) {
-      if (peer.role !== 'node') throw refused('is not that of a node')
+      if (peer.role !== 'node') throw refused('is not a node certificate')
     } else if (socket.alpnProtocol !== protocols[port] && socket.alpnProtocol !== detourProtocol) {
       throw new RingsetError('WRONG_PORT', `this ${port} port requires ALPN ${protocols[port]}`)
     }

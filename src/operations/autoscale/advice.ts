@@ -74,7 +74,7 @@ export function adviceFor(load: ClusterLoad, settings: ScaleSettings): Advice {
 /** @param part what the step adds. */
 function limited(finding: string, part: string, isAllowed: boolean, advice: Advice): Advice {
   if (isAllowed) return { ...advice, text: `${finding} ${advice.text}` }
-  const text = `${finding} Another ${part} would help, but the settings of automatic scaling allow no more.`
+  const text = `${finding} Another ${part} would help, but the autoscale limit has been reached.`
   return { text, isStuck: true }
 }
 
@@ -82,7 +82,7 @@ function forMessages(hot: SetLoad, { sets }: ClusterLoad, settings: ScaleSetting
   const watermark = settings.watermarks.messagesPerSecond
   const rate = hot.messages.sustained
   if (rate <= watermark) return undefined
-  const finding = `Set ${hot.id} stores ${Math.round(rate)} messages a second; its watermark is ${watermark}.`
+  const finding = `Set ${hot.id} stores ${Math.round(rate)} messages per second; its watermark is ${watermark}.`
   const goal = afterMove * watermark
   const targets = sets.filter(set => set !== hot && !set.isReserved)
   const { moves, left } = relief(hot, targets, goal)

@@ -107,6 +107,5 @@ async function runCommand(
     detached: true
   })
   const [code, signal] = await superviseProcessGroup(child, commandTimeoutMs)
-  if (code !== 0)
-    throw new RingsetError('NODE_FAILED', `the command has ended with ${signal ?? code}`)
+  if (code !== 0) throw new RingsetError('NODE_FAILED', `the command exited with ${signal ?? code}`)
 }

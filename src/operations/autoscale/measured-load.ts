@@ -18,7 +18,7 @@ const dipShare = 0.2
 type Figures = Pick<ClusterHistory, 'points' | 'slotSharesOf'>
 
 /**
- * The advice for a running cluster. It uses only figures from after the last change of the routing
+ * The advice for a running cluster. It uses only metrics from after the last change of the routing
  * table, so it needs no state of its own.
  */
 export function advise(sample: ClusterSample, history: Figures, settings: ScaleSettings): Advice {
@@ -67,7 +67,7 @@ function blockerOf(sample: ClusterSample, status: ClusterStatus): string | undef
   if (sample.table.moves.length > 0) return 'slots are moving'
   for (const { id, state, transfers } of listedSets(status)) {
     if (state !== 'active')
-      return `set ${id} is ${state}: \`ringset set remove ${id}\` completes that`
+      return `set ${id} is ${state}: \`ringset set remove ${id}\` finishes the removal`
     const draining = transfers.find(gateway => gateway.state === 'draining')
     if (draining !== undefined) return `gateway ${draining.id} is draining`
   }

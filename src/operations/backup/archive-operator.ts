@@ -182,7 +182,7 @@ export class ArchiveOperator {
       )
       const missing = gaps.find(({ state }) => state === 'missing')
       if (missing !== undefined && !acceptsLoss) {
-        const text = `the archive lacks ${counted(messagesIn(missing), 'message')} of ${missing.session}; --accept-loss backs up the rest`
+        const text = `the archive is missing ${counted(messagesIn(missing), 'message')} of ${missing.session}; --accept-loss backs up the rest`
         throw new RingsetError('ARCHIVE_INCOMPLETE', text)
       }
       unread.push(...rest)

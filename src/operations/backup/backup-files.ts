@@ -18,7 +18,7 @@ import { syncFolder } from '@ringset/server/config/whole-file.ts'
 import type { BackupReader } from './backup-folder.ts'
 
 /*
- * The files of messages are one stream of chunks. A chunk is an id and the next bytes of that file.
+ * The attachments are one stream of chunks. A chunk is an id and the next bytes of that file.
  * The snapshots say which files belong to the backup, so a restored folder has no file without a
  * record. A further chunk without bytes withdraws a file: it was deleted, or is known to be lost.
  */

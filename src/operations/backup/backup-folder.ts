@@ -13,7 +13,7 @@ import { z } from 'zod'
 /*
  * A backup is a folder: `manifest.json`, one file for each Raft group, and `SHA256SUMS`, which is
  * written last. The file of a group is a gzip stream of snapshot chunks, each after its u32 length.
- * The files of messages have a stream of the same form: see backup-files.ts.
+ * The attachments have a stream of the same form: see backup-files.ts.
  */
 export const backupFormat = 1
 const manifestName = 'manifest.json'
@@ -58,7 +58,7 @@ const manifestSchema = z.object({
   /** Keys and secrets that the configuration of the cluster names. */
   namedFiles: z.array(z.string()),
   groups: z.array(groupSchema),
-  /** The files of messages. Undefined if the backup has none. */
+  /** The attachments. Undefined if the backup has none. */
   files: filesSchema.optional(),
   /** The number of files that the operator has excluded. */
   omittedFiles: count.optional(),
@@ -91,7 +91,7 @@ export function mustBeEmpty(directory: string): void {
 export async function mustHaveRoom(directory: string, freeBytes: number): Promise<void> {
   const { bavail, bsize } = await statfs(directory)
   if (bavail * bsize > freeBytes) return
-  throw new RingsetError('BACKUP_HAS_NO_ROOM', `the disk of ${directory} is nearly full`)
+  throw new RingsetError('BACKUP_HAS_NO_ROOM', `the disk that holds ${directory} is nearly full`)
 }
 
 /** Writes a backup. Its files are durable before the list of checksums declares it complete. */
@@ -177,7 +177,7 @@ export class BackupReader {
       await read
     } catch (error) {
       const isOfFileSystem = (error as NodeJS.ErrnoException).syscall !== undefined
-      throw isOfFileSystem ? error : this.damaged(name, 'is damaged or cut short', error)
+      throw isOfFileSystem ? error : this.damaged(name, 'is damaged or truncated', error)
     }
     this.#compare(name, hash.digest('hex'))
   }
@@ -204,7 +204,7 @@ export class BackupReader {
       throw this.damaged(manifestName, 'is not JSON', error)
     }
     if (Number(json.format) > backupFormat) {
-      throw new RingsetError('FORMAT_TOO_NEW', `a newer version has written ${this.#directory}`)
+      throw new RingsetError('FORMAT_TOO_NEW', `${this.#directory} was written by a newer version`)
     }
     const { data } = manifestSchema.safeParse(json)
     if (data === undefined) throw this.damaged(manifestName, 'is malformed')
@@ -265,5 +265,5 @@ async function* splitChunks(pieces: AsyncIterable<Buffer>): AsyncGenerator<Buffe
       rest = rest.subarray(end)
     }
   }
-  if (rest.length > 0) throw new Error('the last chunk is cut short')
+  if (rest.length > 0) throw new Error('the last chunk is truncated')
 }

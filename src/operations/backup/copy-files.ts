@@ -10,7 +10,7 @@ import { type Cut, pauseOrStop, repeated, unanswered } from './cut.ts'
 export interface FileOptions {
   /** Limit of the bytes read from each set, and of the files. Default: none. */
   readonly bytesPerSecond?: number | undefined
-  /** Omits the files of messages. */
+  /** Omits the attachments. */
   readonly withoutFiles?: boolean | undefined
   /** Marks the files that the store lacks as lost, and does not fail. */
   readonly acceptsLoss?: boolean | undefined
@@ -48,7 +48,7 @@ export async function copyFiles(
   if (files.size === 0) return {}
   if (withoutFiles) return { omittedFiles: files.size }
   const node = entryNodeOf(cut.status)
-  if (node === undefined) throw unreadable('no entry point responds')
+  if (node === undefined) throw unreadable('no entry point is responding')
   const { calls } = control.node(node.id)
   const stateOf = async (file: NamedFile): Promise<string | undefined> => {
     const check = () => calls.checkFiles({ files: [file], acceptLoss })
@@ -71,7 +71,7 @@ export async function copyFiles(
   }
   await writer.writeChunks(filesName, chunks())
   if (missing.length === 0) return { files: entry }
-  const text = `the store of node ${node.id} lacks ${filesText(missing)} of ${files.size}`
+  const text = `the store on node ${node.id} is missing ${filesText(missing)} of ${files.size}`
   throw new RingsetError('BACKUP_LACKS_FILES', text, { missing: missing.length })
 }
 

@@ -97,10 +97,10 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoredCl
   }
   replaceFile(folder.configFile, readYaml(options.configFile))
   const warnings = [
-    ...exclusionsOf(manifest).map(text => `the backup lacks ${text}`),
+    ...exclusionsOf(manifest).map(text => `the backup is missing ${text}`),
     ...(table.level > backup.table.level
       ? [
-          `the restored cluster has version ${clusterVersionOf(table.level)}: to downgrade, restore with the older program`
+          `the restored cluster has version ${clusterVersionOf(table.level)}: to downgrade, restore with the older release`
         ]
       : []),
     ...idle.map(id => `the backup has no set ${id}, so its roles stay idle`),

@@ -25,7 +25,7 @@ interface SecretsOptions {
 }
 
 /**
- * Gives the data folder a secret and certificates: the given ones, or else its own, or else new
+ * Gives the data directory a secret and certificates: the given ones, or else its own, or else new
  * ones. Throws SECRET_MISSING where new ones would differ from those of other machines.
  */
 export async function restoreSecrets(

@@ -95,6 +95,6 @@ function withAllFounders(config: ClusterConfig): ClusterConfig {
 function mustMatch(field: string, configured: unknown, stored: unknown): void {
   if (isDeepStrictEqual(configured, stored)) return
   const shown = typeof stored === 'object' ? JSON.stringify(stored) : stored
-  const text = `\`${field}\` of the configuration must be as in the backup: ${shown}`
+  const text = `\`${field}\` in the configuration must match the backup: ${shown}`
   throw new RingsetError('CONFIG_INVALID', text, { field })
 }

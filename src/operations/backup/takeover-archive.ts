@@ -9,7 +9,7 @@ export const planArchive: PlanStore = async context => {
   const { control, status, backup, table } = context
   if (status.archive === undefined) return undefined
   if (status.archive.isRemoved) {
-    const text = 'the original had an archive, but this configuration lacks its sink'
+    const text = 'the original cluster had an archive, but this configuration has no archive sink'
     return { steps: [], warnings: [accepted(context, text)], take: async () => {} }
   }
   const operator = new ArchiveOperator(control, status)
@@ -23,14 +23,14 @@ export const planArchive: PlanStore = async context => {
     operator.call(calls => calls.takeArchive({ step, after }))
   const fencing = [
     state.owner === table.clusterId
-      ? 'continue to take the archive from the former cluster'
-      : `take the archive from cluster ${state.owner}, which can then no longer write to it`,
+      ? 'resume taking over the archive from the former cluster'
+      : `take over the archive from cluster ${state.owner}, which can then no longer write to it`,
     'move the messages that only that cluster has to the table abandoned_messages'
   ]
   return {
     steps: [
-      ...(state.owner === '' ? ['take the empty archive'] : fencing),
-      ...(rows > 0 ? [`put ${counted(rows, 'archived message')} back as the backup has them`] : [])
+      ...(state.owner === '' ? ['take over the empty archive'] : fencing),
+      ...(rows > 0 ? [`restore ${counted(rows, 'archived message')} from the backup`] : [])
     ],
     warnings: problem === undefined ? [] : [accepted(context, problem)],
     take: async () => void (await take('fence')),
@@ -61,15 +61,12 @@ function problemOf(
     return `this is not the backup of ${new Date(backupAtMs).toISOString()}: ${result}`
   }
   return backup.reader.manifest.omittedArchive
-    ? `the backup lacks the archive: ${result}`
+    ? `the backup does not include the archive: ${result}`
     : undefined
 }
 
 /** Throws TAKEOVER_REFUSED unless the operator accepts the problem. */
 function accepted({ acceptsLoss }: TakeoverContext, problem: string): string {
   if (acceptsLoss) return problem
-  throw new RingsetError(
-    'TAKEOVER_REFUSED',
-    `${problem}. --accept-loss takes over in spite of that`
-  )
+  throw new RingsetError('TAKEOVER_REFUSED', `${problem}. --accept-loss takes over anyway`)
 }

@@ -16,7 +16,7 @@ const pieceBytes = 192 * 1024
 /** For the deletions that the former owner has begun before it was fenced. */
 const settleMs = 3_000
 
-/** The part of the store for files in a takeover. */
+/** The part of the file store in a takeover. */
 export async function planFiles(context: TakeoverContext): Promise<StorePlan> {
   const { control, status, backup } = context
   const node = entryNodeOf(status)?.id ?? status.nodes.find(({ pid }) => pid !== 0)!.id
@@ -31,12 +31,12 @@ export async function planFiles(context: TakeoverContext): Promise<StorePlan> {
   const { restorable, lost } = divide(await missingOf(calls, files), location, context)
   const steps: string[] = []
   const warnings: string[] = []
-  if (relation === 'none') steps.push(`own the store for files ${location}, which has no owner`)
+  if (relation === 'none') steps.push(`claim the file store ${location}, which has no owner`)
   if (relation === 'related') {
-    steps.push(`take the store for files ${location} from cluster ${owner}`)
-    warnings.push(`files that only cluster ${owner} knows stay in the store`)
+    steps.push(`take over the file store ${location} from cluster ${owner}`)
+    warnings.push(`files referenced only by cluster ${owner} stay in the store`)
   }
-  if (restorable.length > 0) steps.push(`put back ${counted(restorable.length, 'file')}`)
+  if (restorable.length > 0) steps.push(`restore ${counted(restorable.length, 'file')}`)
   if (lost.length > 0) warnings.push(`lost permanently: ${filesText(lost)}`)
   return {
     steps,
@@ -53,7 +53,7 @@ export async function planFiles(context: TakeoverContext): Promise<StorePlan> {
 }
 
 function planWithoutStore(files: NamedFile[], { acceptsLoss }: TakeoverContext): StorePlan {
-  const text = `the cluster has ${counted(files.length, 'file')}, but no entry points with a common store`
+  const text = `the cluster has ${counted(files.length, 'file')}, but no entry points with a shared store`
   if (files.length > 0 && !acceptsLoss) {
     throw new RingsetError('TAKEOVER_REFUSED', `${text}: configure \`files\`, or add --accept-loss`)
   }
@@ -96,7 +96,7 @@ function divide(missing: NamedFile[], location: string, { backup, acceptsLoss }:
   const unexpected = lost.filter(({ id }) => backup?.fileSizes.get(id) !== 'withdrawn')
   if (unexpected.length === 0 || acceptsLoss)
     return { restorable: missing.filter(isInBackup), lost }
-  const text = `${location} lacks ${filesText(unexpected)}: name a backup that has them, or add --accept-loss`
+  const text = `${location} is missing ${filesText(unexpected)}: specify a backup that has them, or add --accept-loss`
   throw new RingsetError('TAKEOVER_REFUSED', text, { missing: unexpected.length })
 }
 

@@ -74,7 +74,7 @@ function modePlan({ mode, sinks }: ClusterStatus): Pick<StorePlan, 'steps' | 'wa
       ...sinks.map(
         ({ id, waiting }) => `start sink ${id}, with ${counted(waiting, 'waiting event')}`
       ),
-      'put the cluster into production, which starts push notifications and waiting deletions'
+      'put the cluster into production, which starts push notifications and pending deletions'
     ],
     warnings:
       mode === 'replaced'

@@ -36,7 +36,10 @@ export async function verifyBackup(directory: string): Promise<VerifiedBackup> {
   const fileSizes = await readFileSizes(reader)
   const table = tableIn(arbiterRows)
   if (table === undefined || !hasAllSets(table, groups)) {
-    throw new RingsetError('BACKUP_INCOMPLETE', `${directory} lacks a set or the routing table`)
+    throw new RingsetError(
+      'BACKUP_INCOMPLETE',
+      `${directory} is missing a set or the routing table`
+    )
   }
   const fault = levelFault(table.level, highestLevel)
   if (fault !== undefined) throw fault

@@ -121,5 +121,5 @@ async function gatewaysOf(control: ClusterControl, uid: string): Promise<string[
     .filter(({ state }) => state === 'up')
     .flatMap(({ clientAddresses }) => preferringTcp(sdkAddresses(clientAddresses)))
   if (addresses.length > 0) return addresses
-  throw new RingsetError('SET_UNAVAILABLE', `set ${set} has no gateway that is up`, { set })
+  throw new RingsetError('SET_UNAVAILABLE', `set ${set} has no running gateway`, { set })
 }

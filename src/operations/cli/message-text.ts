@@ -6,18 +6,18 @@ import { bytesText, clean, paint } from './terminal.ts'
 
 /** Shown with a page of history that is marked as stale. */
 export const staleNote =
-  'possibly stale: the home set of the conversation does not respond, so the newest messages may be missing'
+  "possibly stale: the conversation's home set is not responding, so the newest messages may be missing"
 
 /** Shown for the `reset` event. */
 export function resetText(restored: boolean): string {
   return restored
     ? 'reset: the cluster was restored from a backup, and may lack messages that were shown before'
-    : 'reset: the cluster was created again, and its earlier messages are gone'
+    : 'reset: the cluster was recreated, and its earlier messages are gone'
 }
 
 /** The text that is shown for the `gap` event. */
 export function gapText({ session, first, last }: ClientEvents['gap']): string {
-  return `gap: this device has missed the messages ${first} to ${last} of ${session}, which were deleted or archived`
+  return `gap: this device missed messages ${first} to ${last} of ${session}, which were deleted or archived`
 }
 
 type Change = MessageUpdate | GroupEvent

@@ -32,7 +32,7 @@ export interface ClusterOptions extends TargetOptions, JsonOptions {}
 /** `--data`: for commands that work on the processes of this machine. */
 export function withData(command: Command): Command {
   return command.addOption(
-    new Option('--data <dir>', 'data folder of the cluster')
+    new Option('--data <dir>', 'data directory of the cluster')
       .default(defaultDataDirectory)
       .env('RINGSET_DATA')
   )
@@ -62,7 +62,7 @@ function findData(command: Command): void {
 
 /** `--secrets`: for secrets that are mounted, as in a container. */
 export function withSecrets(command: Command): Command {
-  const about = 'folder with `secret` and `pki/` (default: the data folder)'
+  const about = 'folder with `secret` and `pki/` (default: the data directory)'
   return command.addOption(new Option('--secrets <dir>', about).env('RINGSET_SECRETS'))
 }
 
@@ -108,7 +108,7 @@ function oneTarget(command: Command): void {
 }
 
 export function withJson(command: Command): Command {
-  return command.option('--json', 'print JSON for programs')
+  return command.option('--json', 'print machine-readable JSON')
 }
 
 /** An example under the help text. */
@@ -138,7 +138,8 @@ export function withCluster(command: Command, ...examples: readonly string[]): C
 
 /** Adds `--rate` for the traffic of test users. */
 export function withRate(command: Command): Command {
-  const about = 'messages per second of the test users (default: chosen by a short calibration)'
+  const about =
+    'messages per second sent by the test users (default: chosen by a short calibration)'
   return command.option('--rate <n>', about, wholeNumber(1, 20_000))
 }
 
@@ -173,7 +174,8 @@ export function wholeTime(unit: TimeUnit, min: number, max: number): (text: stri
     const value = timeIn(unit, text)
     if (Number.isInteger(value) && value >= min && value <= max) return value
     throw new InvalidArgumentError(
-      `It must be a whole number from ${min} to ${max} (${unit}), or such a time with a unit.`
+      `It must be a whole number from ${min} to ${max} (${unit}), or an equivalent duration ` +
+        'with a unit.'
     )
   }
 }
@@ -182,7 +184,7 @@ export function wholeTime(unit: TimeUnit, min: number, max: number): (text: stri
 export function durationMs(text: string): number {
   const value = parseQuantity(text, timeUnits) ?? 0
   if (value >= 1 && value <= 1_000 * timeUnits.y) return value
-  throw new InvalidArgumentError('It must be a time with a unit, such as 12h or 90d.')
+  throw new InvalidArgumentError('It must be a duration with a unit, such as 12h or 90d.')
 }
 
 /** Upper limit of Node.js timers. */
@@ -227,9 +229,9 @@ export function withPace(
   command: Command,
   initial = `${batchesAtOnce} large slots, or more small ones`
 ): void {
-  const about = `slots that move at the same time; fewer disturb users less but take longer (default: ${initial})`
+  const about = `number of slots to move concurrently; lower is less disruptive but slower (default: ${initial})`
   command.option('--at-once <n>', about, wholeNumber(1, slotsAtOnce))
-  const rate = 'limit of moves started per second, such as 3 or 0.5, for a busy cluster'
+  const rate = 'maximum moves started per second, such as 3 or 0.5, for a busy cluster'
   command.option('--per-second <n>', rate, perSecond)
 }
 

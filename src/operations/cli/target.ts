@@ -31,7 +31,7 @@ export function credentialFileOf({ credential, data }: TargetOptions): string {
 export async function sampleOf(control: ClusterControl): Promise<ClusterSample> {
   const sample = await control.sample()
   if (sample.nodes.some(({ status }) => status !== undefined)) return sample
-  throw new RingsetError(sample.nodes[0]?.error ?? 'UNREACHABLE', 'no node of the cluster responds')
+  throw new RingsetError(sample.nodes[0]?.error ?? 'UNREACHABLE', 'no cluster node is responding')
 }
 
 /** Runs `work` with the target, waits until its nodes have the changes, and disconnects. */

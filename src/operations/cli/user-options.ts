@@ -27,7 +27,8 @@ export const msgidArgument = wholeNumber(1, Number.MAX_SAFE_INTEGER)
 /** Parses a list with commas. The option may also be repeated. */
 export function uidList(text: string, before: readonly string[] = []): string[] {
   const uids = text.split(',')
-  if (uids.includes('')) throw new InvalidArgumentError('It must be uids, separated by commas.')
+  if (uids.includes(''))
+    throw new InvalidArgumentError('It must be a comma-separated list of uids.')
   return [...before, ...uids]
 }
 
@@ -42,7 +43,7 @@ export function withConversation(command: Command, peer: 'to' | 'with' = 'with')
     .option('--group <name>', `name of a group, instead of --${peer}`)
     .hook('preAction', () => {
       if (command.opts()[peer] !== undefined || command.opts().group !== undefined) return
-      throw new RingsetError('USAGE', `give --${peer} <uid> or --group <name>`)
+      throw new RingsetError('USAGE', `specify --${peer} <uid> or --group <name>`)
     })
 }
 
@@ -55,7 +56,7 @@ export function sessionOf(options: ConversationOptions): string {
 export function withContent(command: Command): Command {
   return command
     .option('--mention <uids>', 'users to mention, separated by commas', uidList)
-    .option('--reply <msgid>', 'message that this one answers', msgidArgument)
+    .option('--reply <msgid>', 'message to reply to', msgidArgument)
 }
 
 export function bodyOf(text: string, { mention, reply }: ContentOptions): Content {

@@ -99,7 +99,7 @@ function changeSets<T>(
 ): Promise<T> {
   const lost = new AbortController()
   const signal = AbortSignal.any([progress.signal, lost.signal])
-  const lease = { purpose: 'a change of sets in the console', onLost: () => lost.abort() }
+  const lease = { purpose: 'a set change in the console', onLost: () => lost.abort() }
   return withSetTarget(place, true, target =>
     withMaintenanceLease(target.control, lease, () => work(target, { ...progress, signal }))
   )
@@ -163,7 +163,7 @@ function removeSet({ place }: Scene, action: Of<'remove-set'>): Preparation {
           }
           progress.show(`stopping the nodes of ${set}`)
           if (target.local !== undefined) await retireSet(target.local, set)
-          return `Set ${set} is removed. ${moved}`
+          return `Set ${set} was removed. ${moved}`
         })
     }
   })
@@ -217,7 +217,7 @@ function moveEffects(moves: readonly PlannedMove[]): string[] {
     const way = `from ${from} to ${to}`
     ways.set(way, (ways.get(way) ?? 0) + 1)
   }
-  if (ways.size === 0) return ['No slot has to move.']
+  if (ways.size === 0) return ['No slots need to move.']
   const lines = [...ways].sort().map(([way, count]) => `Moves ${counted(count, 'slot')} ${way}.`)
   return [...lines, 'The users of a slot reconnect when it has moved. No message is lost.']
 }
@@ -230,12 +230,12 @@ async function changeLeader({ place, observer }: Scene, { set, replica }: Of<'le
   if (node === undefined) throw new RingsetError('REPLICA_UNKNOWN', `${name}: no such replica`)
   return {
     title: `Make ${node} the leader of ${name}`,
-    effects: ['The present leader hands over. Requests wait for a few milliseconds.'],
+    effects: ['The current leader transfers leadership. Requests wait for a few milliseconds.'],
     run: async () => {
       const { to, gapMs } = await place.withControl(control =>
         new ReplicaOperator(control).handOver(set, replica)
       )
-      return `${to.node} leads, after ${gapMs.toFixed(0)} ms without a leader.`
+      return `${to.node} is now the leader, after ${gapMs.toFixed(0)} ms without a leader.`
     }
   }
 }
@@ -247,7 +247,7 @@ async function drain({ place, observer }: Scene, action: Of<'drain' | 'undrain'>
   const { id, connections } = gateway
   if (action.do === 'undrain') {
     return {
-      title: `End the drain of ${id}`,
+      title: `Undrain gateway ${id}`,
       effects: ['The gateway accepts clients again.'],
       run: async () => {
         await place.withControl(control => new TransferOperator(control).undrain(id))
@@ -258,7 +258,7 @@ async function drain({ place, observer }: Scene, action: Of<'drain' | 'undrain'>
   return {
     title: `Drain gateway ${id}`,
     effects: [
-      `Sends its ${counted(connections, 'client')} to the other gateways of its set.`,
+      `Moves its ${counted(connections, 'client')} to the other gateways in its set.`,
       'It accepts no clients until you end the drain, or its node restarts.'
     ],
     run: async ({ show }) => {
@@ -280,8 +280,8 @@ async function backUp({ place }: Scene): Preparation {
     title: 'Create a backup',
     effects: [
       `Copies all sets into a new folder in ${parent}, on the machine of ${node.id}.`,
-      'The cluster does not pause. The backup has all messages unencrypted, and no secret.',
-      'Copy it to another place, and delete old backups: the console deletes none.'
+      'The cluster keeps running. The backup contains all messages, unencrypted, but no secrets.',
+      'Copy it off this machine. The console does not delete old backups.'
     ],
     isLong: true,
     run: async ({ signal, show }) => {
@@ -296,7 +296,7 @@ async function backUp({ place }: Scene): Preparation {
         })
       )
       const { exclusionsOf } = await import('../backup/verify-backup.ts')
-      const lacks = exclusionsOf(manifest).map(text => ` It lacks ${text}.`)
+      const lacks = exclusionsOf(manifest).map(text => ` It is missing ${text}.`)
       const parts = [...manifest.groups, manifest.files]
       const sizeBytes = parts.reduce((sum, part) => sum + (part?.sizeBytes ?? 0), 0)
       return `Wrote ${sizeText(sizeBytes)} to ${directory} on ${node.id}.${lacks.join('')}`
@@ -311,8 +311,8 @@ async function trace({ observer }: Scene, { uid, minutes }: Of<'trace'>): Prepar
   checkUid(uid)
   const duration = counted(minutes, 'minute')
   return {
-    title: minutes === 0 ? `End the trace of ${uid}` : `Trace ${uid} for ${duration}`,
-    effects: ['The gateways record kind, time and size of the packets, but no content.'],
+    title: minutes === 0 ? `Stop tracing ${uid}` : `Trace ${uid} for ${duration}`,
+    effects: ["The gateways record each packet's kind, time and size, but not its content."],
     run: async () => {
       const { sample } = await observer.look()
       await new TraceOperator(observer.control, sample).set(uid, minutes * 60_000)
@@ -327,7 +327,9 @@ async function revokeKey({ place }: Scene, { name }: Of<'revoke-key'>): Preparat
     effects: ['Back ends that use it are refused at once. This cannot be undone.'],
     run: async () => {
       const { pending } = await place.withControl(control => new KeyOperator(control).revoke(name))
-      return pending.length === 0 ? 'No node accepts it.' : `Not yet on ${pending.join(', ')}.`
+      return pending.length === 0
+        ? 'The key is revoked on all nodes.'
+        : `Not yet applied on ${pending.join(', ')}.`
     }
   }
 }

@@ -16,7 +16,7 @@ const gapMs = 90_000
 
 /**
  * Turns findings into alerts. Alerts that fire are stored, so all entry points show the same
- * ones, also after a restart. Nothing is read or written while nothing changes.
+ * ones, even after a restart. Nothing is read or written while nothing changes.
  */
 export class Alerts {
   readonly #records: Records

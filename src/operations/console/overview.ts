@@ -106,17 +106,17 @@ function dataVerdictOf(status: ClusterStatus, health: Health): Omit<Verdict, 'se
   const [weakest] = sets
   const lost = sets.find(({ state }) => state === 'lost')
   if (findings.some(({ check }) => check === 'invariants')) {
-    const detail = 'A node has seen inconsistent routing. Keep all data folders and logs.'
+    const detail = 'A node has seen inconsistent routing. Keep all data directories and logs.'
     return verdict('critical', 'Data may be inconsistent', detail)
   }
   if (weakest === undefined) {
-    const detail = 'No node that responds has a routing table.'
+    const detail = 'No reachable node has a routing table.'
     return verdict('critical', 'The state of the data is unknown', detail)
   }
   const fenced = sets.find(({ state }) => state === 'fenced')
   if (fenced !== undefined) {
     const detail =
-      'It runs on older copies of its folders, and refuses its users. Keep all folders.'
+      'It is running on stale data directories and rejects its users. Keep all data directories.'
     return verdict('critical', `Data is at risk: set ${fenced.id} is fenced`, detail)
   }
   if (lost !== undefined) {

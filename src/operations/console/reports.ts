@@ -13,8 +13,8 @@ const pageBytesMax = 16 * 1024 * 1024
 const linkMs = 10 * 60_000
 
 /**
- * The reports of drills in the data folder. A link has a signature instead of a path: it names only
- * a file that the server has found itself, and a new tab can open it without the page's token.
+ * The reports of drills in the data directory. A link has a signature instead of a path: it names
+ * only a file that the server has found itself, and a new tab can open it without the page's token.
  */
 export class Reports {
   readonly #place: ConsoleHost

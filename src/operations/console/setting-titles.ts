@@ -41,7 +41,7 @@ const titles: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   },
   handlers: {
     silenceMs: 'Timeout of a silent instance',
-    retries: 'Retries after the loss of an instance',
+    retries: 'Retries after instance failure',
     services: 'Desired instances per service',
     endpoints: 'HTTP endpoints'
   },
@@ -54,7 +54,7 @@ const titles: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   files: {
     enabled: 'Uploads',
     maxBytes: 'Maximum file size',
-    bytesPerUser: 'Storage for files per user',
+    bytesPerUser: 'File storage per user',
     downloadsPerMinute: 'Downloads per minute and user',
     downloadBytesPerMinute: 'Download volume per minute and user',
     types: 'Allowed file types',
@@ -68,7 +68,7 @@ const titles: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     sendBytesPerSecondPerUser: 'Sent volume per second and user',
     readBytesPerSecondPerUser: 'Read volume per second and user',
     workBytesPerSecondPerTenant: 'Guaranteed work per tenant',
-    storedBytesPerUser: 'Storage for messages per user',
+    storedBytesPerUser: 'Message storage per user',
     idempotencyWindowMs: 'Lifetime of idempotency keys',
     idempotencyKeys: 'Idempotency keys per sender and conversation',
     editWindowMs: 'Time to edit or delete a message',
@@ -96,16 +96,16 @@ const titles: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     maxAgeMs: 'Message retention',
     maxCount: 'Messages kept per conversation',
     tenants: 'Retention for tenants',
-    quotas: 'Storage quotas of tenants',
+    quotas: 'Tenant storage quotas',
     archiveRemoved: 'Archive removed on purpose',
     usersMaySet: 'Disappearing messages',
     graceMs: 'Grace period before deletions',
     deduplicationMs: 'Lifetime of message ids'
   },
   watermarks: {
-    cpuPercent: 'Alert for CPU use',
-    memoryPercent: 'Alert for memory use',
-    diskPercent: 'Alert for disk use',
+    cpuPercent: 'CPU usage alert',
+    memoryPercent: 'Memory usage alert',
+    diskPercent: 'Disk usage alert',
     messagesPerSecond: 'Busy set: messages per second',
     connections: 'Busy gateway: connections'
   },
@@ -115,8 +115,8 @@ const titles: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     minGateways: 'Minimum gateways per set',
     maxGateways: 'Maximum gateways per set',
     maxMachines: 'Maximum machines',
-    growAfterMs: 'Delay before growing',
-    shrinkAfterMs: 'Delay before shrinking',
+    growAfterMs: 'Scale-up delay',
+    shrinkAfterMs: 'Scale-down delay',
     coolDownMs: 'Pause between scaling steps'
   },
   log: { level: 'Log level', fileBytes: 'Log file size' }

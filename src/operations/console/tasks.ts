@@ -28,7 +28,7 @@ export type Prepared =
       /** It obeys the signal and may be repeated. Only one such action runs at a time. */
       readonly isLong?: boolean
     }
-  /** Passes an order on. The order may kill this node, so its entry is stored first. */
+  /** Passes a command on. The command may kill this node, so its entry is stored first. */
   | { send(): void }
 
 const heartbeatMs = 1_000
@@ -70,7 +70,8 @@ export class Tasks {
     if (isLong && rival !== undefined) {
       throw new RingsetError('ACTION_IN_PROGRESS', `"${rival.title}" is still running`)
     }
-    if (running.length >= runningMax) throw new RingsetError('OVERLOADED', 'too many actions')
+    if (running.length >= runningMax)
+      throw new RingsetError('OVERLOADED', 'too many actions are in progress')
     const facts = { actor, node: this.#place.parts.node.id, title: prepared.title }
     const action = isLong ? prepared.action : undefined
     const entry = this.#audit.begin({ ...facts, via: 'console', action })

@@ -65,7 +65,7 @@ export async function renewCertificate(
   const path = join(installed.proxy, 'acme.json')
   if (!existsSync(path)) {
     const text =
-      'this machine has no certificate from ACME: run this command as root on a machine of a deployment with `--acme`. To replace your own certificate, put it into the folder `public` of the deployment, and run `ringset deploy install`'
+      "this machine has no ACME certificate: run this command as root on a machine of a deployment with `--acme`. To replace your own certificate, put it in the deployment's `public` folder, and run `ringset deploy install`"
     throw new RingsetError('USAGE', text)
   }
   const account: Account = JSON.parse(readCredential(path))

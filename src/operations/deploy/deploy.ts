@@ -53,14 +53,14 @@ export interface InitOptions extends Omit<Layout, 'proxies'> {
   readonly cores?: Setup['cores']
   /** Adds coturn. */
   readonly calls?: boolean | undefined
-  /** Default: the data folder, which only a single machine can use. */
+  /** Default: the data directory, which only a single machine can use. */
   readonly store?: StoreChoice | undefined
 }
 
 export interface Deployment {
   readonly publicUrl: string
   readonly machines: readonly { host: string; nodes: string[]; folder: string }[]
-  /** What the configuration promises. */
+  /** What the configuration guarantees. */
   readonly promises: readonly Verdict[]
   readonly warnings: readonly string[]
 }
@@ -108,7 +108,7 @@ export async function initDeployment(options: InitOptions): Promise<Deployment> 
   const deployment = await updateDeployment(directory)
   const unknown = hosts.filter((_, i) => resolved[i]?.length === 0)
   const warnings = unknown.map(
-    host => `the address of ${host} is not known here: add it to \`proxies\` in ${paths.config}`
+    host => `${host} cannot be resolved from this machine: add it to \`proxies\` in ${paths.config}`
   )
   return { ...deployment, warnings: [...warnings, ...deployment.warnings] }
 }
@@ -165,7 +165,7 @@ export async function updateDeployment(directory: string): Promise<Deployment> {
     ...(acme || setup.behind ? [] : certificateWarnings(directory, config)),
     ...foreignFiles(config).map(
       ({ field, path }) =>
-        `${path} (\`${field}\`) must be on each machine: only the files in ${paths.otherSecrets} are copied`
+        `${path} (\`${field}\`) must exist on each machine: only the files in ${paths.otherSecrets} are copied`
     )
   ]
   warnings.push(...[twoSitesWarning(config) ?? []].flat())
@@ -190,7 +190,7 @@ export function readDeployment(directory: string): {
     throw invalid('a deployment needs `entry.publicUrl` and `tls.useNodeCertificate`')
   }
   const wrong = hostsOf(config).find(host => !isHost(host))
-  if (wrong !== undefined) throw invalid(`${wrong} is not a host`)
+  if (wrong !== undefined) throw invalid(`${wrong} is not a valid host`)
   return { config, text, setup: readSetup(directory) }
 }
 
@@ -235,11 +235,11 @@ export async function publicHostOf({
 }: Pick<InitOptions, 'hosts' | 'publicUrl' | 'acme'>): Promise<string | undefined> {
   const name = hostOfUrl(publicUrl)
   if (acme && isIP(name) !== 0)
-    throw new RingsetError('USAGE', '--acme needs a name in --public-url')
+    throw new RingsetError('USAGE', '--acme needs a hostname in --public-url')
   if (!hosts.includes(name) || isIP(name) !== 0) return undefined
   const all = await addressesOf(name)
   if (acme && all.length === 0) {
-    throw new RingsetError('USAGE', `${name} has no address: add it to the DNS first`)
+    throw new RingsetError('USAGE', `${name} does not resolve: add a DNS record first`)
   }
   return all.find(address => isIP(address) === 4) ?? all[0]
 }

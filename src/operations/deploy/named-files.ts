@@ -36,7 +36,7 @@ export function foreignFiles(config: ClusterConfig): NamedPath[] {
   return namedFiles(config).filter(({ path }) => !isIn(installed.secrets, path))
 }
 
-/** Folders outside the data folder. */
+/** Folders outside the data directory. */
 export function writtenFolders(config: ClusterConfig): NamedPath[] {
   return pathsIn(config, /folder$|^backup\.to$/i).filter(({ path }) => !isIn(installed.data, path))
 }
@@ -57,11 +57,11 @@ export function operatorFiles(directory: string, config: ClusterConfig): Record<
     const name = posix.relative(installed.secrets, path)
     const isOfCluster = name === 'secret' || name === 'credential'
     if (isIn(installed.secrets, path) && !isOfCluster && !files[`secrets/${name}`]?.length) {
-      const text = `\`${field}\` names ${path}, but ${join(folder, name)} is missing or empty`
+      const text = `\`${field}\` refers to ${path}, but ${join(folder, name)} is missing or empty`
       throw new RingsetError('CONFIG_INVALID', text)
     }
     if (hidden.some(one => isIn(one, path))) {
-      const text = `\`${field}\` names ${path}, which systemd hides from the nodes; the files in ${folder} are installed in ${installed.secrets}`
+      const text = `\`${field}\` refers to ${path}, which systemd hides from the nodes; the files in ${folder} are installed in ${installed.secrets}`
       throw new RingsetError('CONFIG_INVALID', text)
     }
   }

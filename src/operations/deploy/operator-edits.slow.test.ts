@@ -27,7 +27,7 @@ async function edited(store: InitOptions['store'], file: string, from: RegExp, t
 
 it.each([
   [/\/mnt\/files/, '/mnt/other', 'ringset deploy files move'],
-  [/(?<=router, set: s1, replica: )3/, '4', 'keeps its number']
+  [/(?<=router, set: s1, replica: )3/, '4', 'replicas cannot be renumbered']
 ])('the edit of %s to %s needs consent', async (from, to, text) => {
   const check = await edited(folder, 'cluster.yaml', from, to)
   await expect(check()).rejects.toThrow(text)
@@ -48,7 +48,7 @@ it('a first store and a foreign load balancer need no consent', async () => {
 
 it('SeaweedFS cannot be dropped while the files are in it', async () => {
   const check = await edited({ kind: 'seaweedfs' }, 'setup.yaml', /seaweedfs:(\n +- .*)+/, '')
-  await expect(check(true)).rejects.toThrow('put that back')
+  await expect(check(true)).rejects.toThrow('restore that entry')
 })
 
 it('`doctor` names the secrets that have changed since the last installation', async () => {

@@ -31,7 +31,7 @@ export type RecoveryBundle = z.infer<typeof bundleSchema>
 
 /** What to tell the operator of a cluster that has no recovery key. */
 export const missingKeyAdvice = {
-  text: 'there is no recovery key, so backups are not encrypted and lack the secrets and the configuration',
+  text: 'there is no recovery key, so backups are not encrypted and do not include the secrets or the configuration',
   remedy:
     'run `ringset backup keygen recovery-key.txt`, and add the printed key to `backup.recipients`'
 }
@@ -49,7 +49,7 @@ export async function addRecoveryKey(file: string): Promise<string> {
   return recipient
 }
 
-/** Reads the folder of a deployment, or the secrets in a data folder and their configuration. */
+/** Reads the folder of a deployment, or the secrets in a data directory and their configuration. */
 export function readBundle(
   directory: string,
   configFile = dataFolder(directory).configFile

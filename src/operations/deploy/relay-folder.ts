@@ -20,7 +20,7 @@ export interface RelayFolderOptions {
   /** The folder with the certificate authority. */
   readonly data: string
   readonly folder: string
-  /** For the ports for clients. Default: the one that the folder has. */
+  /** For the client ports. Default: the one that the folder has. */
   readonly certificate?: CertificateFiles | undefined
 }
 
@@ -59,7 +59,7 @@ export async function writeRelayFolder(options: RelayFolderOptions): Promise<str
   }
   const users = [...config.entry.networks, ...config.entry.countries, ...config.entry.rules]
   if (addresses.length > 0 && !users.some(({ relays }) => relays.includes(id))) {
-    warnings.push(`no client gets ${id}: name it in \`entry.networks\` or \`entry.rules\``)
+    warnings.push(`no clients are routed to ${id}: add it to \`entry.networks\` or \`entry.rules\``)
   }
   const pki = new Pki(options.data)
   const issued = pki.folder.issuedFile('relay', id)

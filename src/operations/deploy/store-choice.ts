@@ -8,7 +8,7 @@ import { changeSetup, pathsOf, write } from './deploy-folder.ts'
 import type { ConfigEdit } from './edits.ts'
 import { bucket, storeKeyName, storePorts } from './seaweedfs.ts'
 
-/** A store for files that several machines share. */
+/** A file store that several machines share. */
 export type StoreChoice =
   | { readonly kind: 'seaweedfs' }
   | { readonly kind: 'folder'; readonly path: string }
@@ -34,7 +34,7 @@ export function storeFields(
     if (readKeyFile(keyFile).split(/\s+/).length !== 2) {
       throw new RingsetError(
         'USAGE',
-        `${keyFile} must have two lines: the id of the key, and its secret`
+        `${keyFile} must have two lines: the access key id and the secret key`
       )
     }
     return { s3: { url, region, credentialsFile: `${installed.secrets}/${s3KeyName}` } }

@@ -15,7 +15,7 @@ const sampleWith = (status: Parameters<typeof statusWith>[0]) =>
     nodes: [{ id: 'n1', status: statusWith(status) }]
   }) as unknown as ClusterSample
 
-describe('the checks of ports for clients', () => {
+describe('the checks of client ports', () => {
   it('name the cause of problems that only users notice', () => {
     expect(clientPorts(sampleWith({}))).toMatchObject([{ level: 'ok' }])
     const metrics = {
@@ -54,7 +54,7 @@ describe('the files for gateways and entry points on this machine', () => {
     const entry = { signIn: 'jwt', jwt: { secretFile } } as const
     const config = { ...shape, tls: { certificate, key }, entry }
     expect(clientFiles(parseConfig(config))).toMatchObject([
-      { level: 'fail', text: expect.stringContaining('are not a certificate and its key') },
+      { level: 'fail', text: expect.stringContaining('are not a matching certificate and key') },
       { level: 'fail', text: `${secretFile} cannot be read` }
     ])
     const elsewhere = parseConfig({

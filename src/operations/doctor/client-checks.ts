@@ -26,7 +26,7 @@ export function clientPorts({ nodes }: ClusterSample): Finding[] {
     if (metric('entry_untrusted_proxies_total') > 0) {
       const text = `the entry point on node ${id} gets requests through a proxy that it does not trust`
       const remedy =
-        'if `proxy_not_trusted` in the log names your proxy, add it to entry.trustedProxies: its users count as one address'
+        'if `proxy_not_trusted` in the log names your proxy, add it to entry.trustedProxies; until then, its users count as one address'
       findings.push(warn('proxies', text, remedy))
     }
     const refused = metric('client_origins_refused_total')
@@ -39,7 +39,9 @@ export function clientPorts({ nodes }: ClusterSample): Finding[] {
     const polling = metric('client_polling_connections')
     if (polling >= pollingClientsMin && polling > metric('client_connections') / 2) {
       const text = `${polling} clients of node ${id}, more than half, use long polling, which costs more than WebSocket`
-      const remedy = 'if a proxy in front of the gateways is yours, let it pass the header Upgrade'
+      const remedy =
+        'if you operate the proxy in front of the gateways, configure it to forward the ' +
+        'Upgrade header'
       findings.push(warn('proxies', text, remedy))
     }
     const headers = metric('client_proxy_headers_refused_total')
@@ -134,15 +136,15 @@ function present(address: string, ca: readonly string[] | undefined): Promise<Pr
 function judge({ untilMs, refusal }: Presented, nowMs: number): Finding {
   const check = 'certificates'
   if (untilMs === undefined) {
-    const remedy = 'check the address, and a proxy or firewall in between'
+    const remedy = 'check the address, and any proxy or firewall in between'
     return warn(check, 'no TLS connection from this machine', remedy)
   }
   const day = new Date(untilMs).toISOString().slice(0, 10)
-  const renew = 'renew it, and replace the files that `tls` names, or those of the proxy'
+  const renew = 'renew it, and replace the files configured in `tls` or in the proxy'
   if (untilMs <= nowMs) return fail(check, `the certificate expired on ${day}`, renew)
   if (refusal === 'ERR_TLS_CERT_ALTNAME_INVALID') {
     const remedy =
-      'set `tcpAddress`, `wsAddress` and `mqttAddress` to names of the certificate, or add the names'
+      'set `tcpAddress`, `wsAddress` and `mqttAddress` to hostnames that the certificate covers, or reissue it with these names'
     return fail(check, 'the certificate is not valid for the host', remedy)
   }
   if (refusal !== undefined) {

@@ -387,7 +387,7 @@ describe('findings do not contradict each other', () => {
       withoutContradictions(examineCluster(sampleOf({ say: onNode(2, change) }), plain))
         .filter(({ check }) => check === 'resources' || check === 'event-loops')
         .map(({ check, level }) => `${level} ${check}`)
-    const text = 'stalls repeatedly, and reacts up to 242 ms late'
+    const text = 'stalls repeatedly, and responds up to 242 ms late'
     const shortages = [
       { resource: 'processor', peer: '', via: '', figure: 242, text, isHung: false }
     ]

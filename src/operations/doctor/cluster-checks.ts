@@ -61,7 +61,7 @@ function healthyTexts(facts: Facts, { dueEpoch = facts.status.epoch }: Surroundi
   const others = down === 0 ? '' : `${down} of ${replicas.length} are down; the others are `
   return {
     nodes: `${nodes.length} are running`,
-    resources: 'no disk, CPU or link slows a responding node down',
+    resources: 'no disk, CPU or link is slowing down a reachable node',
     leaders: `all ${groups.length} groups have a leader`,
     replicas: `${others}healthy and up to date`,
     tables: `all nodes have epoch ${dueEpoch}`,
@@ -72,7 +72,7 @@ function healthyTexts(facts: Facts, { dueEpoch = facts.status.epoch }: Surroundi
     sinks: mode === 'production' && sinks.length && `${counted(sinks.length, 'sink')} up to date`,
     handlers: handlers && `${counted(handlers.length, 'instance')}, all healthy`,
     relays: relays && 'all relays reach all gateways',
-    keys: 'all nodes accept the tokens and certificates of each other',
+    keys: "all nodes accept each other's tokens and certificates",
     clocks: 'they differ by less than one second',
     invariants: 'none is broken',
     versions: nodeVersions(status).join()

@@ -35,6 +35,7 @@ export function refusedCopies({ nodes }: ClusterSample): Finding[] {
     .map(({ id }) => id)
   if (ids.length === 0) return []
   const text = `${ids.join(', ')} refused a second process with the id of a running node`
-  const remedy = 'a data folder was copied and started: `duplicate_node` in the log has its address'
+  const remedy =
+    'a data directory was copied and started: `duplicate_node` in the log gives its address'
   return [warn('copies', text, remedy)]
 }

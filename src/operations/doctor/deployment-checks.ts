@@ -13,7 +13,9 @@ import { uninstalledNames } from '../deploy/revisions.ts'
 import { holderLives } from '../launch/launch-lock.ts'
 import { fail, warn } from './finding.ts'
 
-/** Empty unless the folder is that of a deployment, or the data folder of one of its machines. */
+/**
+ * Empty unless the folder is that of a deployment, or the data directory of one of its machines.
+ */
 export function deploymentChecks(folder: DataFolder, sample: ClusterSample): Finding[] {
   if (folder.changeFile === installed.change) return unfinishedChange(folder)
   if (!existsSync(folder.connectFile)) return []
@@ -66,10 +68,12 @@ function unfinishedChange({ changeFile, rollLockFile }: DataFolder): Finding[] {
   const { command, done, steps } = JSON.parse(text)
   const place = `step ${done + 1} of ${steps.length}`
   if (holderLives(textOf(rollLockFile) ?? '')) {
-    return [warn('change', `\`${command}\` is at ${place}`, 'wait until it ends')]
+    return [warn('change', `\`${command}\` is at ${place}`, 'wait for it to finish')]
   }
-  const finding = `a change is unfinished at ${place}: continue it with \`${continuationOf(command)}\``
-  return [fail('change', finding, 'run that command where the folder of the deployment is')]
+  const finding = `a change is unfinished at ${place}: resume it with \`${continuationOf(command)}\``
+  return [
+    fail('change', finding, 'run that command on the computer that has the deployment folder')
+  ]
 }
 
 /** `ringset set` needs no confirmation. */

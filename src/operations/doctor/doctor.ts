@@ -46,14 +46,14 @@ export type FeatureProbe = (control: ClusterControl) => Promise<Finding[]>
 export interface DoctorOptions extends Pick<Surroundings, 'checks'> {
   readonly features: readonly { doctor?(): Promise<FeatureProbe> }[]
   readonly dataDirectory: string
-  /** Used instead of the configuration in the data folder. */
+  /** Used instead of the configuration in the data directory. */
   readonly configFile?: string | undefined
   /**
    * Control addresses of nodes, separated by commas. Checks only the cluster, not this machine.
    */
   readonly connect?: string | undefined
   readonly credentialFile?: string | undefined
-  /** The folder with the secrets, if it is not the data folder. */
+  /** The folder with the secrets, if it is not the data directory. */
   readonly secretsDirectory?: string | undefined
 }
 
@@ -66,7 +66,7 @@ const answerMs = defaultTimeoutMs
 const convergeMs = 1_000
 
 /**
- * Checks this machine, the data folder and, if it is running, the cluster. It changes nothing,
+ * Checks this machine, the data directory and, if it is running, the cluster. It changes nothing,
  * except that it uploads and deletes a file. Throws only errors of `connect`.
  */
 export async function diagnose(options: DoctorOptions): Promise<Finding[]> {
@@ -102,8 +102,8 @@ async function runChecks(options: DoctorOptions): Promise<Finding[]> {
     // A supervised node records its configuration only after its first successful start.
     const isInstalled = existsSync(folder.secretFile) || existsSync(folder.nodesFolder)
     const remedy = isInstalled
-      ? 'name it with -c; if a supervisor runs a node here, that node has never started: read its log'
-      : 'run ringset up, or name a configuration with -c'
+      ? 'specify it with -c; if a supervisor runs a node here, that node has never started: read its log'
+      : 'run ringset up, or specify a configuration with -c'
     return [...findings, fileLimit(undefined), warn('data-folder', text, remedy)]
   }
   const { config, findings: found } = configuration(path)
@@ -166,7 +166,7 @@ function processes(dataDirectory: string): {
     const living = new Set(recorded.filter(node => isRunning(node, folder)).map(({ id }) => id))
     if (living.size === 0) return { living, findings: [] }
     const findings = recorded.flatMap(({ id }) => (living.has(id) ? [] : [ended(id, folder)]))
-    const all = `${living.size} processes of \`up\` are running`
+    const all = `${living.size} processes started by \`up\` are running`
     return { living, findings: orOk(findings, 'started', all) }
   } catch (error) {
     if (!(error instanceof RingsetError)) throw error
@@ -184,7 +184,7 @@ const heard = ({ nodes }: ClusterSample): string[] =>
 const noNodes = (supervised: boolean): Finding =>
   warn(
     'cluster',
-    'no node responds',
+    'no node is responding',
     supervised ? adviceFor({ nodes: [] }).startNode : 'to start the cluster: ringset up'
   )
 

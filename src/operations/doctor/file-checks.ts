@@ -19,7 +19,7 @@ const session = p2pSession(uid, uid)
 const probeBytes = 2 * 1024 * 1024
 const timeoutMs = 15_000
 const storeRemedy =
-  'check the section `files` on its machine; `ringset restore BACKUP --stores-only` restores lost files'
+  'check the `files` section on its machine; `ringset restore BACKUP --stores-only` restores lost files'
 
 /**
  * Uploads a file through the public address, downloads it as a device would, and deletes it.
@@ -58,7 +58,7 @@ export async function fileChecks(
   }
 }
 
-/** Reads the beginning of some files of messages through each entry point's node. */
+/** Reads the beginning of some attachments through each entry point's node. */
 export async function storedFileChecks(
   control: ClusterControl,
   { nodes }: ClusterSample
@@ -79,7 +79,7 @@ export async function storedFileChecks(
       if (state === 'missing' || (!found && state !== 'deleted')) unreadable++
     }
     if (unreadable === 0) return []
-    const text = `the store of node ${node} lacks ${unreadable} of ${files.length} sampled files`
+    const text = `the store on node ${node} is missing ${unreadable} of ${files.length} sampled files`
     return [fail('stored-files', text, storeRemedy)]
   }
   const reads = ids.map(node =>
@@ -101,12 +101,16 @@ async function downloadProblem(
     ? 'set files.s3.publicUrl to the address at which devices reach the bucket; a proxy must keep its host and path'
     : 'all entry points need the same files.folder, or files.s3'
   if (url.startsWith('https:') && address.protocol === 'http:') {
-    return fail(check, `browsers load nothing from ${address.origin} into a page of ${url}`, remedy)
+    return fail(
+      check,
+      `browsers block content from ${address.origin} on a page served from ${url}`,
+      remedy
+    )
   }
   try {
     const response = await files.download(session, file, { signal: AbortSignal.timeout(timeoutMs) })
     if (content.equals(Buffer.from(await response.arrayBuffer()))) return undefined
-    return fail(check, `${address.origin} has returned other bytes than were uploaded`, remedy)
+    return fail(check, `${address.origin} returned content that differs from the upload`, remedy)
   } catch (error) {
     const status = error instanceof RingsetError ? error.facts.status : undefined
     const reason = status === undefined ? reasonOf(error) : `status ${status}`
@@ -120,9 +124,11 @@ function uploadFindings(url: string, { code, message, facts }: RingsetError): Fi
   // The check `mode` reports it.
   if (code === 'NOT_IN_PRODUCTION') return []
   if (code === 'FILE_STORE_MISSING') return [warn(check, message, 'see docs/operate/files.md')]
-  const text = `an upload through ${url} has failed: ${message}`
+  const text = `an upload through ${url} failed: ${message}`
   if (code === 'FILE_STORE_FAILED') {
-    return [fail(check, text, 'check the section files; `entry_failed` in the log has the reason')]
+    return [
+      fail(check, text, 'check the `files` section; `entry_failed` in the log gives the reason')
+    ]
   }
   if (code === 'FILE_STORE_NOT_OWNED') {
     return [

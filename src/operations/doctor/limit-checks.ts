@@ -23,7 +23,7 @@ export function limitChecks({ nodes }: Pick<ClusterSample, 'nodes'>): Finding[] 
           `raise \`${setting}\`, or delete data with \`retention.tenants\``
         )
       }
-      const source = setting === '' ? 'it has no setting' : `its setting is \`${setting}\``
+      const source = setting === '' ? 'it is not configurable' : `its setting is \`${setting}\``
       const text = `node ${id}: the limit \`${limit}\` on ${counts} has caused ${actions} recently${whom}; ${source}`
       if (refused === 0) return ok('rate-limits', text)
       const raise = setting === '' ? '' : `; if their use is legitimate, raise \`${setting}\``

@@ -57,7 +57,7 @@ describe('the checks of a machine', () => {
   })
 })
 
-describe('the checks of a data folder', () => {
+describe('the checks of a data directory', () => {
   it('include the content and permissions of secrets', async () => {
     expect(secretFiles(folder)).toMatchObject([{ level: 'ok', text: 'none yet' }])
     mkdirSync(folder.nodeFolder('s1-a'), { recursive: true })
@@ -73,7 +73,7 @@ describe('the checks of a data folder', () => {
     expect(secretFiles(folder)).toMatchObject([{ level: 'fail', check: 'secrets' }])
   })
 
-  it('include the reason why a node has ended', () => {
+  it('include the reason why a node has exited', () => {
     mkdirSync(folder.nodeFolder('s1-b'), { recursive: true })
     const log = folder.nodeLogFile('s1-b')
     writeFileSync(log, '{"event":"x"}\nerror DISK_FAILED: the disk is full.\n')
@@ -94,7 +94,7 @@ describe('the checks of a data folder', () => {
     writeFileSync(folder.setAddFile, 's3\n')
     const found = locks(folder)
     expect(levels(found)).toEqual(['warn', 'warn', 'warn'])
-    expect(found[0]!.text).toContain('lock of process 999999999')
+    expect(found[0]!.text).toContain('lock left by process 999999999')
     expect(found[2]!.remedy).toContain('ringset set add s3')
   })
 
@@ -110,7 +110,7 @@ describe('the checks of a data folder', () => {
     const dead = readFileSync(folder.drillFile, 'utf8').replace(`"${process.pid} `, '"999999999 ')
     writeFileSync(folder.drillFile, dead)
     const text =
-      'harsh ended without undoing its changes: nodes ended or paused: s1-a; slots moved to other sets: 1'
+      'harsh exited without undoing its changes: nodes killed or paused: s1-a; slots moved to other sets: 1'
     const remedy = 'ringset chaos undo'
     expect(drills(folder)).toEqual([{ check: 'drills', level: 'fail', text, remedy }])
     for (const damaged of [dead.slice(0, 20), dead.replace('[', '[null,')]) {

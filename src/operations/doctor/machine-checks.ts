@@ -40,7 +40,7 @@ export function fileLimit(config: ClusterConfig | undefined, limit = descriptorL
   return warn('file-limit', text, remedy)
 }
 
-/** @param freeBytes on the disk of the data folder. */
+/** @param freeBytes on the disk of the data directory. */
 export function diskSpace(
   folder: DataFolder,
   config: ClusterConfig | undefined,
@@ -65,7 +65,7 @@ function spaceFinding(
   return fail(check, `${text}, but ${reserve}`, remedy)
 }
 
-/** A node of `up` whose process has ended. The last line of its log may be the reason. */
+/** A node of `up` whose process has exited. The last line of its log may be the reason. */
 export function ended(id: string, folder: DataFolder): Finding {
   const remedy = `ringset node start ${id}`
   const last = logTail(id, folder).at(-1) ?? ''
@@ -83,7 +83,11 @@ export function locks(folder: DataFolder): Finding[] {
     if (text === undefined || holderLives(text)) return []
     const remedy = `the next command removes it; otherwise delete ${path}`
     return [
-      warn('locks', `${path} is a stale lock of process ${text.trim().split(' ', 1)[0]}`, remedy)
+      warn(
+        'locks',
+        `${path} is a stale lock left by process ${text.trim().split(' ', 1)[0]}`,
+        remedy
+      )
     ]
   })
   const set = textOf(folder.setAddFile)?.trim()
@@ -112,7 +116,7 @@ export function drills(folder: DataFolder): Finding[] {
   return [
     fail(
       'drills',
-      `${left.scenario} ended without undoing its changes: ${what}`,
+      `${left.scenario} exited without undoing its changes: ${what}`,
       'ringset chaos undo'
     )
   ]
@@ -158,7 +162,7 @@ export function forgottenNodes(folder: DataFolder, config: ClusterConfig): Findi
   if (forgotten.length === 0) return []
   const text = `${root} has folders of nodes that are not in the configuration: ${forgotten.join(', ')}`
   const remedy =
-    'delete them after their sets or replicas were removed; move those of a recovered set elsewhere, and keep them'
+    'delete them after their sets or replicas have been removed; move those of a recovered set elsewhere, and keep them'
   return [warn('data-folder', text, remedy)]
 }
 

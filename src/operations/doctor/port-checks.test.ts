@@ -23,13 +23,16 @@ describe('ports', () => {
     const [found, ...more] = await ports([node], none, none)
     expect(more).toEqual([])
     expect(found).toMatchObject({ level: 'fail', text: expect.stringContaining('is in use') })
-    expect(found!.text).toContain(`node s1-c does not respond, but 127.0.0.1:${node.peerPort}`)
+    expect(found!.text).toContain(`node s1-c is not responding, but 127.0.0.1:${node.peerPort}`)
   })
 
   it('of a node that answers must take connections', async () => {
     const [found, ...more] = await ports([node], new Set(['s1-c']), none)
     expect(more).toEqual([])
-    expect(found).toMatchObject({ level: 'fail', text: expect.stringContaining('no connection') })
+    expect(found).toMatchObject({
+      level: 'fail',
+      text: expect.stringContaining('is not accepting connections')
+    })
     expect(found!.text).toContain(`:${node.controlPort} for control`)
   })
 

@@ -49,17 +49,13 @@ function withNode(node: NodeConfig): Port[] {
 }
 
 function unreachable({ node, host, port, use }: Port): Finding {
-  const text = `node ${node.id} is running, but ${hostPort(host, port)} ${use} accepts no connection from here`
-  return fail(
-    'ports',
-    text,
-    'check for a firewall between the machines, and read the log of the node'
-  )
+  const text = `node ${node.id} is running, but ${hostPort(host, port)} ${use} is not accepting connections from here`
+  return fail('ports', text, 'check for a firewall between the machines, and check the node log')
 }
 
 /** A paused node cannot be distinguished from another program. */
 function taken({ node, host, port, use }: Port): Finding {
-  const text = `node ${node.id} does not respond, but ${hostPort(host, port)} ${use} is in use`
+  const text = `node ${node.id} is not responding, but ${hostPort(host, port)} ${use} is in use`
   const remedy = `find the process that uses it: lsof -i :${port}; the node itself may be paused or busy; stop any other program`
   return fail('ports', text, remedy)
 }

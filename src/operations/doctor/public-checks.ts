@@ -100,7 +100,7 @@ async function ask(url: URL, address: string | undefined, isWebSocket: boolean):
     if (Date.parse(certificate.valid_to) < Date.now())
       throw new Error('the certificate has expired')
     if (checkServerIdentity(url.hostname.replace(/^\[|\]$/g, ''), certificate)) {
-      throw new Error('the certificate is for another name')
+      throw new Error('the certificate is for a different hostname')
     }
   } finally {
     clearTimeout(timer)

@@ -40,9 +40,9 @@ function cacheChecks(id: string, { metrics, routers }: NodeStatus): Finding[] {
   const compacted = `its compactions wrote ${mebibytes(metric('storage_compacted_bytes_total'))}`
   if (metric('storage_evicted_indexes_total') > evictionsPerReadMax * Math.max(reads, eventsMin)) {
     const tableBytes = metric('storage_table_bytes')
-    const text = `${id} reads the indexes of its ${mebibytes(tableBytes)} of tables again and again; ${compacted}`
+    const text = `${id} keeps rereading the indexes of its ${mebibytes(tableBytes)} of tables; ${compacted}`
     const memory = mebibytes(powerOfTwo(memoryPerTableByte * tableBytes))
-    const remedy = `give each node with routers at least ${memory} of memory, or keep less data on it: set a retention, or add a set`
+    const remedy = `give each node with routers at least ${memory} of memory, or keep less data on it: set a retention policy, or add a set`
     return [warn('storage', text, remedy)]
   }
   const messages = routers.reduce((sum, router) => sum + router.appends, 0)

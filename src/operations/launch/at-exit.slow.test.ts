@@ -4,7 +4,7 @@ import { existsSync, mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
-import { superviseGroup } from '#roll/process-group.ts'
+import { superviseProcessGroup } from '#roll/process-group.ts'
 
 /** Runs a command with a temporary directory, a child and a supervised process group. */
 async function start(setup = '') {
@@ -14,12 +14,12 @@ async function start(setup = '') {
     import { StopSignals } from '@ringset/operations/cli/stop-signals.ts'
     import { outliveTerminal } from '@ringset/operations/cli/terminal.ts'
     import { removeAtExit, terminateAtExit } from '@ringset/operations/launch/at-exit.ts'
-    import { superviseGroup } from '@ringset/operations/roll/process-group.ts'
+    import { superviseProcessGroup } from '@ringset/operations/roll/process-group.ts'
     const stdio = ['ignore', 'ignore', 'inherit']
     outliveTerminal()
     removeAtExit(${JSON.stringify(directory)})
     terminateAtExit(spawn('sleep', ['600'], { stdio }))
-    superviseGroup(spawn('sleep 600 & wait', { shell: true, detached: true, stdio }), 600_000)
+    superviseProcessGroup(spawn('sleep 600 & wait', { shell: true, detached: true, stdio }), 600_000)
     ${setup}
     setInterval(() => process.stdout.write('.'), 10)`
   const child = spawn(process.execPath, ['--import=tsx', '--input-type=module', '-e', script])
@@ -53,6 +53,6 @@ it('a supervised process group is killed after its timeout', async () => {
   const child = spawn('sleep 600 & echo started; wait', { shell: true, detached: true })
   const closed = once(child, 'close')
   await once(child.stdout, 'data')
-  expect(await superviseGroup(child, 1)).toEqual([null, 'SIGKILL'])
+  expect(await superviseProcessGroup(child, 1)).toEqual([null, 'SIGKILL'])
   await closed
 })

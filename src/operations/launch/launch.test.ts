@@ -128,11 +128,11 @@ describe('readiness', () => {
     [{ arbiterRole: 'follower' }, ['the arbiter has a leader']],
     [{ tableBootId: 6 }, inTable],
     [{ tableState: 'down' }, inTable],
-    [{ state: 'stopping' }, ['node n1 runs', ...inTable]],
-    [{ nodeId: 'n2' }, ['node n1 runs', ...inTable]],
+    [{ state: 'stopping' }, ['node n1 is running', ...inTable]],
+    [{ nodeId: 'n2' }, ['node n1 is running', ...inTable]],
     [
       { silent: true },
-      ['node n1 runs', ...inTable, 'the arbiter has a leader', 'set s1 has a leader']
+      ['node n1 is running', ...inTable, 'the arbiter has a leader', 'set s1 has a leader']
     ]
   ])('is missing with %j', (scene, missing) => {
     expect(readiness(config, sampleOf(scene)).waitingFor).toEqual(missing)
@@ -287,12 +287,12 @@ describe('a cluster that is started with another file', () => {
     mkdirSync(folder.nodeFolder('s2-a'), { recursive: true })
     const started = startCluster({ config: text(['s1']), dataDirectory: folder.root })
     await expect(started).rejects.toMatchObject({ code: 'CONFIG_INVALID' })
-    await expect(started).rejects.toThrow('lacks set s2')
+    await expect(started).rejects.toThrow('is missing set s2')
     const divided = text(['s1', 's2'])
     for (const change of [{ slotCount: 64 }, { tenants: [{ id: 'a', prefix: 'a-', slots: 2 }] }]) {
       const config = { ...divided, cluster: { ...divided.cluster, ...change } }
       const refused = startCluster({ config, dataDirectory: folder.root })
-      await expect(refused).rejects.toThrow('is fixed at the first start')
+      await expect(refused).rejects.toThrow('cannot change after the first start')
     }
     const another = { ...divided, cluster: { name: 'd' } }
     const strange = startCluster({ config: another, dataDirectory: folder.root })

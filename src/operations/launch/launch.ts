@@ -24,7 +24,7 @@ import { supervisedNodes } from './supervised.ts'
 import { refuseUsedPorts } from './used-ports.ts'
 
 export interface StartOptions extends WaitOptions, SpawnOptions {
-  /** A file, or the configuration itself. It is copied into the data folder. */
+  /** A file, or the configuration itself. It is copied into the data directory. */
   readonly config: string | ClusterConfigInput
   readonly dataDirectory?: string
   /** Called when the processes are started, before the wait for readiness. */
@@ -38,7 +38,7 @@ export interface StartOptions extends WaitOptions, SpawnOptions {
 /**
  * Starts each node of a configuration in a separate process and waits until the cluster is ready.
  * If that fails, all started processes are stopped. Throws CONFIG_INVALID, ALREADY_RUNNING (nodes
- * of this data folder are running, or ports are in use), NODE_FAILED, TIMEOUT.
+ * of this data directory are running, or ports are in use), NODE_FAILED, TIMEOUT.
  */
 export async function startCluster(options: StartOptions): Promise<RunningCluster> {
   const folder = dataFolder(options.dataDirectory ?? defaultDataDirectory)
@@ -76,8 +76,8 @@ export async function startCluster(options: StartOptions): Promise<RunningCluste
 }
 
 /**
- * The cluster that was started from a data folder. Throws NOT_RUNNING when there is none or all its
- * processes have ended, SUPERVISED when a supervisor runs the nodes.
+ * The cluster that was started from a data directory. Throws NOT_RUNNING when there is none or all
+ * its processes have ended, SUPERVISED when a supervisor runs the nodes.
  */
 export function openCluster(dataDirectory = defaultDataDirectory): RunningCluster {
   const folder = dataFolder(dataDirectory)
@@ -88,12 +88,12 @@ export function openCluster(dataDirectory = defaultDataDirectory): RunningCluste
   throw new RingsetError('SUPERVISED', text, { folder: folder.root })
 }
 
-/** Whether processes that `up` has started run from a data folder. */
+/** Whether processes that `up` has started run from a data directory. */
 export function isLaunched(dataDirectory: string): boolean {
   return livingNodes(dataFolder(dataDirectory)).length > 0
 }
 
-/** The nodes that a data folder knows, from `up` or from a supervisor. Throws NOT_RUNNING. */
+/** The nodes that a data directory knows, from `up` or from a supervisor. Throws NOT_RUNNING. */
 export function localNodes(dataDirectory: string): NodePlace[] {
   const folder = dataFolder(dataDirectory)
   if (isLaunched(folder.root)) return placesOf(loadConfig(folder.configFile))
@@ -130,7 +130,7 @@ function killNodes(folder: DataFolder): void {
 }
 
 function notRunning({ root }: DataFolder): RingsetError {
-  return new RingsetError('NOT_RUNNING', `no cluster runs from ${root}`, { folder: root })
+  return new RingsetError('NOT_RUNNING', `no cluster is running from ${root}`, { folder: root })
 }
 
 /** The record may be outdated, for example after a restart of the machine. */
@@ -148,7 +148,7 @@ function refuseIfRunning(folder: DataFolder): void {
 
 /**
  * Rejects a configuration that lacks a set with data: a set that was added later is only in the
- * copy in the data folder.
+ * copy in the data directory.
  */
 function refuseToForget(folder: DataFolder, text: string): void {
   if (!existsSync(folder.configFile)) return
@@ -173,7 +173,7 @@ function refuseToForget(folder: DataFolder, text: string): void {
   if (lost === undefined) return
   const own = folder.configFile
   const known = `which has data and is in ${own}: omit -c, or add the set to your file`
-  throw new RingsetError('CONFIG_INVALID', `the configuration lacks set ${lost.id}, ${known}`)
+  throw new RingsetError('CONFIG_INVALID', `the configuration is missing set ${lost.id}, ${known}`)
 }
 
 /** All data on disk is sorted by slot, so the division into slots cannot change. */
@@ -183,7 +183,7 @@ function refuseToRedivide(folder: DataFolder, before: ClusterConfig, after: Clus
     if (isDeepStrictEqual(sorted(before.cluster[field]), sorted(after.cluster[field]))) continue
     const hint =
       field === 'tenants' ? '. `ringset tenant add` adds a tenant to the running cluster' : ''
-    const text = `cluster.${field} is fixed at the first start; ${folder.configFile} contains the original value${hint}`
+    const text = `cluster.${field} cannot change after the first start; ${folder.configFile} contains the original value${hint}`
     throw new RingsetError('CONFIG_INVALID', text)
   }
 }
@@ -192,7 +192,7 @@ function sorted(value: number | ClusterConfig['cluster']['tenants']): unknown {
   return typeof value === 'number' ? value : [...value].sort((a, b) => (a.id < b.id ? -1 : 1))
 }
 
-/** All nodes, and the commands that stop them, read the same copy in the data folder. */
+/** All nodes, and the commands that stop them, read the same copy in the data directory. */
 function configText(config: string | ClusterConfigInput): string {
   if (typeof config === 'string') {
     loadConfig(config)

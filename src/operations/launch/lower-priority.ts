@@ -19,7 +19,7 @@ export async function lowerPriority(pid: number, niceness: number): Promise<void
   try {
     setPriority(pid, Math.min(getPriority() + niceness, nicenessMax))
   } catch {
-    // The process has ended or has another owner.
+    // The process has exited or has another owner.
     return
   }
   // Linux may first divide CPU time between sessions (autogroup). Then only the niceness of the

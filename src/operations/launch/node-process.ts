@@ -10,7 +10,7 @@ export interface NodeProcess {
   readonly pid: number
   /** Wall clock, milliseconds since 1970. */
   readonly startedAtMs: number
-  /** The data folder at the start. Its `id` survives a rename, and differs in a copy. */
+  /** The data directory at the start. Its `id` survives a rename, and differs in a copy. */
   readonly folder?: { readonly path: string; readonly id: string }
 }
 
@@ -31,7 +31,7 @@ const kernelThreadFlag = 0x20_0000
  * Starts one node in a separate session, so that it survives Ctrl-C and the end of this process.
  * Its output goes to its log file.
  * @param program the executable, and its arguments before the command.
- * @param onEnd called when the node ends while this process is running.
+ * @param onEnd called when the node exits while this process is running.
  * @param enter a command prefix that must replace itself by the node (exec), so that the process id
  * stays the same.
  */
@@ -65,7 +65,9 @@ export function spawnNode(
   }
 }
 
-/** Whether the process is running and is this node of this data folder: process ids are reused. */
+/**
+ * Whether the process is running and is this node of this data directory: process ids are reused.
+ */
 export function isRunning({ id, pid, folder: atStart }: NodeProcess, folder: DataFolder): boolean {
   if (pid <= 0 || !exists(pid)) return false
   const words = commandLine(pid)
@@ -106,7 +108,7 @@ export function signalNode(node: NodeProcess, folder: DataFolder, signal: NodeJS
 }
 
 /**
- * Waits until the process has ended.
+ * Waits until the process has exited.
  * @returns false after `timeoutMs` or when `hurry` is aborted.
  */
 export async function waitGone(

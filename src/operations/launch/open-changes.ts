@@ -14,7 +14,7 @@ export type OpenChange =
 /** The drill, and its connection to the cluster. */
 export interface DrillIdentity {
   readonly scenario: string
-  /** Control address, if the drill does not use the data folder. */
+  /** Control address, if the drill does not use the data directory. */
   readonly connect?: string | undefined
   readonly credential?: string | undefined
 }
@@ -112,7 +112,7 @@ export function changesText(changes: readonly OpenChange[]): string {
   const slots = ids('slot')
   const created = ids('user').length + ids('group').length
   return [
-    ...(nodes.length === 0 ? [] : [`nodes ended or paused: ${nodes.join(', ')}`]),
+    ...(nodes.length === 0 ? [] : [`nodes killed or paused: ${nodes.join(', ')}`]),
     ...(gateways.length === 0 ? [] : [`gateways draining: ${gateways.join(', ')}`]),
     ...(zones.length === 0 ? [] : [`zones drained: ${zones.join(', ')}`]),
     ...(slots.length === 0 ? [] : [`slots moved to other sets: ${slots.length}`]),

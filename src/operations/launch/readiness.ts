@@ -27,7 +27,7 @@ export function readiness(config: ClusterConfig, sample: ClusterSample): Readine
   for (const node of config.nodes) {
     const live = sample.nodes.find(({ id }) => id === node.id)?.status
     const runs = live?.state === 'running' && live.nodeId === node.id
-    checks.push([`node ${node.id} runs`, runs])
+    checks.push([`node ${node.id} is running`, runs])
     if (node.roles.some(({ role }) => role === 'entry' || role === 'api')) {
       checks.push([`node ${node.id} has a routing table`, runs && live.epoch > 0])
     }

@@ -18,12 +18,12 @@ export function reportedConfig({ nodes, table }: ClusterSample): ClusterConfig {
   })
 }
 
-/** The ports for clients are not reported, and clients need only the addresses. */
+/** The client ports are not reported, and clients need only the addresses. */
 const anyPort = 1
 
 function nodeOf({ id, controlAddress, status }: NodeSample): NodeInput {
   if (status === undefined) {
-    const text = `node ${id} does not respond at ${controlAddress}`
+    const text = `node ${id} is not responding at ${controlAddress}`
     throw new RingsetError('UNREACHABLE', text, { peer: controlAddress })
   }
   const { host, port } = parts(status.peerAddress)

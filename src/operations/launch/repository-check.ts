@@ -26,15 +26,14 @@ export function checkRepository(configFile: string, clusterId: string): Promise<
           error?: { text: string }
         }
         suspect = /^backups\/\S+/.exec(error?.text ?? '')?.[0] ?? suspect
-        if (atMs === undefined)
-          reject(new Error(error?.text ?? '`ringset backup check` has failed'))
+        if (atMs === undefined) reject(new Error(error?.text ?? '`ringset backup check` failed'))
         else resolve(atMs)
       }
     )
     terminateAtExit(child)
     const timer = setTimeout(() => {
       child.kill('SIGKILL')
-      reject(new Error('the repository does not respond'))
+      reject(new Error('the repository is not responding'))
     }, timeoutMs).unref()
   })
 }

@@ -83,7 +83,7 @@ export interface SpawnOptions {
   readonly niceness?: number
   /** Further variables for the environment of the nodes. */
   readonly variables?: Readonly<Record<string, string>>
-  /** For the control ports. Default: the credential of the data folder. */
+  /** For the control ports. Default: the credential of the data directory. */
   readonly credentialFile?: string
 }
 
@@ -94,8 +94,8 @@ const exitWaitMs = 1_000
 const pollMs = 100
 
 /**
- * A cluster that was started from a data folder: its processes and their control connections. All
- * state is on disk, so several instances may use one cluster.
+ * A cluster that was started from a data directory: its processes and their control connections.
+ * All state is on disk, so several instances may use one cluster.
  */
 export class RunningCluster {
   #config: ClusterConfig
@@ -103,7 +103,7 @@ export class RunningCluster {
   readonly control: ClusterControl
   readonly #folder: DataFolder
   readonly #spawning: SpawnOptions
-  /** The endings of the processes that this one started, by process id. */
+  /** The exit statuses of the processes that this one started, by process id. */
   readonly #exitStatuses = new Map<number, Promise<ExitStatus>>()
   /** Process ids that this instance has stopped or tried to stop. */
   readonly #stoppedHere = new Set<number>()
@@ -288,7 +288,7 @@ export class RunningCluster {
     return this.#end(this.#alive(id), timeoutMs)
   }
 
-  /** Sends SIGKILL and waits until the process has ended. */
+  /** Sends SIGKILL and waits until the process has exited. */
   async killNode(id: string): Promise<StopReport> {
     return this.#end(this.#alive(id), 0)
   }
@@ -409,7 +409,7 @@ export class RunningCluster {
     const last = logTail(id, this.#folder).at(-1)?.slice(0, 300) ?? 'its log is empty'
     // SIGKILL comes from outside the process, so its log does not have the cause.
     const cause = exit === 'SIGKILL' ? '' : `: ${last}`
-    throw new RingsetError('NODE_FAILED', `node ${id} has ended${how}${cause}`, { id })
+    throw new RingsetError('NODE_FAILED', `node ${id} exited${how}${cause}`, { id })
   }
 }
 

@@ -31,7 +31,7 @@ export interface ServeOptions {
 /** A cluster whose sets are changed. */
 export interface SetTarget {
   readonly control: ClusterControl
-  /** The configuration in its file, or in the data folder; read at each call. */
+  /** The configuration in its file, or in the data directory; read at each call. */
   config(): ClusterConfig
   /** Defined if `up` started the nodes. */
   readonly local: RunningCluster | undefined
@@ -163,7 +163,7 @@ async function waitServing(
   }
   const look = async (isLast: boolean) => {
     const missing = readiness(part, await control.sample({ isBrief: true })).waitingFor.filter(
-      text => listed || / runs$/.test(text)
+      text => listed || / is running$/.test(text)
     )
     if (missing.length === 0) return true
     if (signal?.aborted)
@@ -179,8 +179,8 @@ async function waitServing(
 }
 
 /**
- * Adds a set to the configuration in the data folder, so that this and later commands can start its
- * nodes.
+ * Adds a set to the configuration in the data directory, so that this and later commands can start
+ * its nodes.
  */
 export function placeSet(cluster: RunningCluster, layout: SetLayout): Promise<void> {
   return editConfig(cluster, text => withSet(text, layout.set, layout.nodes))
@@ -203,7 +203,7 @@ export async function addGateway(cluster: RunningCluster, setId: string): Promis
   await cluster.startNode(gateway.id)
 }
 
-/** Stops a node without replicas, and removes it from the configuration in the data folder. */
+/** Stops a node without replicas, and removes it from the configuration in the data directory. */
 export async function retireNode(cluster: RunningCluster, id: string): Promise<void> {
   await cluster.retireNodes([id])
   await editConfig(cluster, text => withoutNode(text, id))
@@ -233,7 +233,7 @@ export interface RetiredSet {
 
 /**
  * Stops the nodes that have only roles of this set, and removes the set from the configuration in
- * the data folder. Their folders stay.
+ * the data directory. Their folders stay.
  */
 export async function retireSet(cluster: RunningCluster, setId: string): Promise<RetiredSet> {
   const folder = dataFolder(cluster.dataDirectory)

@@ -12,7 +12,7 @@ export const launchedVariable = 'RINGSET_LAUNCHED'
 /** Exit code of a node that is to be started again: EX_TEMPFAIL of sysexits.h. */
 export const restartExitCode = 75
 
-/** A node that a supervisor runs from a data folder, or has run last. */
+/** A node that a supervisor runs from a data directory, or has run last. */
 export interface SupervisedNode {
   readonly id: string
   readonly controlAddress: string
@@ -24,7 +24,7 @@ export function isSupervised(): boolean {
   return process.env[launchedVariable] === undefined
 }
 
-/** Records how the node in this process was started, for later commands on its data folder. */
+/** Records how the node in this process was started, for later commands on its data directory. */
 export function recordStart(
   folder: DataFolder,
   node: NodeConfig,
@@ -62,7 +62,7 @@ export function supervisedNodes(folder: DataFolder): SupervisedNode[] {
   })
 }
 
-/** The folder with the secrets of the nodes of a data folder: itself, or that of `--secrets`. */
+/** The folder with the secrets of the nodes of a data directory: itself, or that of `--secrets`. */
 export function secretsFolder(dataDirectory: string): DataFolder {
   const [node] = supervisedNodes(dataFolder(dataDirectory))
   return dataFolder(node?.secretsDirectory ?? dataDirectory)

@@ -17,7 +17,7 @@ interface Port {
 
 /**
  * Throws ALREADY_RUNNING if another process uses ports of the configuration, and suggests others.
- * @param file the configuration in the data folder.
+ * @param file the configuration in the data directory.
  */
 export async function refuseUsedPorts({ nodes }: ClusterConfig, file: string): Promise<void> {
   const all = nodes.flatMap(node =>
@@ -40,7 +40,7 @@ export async function refuseUsedPorts({ nodes }: ClusterConfig, file: string): P
   const offset = await freeOffset(used, new Set(all.map(({ port }) => port)))
   const others = used.length === 1 ? `${used[0]!.port + offset} is` : `those ${offset} higher are`
   const hint = offset === 0 ? '' : `; ${others} free`
-  const text = `ports in use: ${shown.join(', ')}${more}. To use others, change ${file}, or the file that you name with -c${hint}`
+  const text = `ports in use: ${shown.join(', ')}${more}. To use others, change ${file}, or the file that you specify with -c${hint}`
   throw new RingsetError('ALREADY_RUNNING', text, { port: used[0]!.port })
 }
 

@@ -43,7 +43,7 @@ export async function withArchive<T>(
 }
 
 function unpack(file: string, folder: string): Archive {
-  const text = `${file} is not a complete archive of \`npm run pack:archive\``
+  const text = `${file} is not a complete archive from \`npm run pack:archive\``
   try {
     execFileSync('tar', ['-x', '-z', '-f', file, '-C', folder], { stdio: 'ignore' })
   } catch (cause) {

@@ -64,7 +64,7 @@ export async function mustKeepGuarantees(
   const { seaweedfs } = textOf('setup.yaml') === '' ? setup : parseSetup(textOf('setup.yaml'))
   if (seaweedfs && !setup.seaweedfs && storeOf(before) === storeOf(config)) {
     const text =
-      '`files.s3` names SeaweedFS, which would stop without `seaweedfs` in setup.yaml: put that back. For `ringset deploy files move` and other ways to change the store, see docs/operate/files.md'
+      '`files.s3` points to SeaweedFS, which would stop without `seaweedfs` in setup.yaml: restore that entry. For `ringset deploy files move` and other ways to change the store, see docs/operate/files.md'
     throw new RingsetError('CONFIG_INVALID', text)
   }
   const lockout = proxyLockout(before, config)
@@ -113,7 +113,7 @@ function renumbered(before: ClusterConfig, after: ClusterConfig): string[] {
   return replicasOf(after).flatMap(({ node, group, replica, join }) => {
     const old = formers.find(other => other.node === node && other.group === group)
     if (join || old === undefined || old.replica === replica) return []
-    return `${group} loses replica ${old.replica} on node ${node}, and ${replica} is not a member: a replica keeps its number`
+    return `${group} loses replica ${old.replica} on node ${node}, and ${replica} is not a member: replicas cannot be renumbered`
   })
 }
 
@@ -151,10 +151,10 @@ function idleEdits(
   return [
     ...(foundation ? fixedDifferences(after, foundation).map(differenceText) : []),
     ...(renamed
-      ? ['`cluster.name` was fixed at the first start: the nodes would refuse their data']
+      ? ['`cluster.name` cannot change after the first start: the nodes would refuse their data']
       : []),
     ...dropped.map(
-      ({ id }) => `the cluster has set ${id}: remove it with \`ringset set remove ${id}\``
+      ({ id }) => `the cluster still has set ${id}: remove it with \`ringset set remove ${id}\``
     ),
     ...idleChanges(before, after, foundation),
     ...overridden.map(

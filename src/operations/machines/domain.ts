@@ -24,14 +24,16 @@ export async function planDomain(directory: string, request: Request): Promise<P
   const name = hostOfUrl(url)
   const refusal = (reason: string) => new RingsetError('USAGE', reason)
   if ((await addressesOf(name)).length === 0)
-    throw refusal(`${name} has no address: add it to the DNS first`)
+    throw refusal(`${name} does not resolve: add a DNS record first`)
   if (setup.acme && (files || isIP(name) !== 0)) {
-    throw refusal('this deployment uses ACME, which needs a name and no --certificate')
+    throw refusal(
+      'this deployment uses ACME, which requires a hostname and does not accept --certificate'
+    )
   }
   if (files) new Certificate(files, silentLog).close()
   const certificate = certificateAt(files?.certificate ?? pathsOf(directory).certificate)
   if (!setup.acme && !isTemporary(certificate) && !isValidFor(certificate, name)) {
-    throw refusal(`name a certificate that is valid for ${name} with --certificate and --key`)
+    throw refusal(`specify a certificate that is valid for ${name} with --certificate and --key`)
   }
   // The operator may have changed `entry.publicUrl` already.
   const { origins: before, relays } = config.cluster
@@ -48,15 +50,15 @@ export async function planDomain(directory: string, request: Request): Promise<P
   edited(text, edit)
   const hosts = hostsOf(config)
   const notes = [
-    `Passkeys belong to the former name, and will not work at ${name}. Their users then need their authenticator app or a recovery code.`,
-    'At the new address, users sign in again, and allow notifications again. Change it in apps, bots and the senders of webhooks.'
+    `Passkeys are bound to the old hostname and will not work at ${name}. Their users then need their authenticator app or a recovery code.`,
+    'At the new address, users must sign in and allow notifications again. Update the address in apps, bots and webhook senders.'
   ]
   if (config.entry.signIn === 'oidc')
     notes.push(`First allow redirects to ${url} at your identity provider.`)
   if (hosts.includes(hostOfUrl(present)))
     notes.push(`${hostOfUrl(present)} names a machine, so it must stay in the DNS.`)
   if (relays.length > 0)
-    notes.push('At the end, update each relay with `ringset deploy relay init`.')
+    notes.push('Afterwards, update each relay with `ringset deploy relay init`.')
   if (setup.behind)
     notes.push(`First add this to ${setup.behind}:\n${webServerBlock(setup.behind, url)}`)
   const steps = [

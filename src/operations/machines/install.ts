@@ -51,7 +51,7 @@ export async function prepareInstall(
     surveys.every(({ data }) => data === '') &&
     (await addressesOf(name)).length === 0
   ) {
-    throw new RingsetError('MACHINE_UNFIT', `${name} has no address: add it to the DNS first`)
+    throw new RingsetError('MACHINE_UNFIT', `${name} does not resolve: add a DNS record first`)
   }
   const deployment = await updateDeployment(site.directory)
   for (const line of changeLines(site, surveys)) site.onProgress(line)
@@ -125,7 +125,7 @@ export function awaitNodes(site: Site, without: readonly string[]): Promise<void
       const sample = await control.sample()
       const silent = sample.nodes.find(({ status }) => status === undefined)
       if (silent !== undefined) {
-        const text = `node ${silent.id} does not respond at ${silent.controlAddress}; the firewall must open that port to this computer`
+        const text = `node ${silent.id} is not responding at ${silent.controlAddress}; the firewall must allow access to that port from this computer`
         throw new RingsetError('UNREACHABLE', text)
       }
       const listed = withoutRolesOf(config, unlistedSets(config, sample))
@@ -134,7 +134,8 @@ export function awaitNodes(site: Site, without: readonly string[]): Promise<void
         .filter(({ host }) => !without.includes(host))
         .map(node => ({ ...node, roles: node.roles.filter(({ role }) => role === 'entry') }))
       const [missing] = readiness({ ...listed, nodes }, sample).waitingFor
-      if (missing !== undefined) throw new RingsetError('TIMEOUT', `not yet true: ${missing}`)
+      if (missing !== undefined)
+        throw new RingsetError('TIMEOUT', `still waiting until: ${missing}`)
     })
   )
 }

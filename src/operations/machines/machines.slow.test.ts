@@ -86,7 +86,7 @@ it('groups and the store keep three machines, and no number is used twice', asyn
   await expect(mustBeCurrent(site, other, true)).rejects.toThrow('lost')
 })
 
-it('a new domain replaces each address with the former one, also after an edit by hand', async () => {
+it('a new domain replaces each address with the former one, even after an edit by hand', async () => {
   const { directory, paths, read } = await testDeployment(3, { store, calls: true })
   write(
     paths.config,
@@ -108,7 +108,7 @@ it('a copy on a lost machine does not count, although SeaweedFS still lists it',
   const listing = `${server('a', 1, 2)}${server('b', 1)}${server('c', 2)}total size`
   expect(copiesFault(listing, ['a', 'b', 'c'])).toBeUndefined()
   expect(copiesFault(listing, ['a', 'b'])).toContain('1 volume')
-  expect(copiesFault(listing, ['a', 'd'])).toContain('does not run')
+  expect(copiesFault(listing, ['a', 'd'])).toContain('is not running')
 })
 
 it('a former member of the store keeps a volume that no other machine has', () => {
@@ -122,7 +122,7 @@ it('a former member of the store keeps a volume that no other machine has', () =
   expect(eraseFault('error', 'b', names)).toContain('has not listed')
 })
 
-it('each filer writes the entry of the bucket, also if it has it from another one', async () => {
+it('each filer writes the entry of the bucket, even if it has it from another one', async () => {
   const hosts = ['a', 'b', 'c']
   const writers: string[] = []
   const shell = async (host: string, script: string, commands = '') => {

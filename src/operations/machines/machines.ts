@@ -145,7 +145,7 @@ async function mustHaveSurvivor(site: Site): Promise<void> {
   const { nodes } = await withNodes(site, [], control => control.sample())
   if (nodes.some(({ status }) => status !== undefined)) return
   const text =
-    'no machine responds, so there is no data to copy. If they are lost, run `ringset restore latest --hosts NEW`: see docs/operate/lost-server.md'
+    'no machine is responding, so there is no data to copy. If they are lost, run `ringset restore latest --hosts NEW`: see docs/operate/lost-server.md'
   throw new RingsetError('USAGE', text)
 }
 
@@ -185,7 +185,7 @@ function lostMachines(
     // A move of the files restarts all nodes.
     const needed = silent.find(({ host }) => store !== undefined || !remove.includes(host))
     if (needed !== undefined) {
-      const text = `node ${needed.id} on ${needed.host} does not respond: first start it, or replace that machine`
+      const text = `node ${needed.id} on ${needed.host} is not responding: first start it, or replace that machine`
       throw new RingsetError('UNREACHABLE', text)
     }
     const status = clusterStatus(sample)
@@ -194,7 +194,7 @@ function lostMachines(
         ({ leader }) => leader === null
       )
     ) {
-      throw new RingsetError('NO_LEADER', 'a group has no leader: see `ringset doctor`')
+      throw new RingsetError('NO_LEADER', 'a Raft group has no leader: see `ringset doctor`')
     }
     return lost
   })
@@ -323,7 +323,7 @@ function stop(run: Run): Promise<void> {
           .then(() => uninstall(run, host, leftovers.keys))
           .catch(() =>
             run.onWarning(
-              `${host} cannot be reached. It has the keys of the cluster, and must not start again`
+              `${host} cannot be reached. It holds the cluster's keys and must not be restarted`
             )
           )
         continue

@@ -50,7 +50,7 @@ export class FileMove {
     // Paths do not show that two mounts are one folder.
     writeFileSync(this.#journal, '', { flag: 'a' })
     if (existsSync(join(directory, basename(this.#journal)))) {
-      throw new RingsetError('USAGE', `${folder} is the store of the configuration`)
+      throw new RingsetError('USAGE', `${folder} is already the configured store`)
     }
   }
 
@@ -60,7 +60,10 @@ export class FileMove {
     const other = await retried(() => this.#target.readMarker())
     if (own !== undefined && other === undefined) await retried(() => this.#target.writeMarker(own))
     else if (own !== undefined && own !== other) {
-      throw new RingsetError('FILE_STORE_NOT_OWNED', `${this.#target.location} has another owner`)
+      throw new RingsetError(
+        'FILE_STORE_NOT_OWNED',
+        `${this.#target.location} is owned by another cluster`
+      )
     }
     const copied = new Set(this.#lines())
     let count = 0
@@ -134,7 +137,7 @@ export async function checkAllFiles(control: ClusterControl): Promise<void> {
   for (const node of await entryNodes(control)) {
     const missing = await missingOf(control.node(node).calls, files)
     if (missing.length === 0) continue
-    const text = `the store of node ${node} lacks ${filesText(missing)}; \`ringset restore --stores-only\` restores lost files or accepts their loss`
+    const text = `the store on node ${node} is missing ${filesText(missing)}; \`ringset restore --stores-only\` restores lost files or accepts their loss`
     throw new RingsetError('FILE_STORE_FAILED', text)
   }
 }
@@ -143,7 +146,7 @@ async function entryNodes(control: ClusterControl): Promise<string[]> {
   const { nodes } = await control.sample()
   const silent = nodes.find(({ status }) => status === undefined)
   if (silent !== undefined)
-    throw new RingsetError('UNREACHABLE', `node ${silent.id} does not respond`)
+    throw new RingsetError('UNREACHABLE', `node ${silent.id} is not responding`)
   const ids = nodes.filter(({ status }) => status!.entries.length > 0).map(({ id }) => id)
   if (ids.length === 0) throw new RingsetError('USAGE', 'the cluster has no entry point')
   return ids

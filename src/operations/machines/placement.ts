@@ -47,7 +47,7 @@ function siteOfNewMachines(config: ClusterConfig, { add, remove, zone }: HostCha
   if (!hasSites(config) || add.length === 0 || zone !== undefined) return zone
   const left = new Set(config.nodes.flatMap(node => (remove.includes(node.host) ? node.zone : [])))
   if (left.size === 1) return [...left][0]
-  const text = `name the site of the new machines with --site; there are ${zonesIn(config).join(', ')}`
+  const text = `specify the site of the new machines with --site; the sites are ${zonesIn(config).join(', ')}`
   throw new RingsetError('USAGE', text)
 }
 
@@ -189,7 +189,7 @@ export function placeSet(
     })
     return { addSet: { id, zone, weight }, addNodes: list.toString({ lineWidth: 0 }) }
   }
-  throw new RingsetError('USAGE', 'the machines have no ports for another set')
+  throw new RingsetError('USAGE', 'the machines have no free ports for another set')
 }
 
 /**
@@ -249,7 +249,8 @@ function furtherNode(
   const ports = Array.from({ length: 2 * setsMax }, (_, i) => processPorts(i)).findLast(three =>
     Object.values(three).every(port => !used.includes(port))
   )
-  if (ports === undefined) throw new RingsetError('USAGE', `${host} has no ports for another node`)
+  if (ports === undefined)
+    throw new RingsetError('USAGE', `${host} has no free ports for another node`)
   const { id, listenHost, zone } = others[0]!
   const node = {
     id: `${id}-r${replica}`,

@@ -62,7 +62,7 @@ export interface Plan {
   readonly steps: readonly Step[]
   /** What the operator must know or do. */
   readonly notes: readonly string[]
-  /** The promises that are weaker afterwards. Such a change needs consent. */
+  /** The guarantees that are weaker afterwards. Such a change needs consent. */
   readonly weakened?: readonly string[]
 }
 
@@ -113,7 +113,10 @@ export async function planChange(
     steps.push({ do: 'configure', text, edit: { addNodes, addProxies }, setup: { lastNumber } })
   }
   if (joiners.length > 0)
-    steps.push({ do: 'join', text: `add replicas, and give them votes: ${replicasText(joiners)}` })
+    steps.push({
+      do: 'join',
+      text: `add replicas and promote them to voters: ${replicasText(joiners)}`
+    })
   const stale = replicasOf(config.nodes).filter(replica =>
     moved.some(({ node, group }) => replica.node === node && replica.group === group)
   )
@@ -137,7 +140,7 @@ export async function planChange(
   const storeHosts = store?.kind === 'seaweedfs' ? placeStore(machinesOf(after), []) : seaweedfs
   const notes = [
     ...(await notesOf(config, request, idle)),
-    ...Object.entries(homes).map(([set, site]) => `Set ${set} gets its home in ${site}.`)
+    ...Object.entries(homes).map(([set, site]) => `Set ${set} will be homed in ${site}.`)
   ]
   const weakened = weakenings(
     plannedVerdicts(config, setup.seaweedfs),
@@ -208,7 +211,7 @@ function hostsAfter(
   const known = add.find(host => before.includes(host))
   if (known !== undefined) {
     throw refusal(
-      `${known} is in the cluster already; if it has lost its disk, run \`ringset deploy install\``
+      `${known} is already in the cluster; if it has lost its disk, run \`ringset deploy install\``
     )
   }
   const unknown = remove.find(host => !hostsOf(config, setup).includes(host))
@@ -223,9 +226,9 @@ function hostsAfter(
     )
   }
   if (store && config.files.s3.url !== undefined)
-    throw refusal(`the files are in ${config.files.s3.url} already`)
+    throw refusal(`the files are already in ${config.files.s3.url}`)
   if (store?.kind === 'folder' && store.path === folderOf(config))
-    throw refusal(`the files are in ${store.path} already`)
+    throw refusal(`the files are already in ${store.path}`)
   return hosts
 }
 
@@ -233,7 +236,7 @@ const folderOf = ({ files }: ClusterConfig): string => files.folder ?? `${instal
 
 /** These come first: a new entry point must never serve users without the files. */
 function moveSteps(config: ClusterConfig, edit: ConfigEdit): Step[] {
-  const start: Step = { do: 'configure', text: 'set up the new store for files', edit, setup: {} }
+  const start: Step = { do: 'configure', text: 'set up the new file store', edit, setup: {} }
   const roll = rollStep(hostsOf(config))
   const host = config.nodes.find(({ roles }) => roles.some(({ role }) => role === 'entry'))?.host
   if (host === undefined || missingFileStore(config) !== undefined) return [start, roll]
@@ -246,7 +249,7 @@ function moveSteps(config: ClusterConfig, edit: ConfigEdit): Step[] {
       do: 'finish',
       host,
       folder,
-      text: 'copy the newest files, check all, and delete them from that folder'
+      text: 'copy the newest files, verify all files, and delete them from that folder'
     }
   ]
 }
@@ -280,7 +283,8 @@ function leaveSteps(
 }
 
 export function rollStep(hosts: readonly string[]): Step {
-  const effect = hosts.length < 3 ? 'users wait some seconds for each' : 'users do not wait'
+  const effect =
+    hosts.length < 3 ? 'users wait a few seconds during each restart' : 'users do not wait'
   return { do: 'roll', text: `restart the nodes one at a time; ${effect}` }
 }
 
@@ -296,17 +300,18 @@ async function notesOf(
       `${name} must no longer resolve to ${host}. Its data stays on its disk: switch it off, keep any backups that are there, and erase it.`
     )
   }
-  if (add.length > 0) notes.push(`At the end, let ${name} resolve to ${add.join(', ')} too.`)
+  if (add.length > 0)
+    notes.push(`Afterwards, add a DNS record so that ${name} also resolves to ${add.join(', ')}.`)
   for (const host of [...add, ...remove]) {
     if ((await addressesOf(host)).length > 0) continue
-    notes.push(`The address of ${host} is not known here: correct \`proxies\` in cluster.yaml.`)
+    notes.push(`${host} cannot be resolved from this machine: correct \`proxies\` in cluster.yaml.`)
   }
   for (const host of idle)
     notes.push(
       `All groups have their replicas, so ${host} only serves connections until you add a set.`
     )
   if (config.cluster.relays.length > 0)
-    notes.push('At the end, update each relay with `ringset deploy relay init`.')
+    notes.push('Afterwards, update each relay with `ringset deploy relay init`.')
   return notes
 }
 

@@ -24,7 +24,7 @@ export class PreviousProgram {
     if (status !== 0 || !/^\d+\.\d+\.\d+\S*\n$/.test(stdout)) {
       throw new RingsetError(
         'USAGE',
-        `${path} is neither an unpacked archive nor a ringset command, such as dist/bin/ringset.js of a built clone`
+        `${path} is neither an unpacked archive nor a ringset command, such as dist/bin/ringset.js in a built clone`
       )
     }
     this.version = stdout.trim()
@@ -51,7 +51,7 @@ export class PreviousProgram {
       once(child, 'close')
     ])
     if (code === 0 || (isDamaged && code === timeoutExitCode)) return
-    const text = `\`deploy install\` of version ${this.version} has failed\n${output}`
+    const text = `\`deploy install\` of version ${this.version} failed\n${output}`
     throw new RingsetError('MACHINE_FAILED', text.trim())
   }
 }

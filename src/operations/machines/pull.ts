@@ -45,7 +45,7 @@ export async function pullDeployment(
   const root = resolve(directory)
   const isUsed = existsSync(root) && readdirSync(root).length > 0
   if (isUsed && !existsSync(pathsOf(root).config)) {
-    throw new RingsetError('USAGE', `${directory} is neither empty nor the folder of a deployment`)
+    throw new RingsetError('USAGE', `${directory} is neither empty nor a deployment folder`)
   }
   const own = isUsed ? readSources(root) : undefined
   const copies = await readCopies(access, host)
@@ -81,15 +81,14 @@ export async function pullDeployment(
 async function readCopies({ shell, onWarning }: Access, host: string): Promise<Copy[]> {
   const first = copyOf(await survey(shell, host))
   if (first === undefined) {
-    const text = `${host} has no copy of a deployment, or a damaged one`
+    const text = `${host} has no intact copy of a deployment`
     throw new RingsetError('USAGE', text)
   }
   const copies = [first]
   for (const name of hostsIn(first.sources).filter(name => name !== host)) {
     const found = await survey(shell, name).catch(({ message }: Error) => onWarning(message))
     const copy = found ? copyOf(found) : undefined
-    if (found && copy === undefined)
-      onWarning(`${name} has no copy of the deployment, or a damaged one`)
+    if (found && copy === undefined) onWarning(`${name} has no intact copy of the deployment`)
     if (copy === undefined) continue
     const same = copies.find(({ id }) => id === copy.id)
     if (same === undefined) copies.push(copy)
@@ -145,7 +144,7 @@ function compare(first: Copy, other: Copy): string[] {
   }
   if (other.revisions !== first.revisions) {
     lines.push(
-      `it is ${other.revisions.startsWith(first.revisions) ? 'newer' : 'not newer'}, by its own list of revisions`
+      `it is ${other.revisions.startsWith(first.revisions) ? 'newer' : 'not newer'}, according to its own revision history`
     )
   }
   return lines
@@ -159,7 +158,7 @@ function doubtAbout(copies: readonly Copy[], own: Sources | undefined): string |
     return isAlone ? `no other machine confirms the copy on ${hosts[0]}` : undefined
   }
   if (!isDeepStrictEqual(trustedParts(own), trustedParts(sources))) {
-    return 'this would replace the authority, the secret, or code that the nodes run'
+    return 'this would replace the CA, the cluster secret, or code that the nodes run'
   }
   // A machine can name itself as the only one, and any field can lead users to another server.
   const witnesses = hostsIn(own).filter(name => hosts.includes(name))

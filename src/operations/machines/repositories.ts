@@ -37,7 +37,8 @@ export function deployedSettings(directory: string): BackupSettings {
  * Returns the output of `ringset backup` on `host`. Throws MACHINE_FAILED and REPOSITORY_FAILED.
  */
 function backupOn({ shell }: Access, host: string, words: readonly string[]): Promise<string> {
-  const hint = 'it has no ringset: with Compose, use `docker compose exec backup ringset` there'
+  const hint =
+    'ringset is not installed: with Compose, use `docker compose exec backup ringset` there'
   const script = `command -v ringset >/dev/null || { echo ${quoted(hint)} >&2; exit 1; }
     ${asNodeUser} backup ${words.map(quoted).join(' ')} --config ${installed.config} --data ${installed.data}`
   return shell(host, script).catch((failure: RingsetError) => {
@@ -72,7 +73,7 @@ async function onMachines<T>(
 function parsed<T>(schema: z.ZodType<T>, host: string, output: string): T {
   const { data } = schema.safeParse(parseJson(output))
   if (data === undefined)
-    throw new RingsetError('MACHINE_FAILED', `${host}: its answer is malformed`)
+    throw new RingsetError('MACHINE_FAILED', `${host}: its response is malformed`)
   return data
 }
 
@@ -129,7 +130,7 @@ export async function repositoryOnMachines(
     for (const { name } of await repository.backups()) holders.set(name, holders.get(name) ?? host)
   }
   await onMachines(access, copyIndexes, Infinity, hosts).catch(({ message }: Error) => {
-    const text = `${message}\nIf the machines are lost, name a copy of the repository with --repository.`
+    const text = `${message}\nIf the machines are lost, specify a copy of the repository with --repository.`
     throw new RingsetError('MACHINE_FAILED', text)
   })
   return {

@@ -16,7 +16,7 @@ export interface Site {
   /** Undefined: the machines must have this version of ringset. */
   readonly archive: Archive | undefined
   readonly mayDowngrade: boolean
-  /** The operator consents to a change that weakens a promise. */
+  /** The operator consents to a change that weakens a guarantee. */
   readonly acceptsRisk?: boolean | undefined
   /** Limit of each wait. */
   readonly timeoutMs: number

@@ -73,7 +73,7 @@ async function awaitSubscriptions(site: Site, hosts: readonly string[]): Promise
       restarted.add(next)
       await site.shell(next, 'systemctl try-restart ringset-store-filer.service')
     }
-    const text = `SeaweedFS on ${behind.join(', ')} does not receive the changes of the others: ${logAdvice}`
+    const text = `SeaweedFS on ${behind.join(', ')} is not receiving changes from the other machines: ${logAdvice}`
     throw new RingsetError('FILE_STORE_FAILED', text)
   })
 }
@@ -129,7 +129,7 @@ export async function eraseStore(site: Site, host: string): Promise<void> {
 
 /**
  * @param listing the output of `volume.list`.
- * @param names the files in the data folder on `host`, one in each line.
+ * @param names the files in the data directory on `host`, one in each line.
  */
 export function eraseFault(listing: string, host: string, names: string): string | undefined {
   if (!isComplete(listing)) return notListed
@@ -160,9 +160,9 @@ export function copiesFault(
   for (const [i, host] of hosts.entries()) {
     const address = hostPort(host, storePorts.volume)
     const own = servers.filter(text => text.startsWith(address))
-    if (!listing.includes(` ${address}`)) return `SeaweedFS does not run on ${host}`
+    if (!listing.includes(` ${address}`)) return `SeaweedFS is not running on ${host}`
     for (const id of own.flatMap(idsIn)) copies.get(id)!.add(centres[i]!)
   }
   const lacking = [...copies.values()].filter(({ size }) => size < 2).length
-  return lacking === 0 ? undefined : `SeaweedFS lacks a copy of ${counted(lacking, 'volume')}`
+  return lacking === 0 ? undefined : `SeaweedFS is missing a copy of ${counted(lacking, 'volume')}`
 }

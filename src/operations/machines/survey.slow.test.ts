@@ -65,7 +65,7 @@ const siteOf = (directory: string) => ({
   onWarning() {}
 })
 
-it('refuses a copy that is older, also after more edits, and a folder of another deployment', async () => {
+it('refuses a copy that is older, even after more edits, and a folder of another deployment', async () => {
   const { directory, paths, read } = await testDeployment(1)
   const copy = mkdtempSync(join(tmpdir(), 'ringset-deploy-'))
   onTestFinished(() => rmSync(copy, { recursive: true }))
@@ -88,12 +88,12 @@ it('refuses a copy that is older, also after more edits, and a folder of another
     expect(conflictOf(copy, second)).toContain('is older')
   }
   const other = await testDeployment(1)
-  expect(conflictOf(other.directory, second)).toContain('another deployment')
+  expect(conflictOf(other.directory, second)).toContain('a different deployment')
 
   const ofFormerVersion = { ...second, revisions: '', sources: '' }
   expect(conflictOf(directory, ofFormerVersion)).toBeUndefined()
   expect(conflictOf(copy, ofFormerVersion)).toContain('is older')
-  expect(conflictOf(other.directory, ofFormerVersion)).toContain('another deployment')
+  expect(conflictOf(other.directory, ofFormerVersion)).toContain('a different deployment')
 })
 
 it('refuses to start a renamed node, or a cluster that has lost its data', async () => {
@@ -105,7 +105,7 @@ it('refuses to start a renamed node, or a cluster that has lost its data', async
   }
   expect(check({ ...inUse, nodes: '' })).toThrow('ringset restore')
   write(join(directory, 'cluster.yaml'), inUse.config.replace('id: m1\n', 'id: chat\n'))
-  expect(check(inUse)).toThrow('that of node m1')
+  expect(check(inUse)).toThrow('belongs to node m1')
 })
 
 it('checks the ports, the DNS, the disk, the memory and the version of a machine', async () => {
@@ -121,7 +121,7 @@ it('checks the ports, the DNS, the disk, the memory and the version of a machine
   expect(check(https(0))).toThrow('port 443')
   expect(check(https(999))).not.toThrow()
   expect(check(https(0), behind)).not.toThrow()
-  expect(check({ unknownHosts: 'b.example.com\n' })).toThrow('name b.example.com')
+  expect(check({ unknownHosts: 'b.example.com\n' })).toThrow('cannot resolve b.example.com')
   expect(check({ memory: 'MemTotal: 480000 kB' })).toThrow('needs 1 GiB')
   const full = { disk: '/dev/vda 30000000 29900000 100000 99% /' }
   expect(check(full)).toThrow('98 MiB free')

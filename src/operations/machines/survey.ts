@@ -68,7 +68,7 @@ export async function survey(
     const answer = new RegExp(`^=${name} (.*)$`, 'm').exec(output)?.[1]
     // An answer that is missing must not look like an empty machine.
     if (answer === undefined)
-      throw new RingsetError('MACHINE_FAILED', `${host} runs no commands`, { host })
+      throw new RingsetError('MACHINE_FAILED', `cannot run commands on ${host}`, { host })
     return [name, `${Buffer.from(answer, 'base64')}`]
   })
   return { ...Object.fromEntries(answers), host }
@@ -95,9 +95,9 @@ export function conflictOf(directory: string, found: Survey): string | undefined
   const own = textOf(dataFolder(directory).trustFile) ?? ''
   const isRelated = pemBlocks(found.trust, 'CERTIFICATE').some(block => own.includes(block))
   if (found.trust === '') {
-    return `${host} has left a deployment that is unknown or newer: to use it again, delete its data and /etc/ringset`
+    return `${host} was removed from an unknown or newer deployment: to use it again, delete its data and /etc/ringset`
   }
-  if (!isRelated) return `${host} belongs to another deployment than ${directory}`
+  if (!isRelated) return `${host} belongs to a different deployment than ${directory}`
   const older = `${directory} is older than the deployment on ${host}`
   const present = checkConfigText(found.config).config
   const { config, setup } = readDeployment(directory)
@@ -137,7 +137,7 @@ export function mustKeepData({ directory, onWarning }: Site, surveys: readonly S
       replicasOf(other).some(replica => replicasOf(node).includes(replica))
     )
     if (former === undefined || !withData.includes(former.id)) continue
-    const text = `node ${node.id} would start empty, because its data is that of node ${former.id}: a node keeps its name`
+    const text = `node ${node.id} would start empty, because its data belongs to node ${former.id}: nodes cannot be renamed`
     throw new RingsetError('MACHINE_UNFIT', text)
   }
   if (withData.length > 0 || surveys.length < hostsOf(config).length) return
@@ -245,7 +245,7 @@ export function mustBeFit(
       ...programProblems(site, found),
       ...portProblems(found, portsOn(config, setup, found.host)),
       ...(setup.seaweedfs?.includes(found.host) && found.weed === ''
-        ? ['install `weed` of SeaweedFS first']
+        ? ['install the SeaweedFS `weed` binary first']
         : []),
       // These must not prevent the repair of a machine in use.
       ...(found.data === '' ? newMachineProblems(found, config) : [])
@@ -292,7 +292,7 @@ function programProblems(site: Site, found: Survey): string[] {
     ]
   }
   if (site.archive?.platform !== platform && present !== wanted) {
-    return [`it needs ringset ${wanted}: name the archive for ${platform} with --archive`]
+    return [`it needs ringset ${wanted}: specify the archive for ${platform} with --archive`]
   }
   const isNewer = compareVersions(present, wanted) > 0
   if (!isNewer || site.mayDowngrade) return []
@@ -312,7 +312,7 @@ function portProblems({ sockets, users }: Survey, ports: readonly number[]): str
         port === 80 || port === 443
           ? 'stop that web server, or keep it with `deploy init --behind`'
           : 'stop it'
-      return `another program uses port ${port} (see \`ss -ltnp\`): ${remedy}`
+      return `another program is using port ${port} (see \`ss -ltnp\`): ${remedy}`
     })
 }
 
@@ -322,12 +322,12 @@ function newMachineProblems(found: Survey, { storage }: ClusterConfig): string[]
   const neededBytes = 2 * storage.reserveBytes + installBytes
   const problems = found.unknownHosts
     .split('\n')
-    .flatMap(name => (name ? `it does not know the name ${name}: add it to the DNS` : []))
+    .flatMap(name => (name ? `it cannot resolve ${name}: add a DNS record` : []))
   if (memoryBytes < memoryBytesMin)
-    problems.push(`it has ${mebibytes(memoryBytes)} of memory, and needs 1 GiB`)
+    problems.push(`it has ${mebibytes(memoryBytes)} of memory, but needs 1 GiB`)
   if (freeBytes < neededBytes) {
     problems.push(
-      `it has ${mebibytes(freeBytes)} free for ${installed.data}, and needs ${mebibytes(neededBytes)}`
+      `it has ${mebibytes(freeBytes)} free for ${installed.data}, but needs ${mebibytes(neededBytes)}`
     )
   }
   return problems

@@ -34,7 +34,7 @@ export async function planInstallation(
   // Containers and other tools use the folder without ssh.
   const first = await survey(site.shell, (hosts ?? hostsOf(config))[0]!).catch(error => {
     if (needsArchive) throw error
-    site.onWarning(`the machines keep their program: ${error.message}`)
+    site.onWarning(`the machines keep their installed version: ${error.message}`)
   })
   if (!first?.config) return undefined
   const without = hostsOf(config, setup).filter(host => hosts?.includes(host) === false)

@@ -30,7 +30,7 @@ export function divisionWaits(cluster: { table: RoutingTable; status: ClusterSta
 function silentSurvivor({ id, router }: SetView): string[] {
   const silent = router.replicas.filter(({ role }) => role === 'unreachable')
   return silent.map(({ id: replica, node }) => {
-    return `replica ${replica} of ${id} on ${node}does not respond, and the slots are read from it`
+    return `replica ${replica} of ${id} on ${node}is not responding, and the slots are read from it`
   })
 }
 

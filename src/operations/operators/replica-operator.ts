@@ -202,7 +202,7 @@ function see(sample: ClusterSample, set: string): Seen {
   const answered = sample.nodes.flatMap(({ status }) => status ?? [])
   if (answered.length === 0) {
     const code = sample.nodes[0]?.error ?? 'UNREACHABLE'
-    throw new RingsetError(code, 'no node of the cluster responds')
+    throw new RingsetError(code, 'no cluster node is responding')
   }
   const { arbiter, sets } = clusterStatus(sample)
   const zones = zonesOf(sample)
@@ -247,7 +247,7 @@ function newcomer(status: NodeStatus, set: string, { view, listed }: Seen): numb
   const node = status.nodeId
   const raft = replicaAt(status, set)
   if (raft === undefined) {
-    const role = set === arbiterGroup ? 'arbiter' : `router of set ${set}`
+    const role = set === arbiterGroup ? 'arbiter' : `router for set ${set}`
     throw new RingsetError('NOT_JOINING', `node ${node} runs no ${role}`)
   }
   const { replica } = raft

@@ -20,11 +20,11 @@ const newSet = {
   routers: [{ replica: 1, node: 'n', address: 'h:1' }]
 }
 
-/** A cluster that executes orders at the next read. */
+/** A cluster that executes commands at the next read. */
 class FakeCluster implements SetCluster {
   table: RoutingTable
   readonly commands: RequestOf<'changeSet'>[] = []
-  /** Errors of the next orders, one each. */
+  /** Errors of the next commands, one each. */
   readonly refusals: ('SET_NOT_EMPTY' | 'BAD_PACKET' | 'SET_USED')[] = []
   /** Slots whose moves are aborted, with the number of times. */
   readonly stuck = new Map<number, number>()

@@ -198,7 +198,7 @@ export class SetOperator {
       if (await this.#change(change).then(() => true, ignoring('SET_NOT_EMPTY'))) return true
       const { status } = await this.#arbiters.look()
       const view = status.sets.find(set => set.id === id)
-      onWait?.(view === undefined ? `${id} does not respond` : whatIsLeft(view))
+      onWait?.(view === undefined ? `${id} is not responding` : whatIsLeft(view))
       return false
     }
     return (await waitUntil(look, { intervalMs: pollMs, signal })) ?? false

@@ -151,7 +151,7 @@ export class SettingsOperator {
       })
     )
     const known = answers.filter(answer => answer !== undefined)
-    if (known[0] === undefined) return 'no set says how much that is'
+    if (known[0] === undefined) return 'no set reported how much would be deleted'
     const sum = (noun: 'message' | 'conversation' | 'event'): string =>
       counted(
         known.reduce((total, one) => total + one[`${noun}s`], 0),

@@ -13,12 +13,12 @@ export function readSlots(text: string): number[] {
     const from = Number(first)
     const to = Number(last)
     if (first === undefined || from > to || to > slotMax) {
-      throw new RingsetError('USAGE', 'It must be slots such as 17, 3..20 or 1,5,9..12.')
+      throw new RingsetError('USAGE', 'It must be a slot list such as 17, 3..20 or 1,5,9..12.')
     }
     for (let slot = from; slot <= to && slots.size <= slotsAtOnce; slot++) slots.add(slot)
   }
   if (slots.size <= slotsAtOnce) return [...slots].sort((a, b) => a - b)
-  throw new RingsetError('USAGE', `It must be at most ${slotsAtOnce} slots.`)
+  throw new RingsetError('USAGE', `It must list at most ${slotsAtOnce} slots.`)
 }
 
 /** The inverse of `readSlots`, for ascending slots. */

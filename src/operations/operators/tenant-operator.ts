@@ -374,12 +374,12 @@ function placementCommand(table: RoutingTable, tenant: string, place: TenantPlac
   const sets = place.sets ?? active.flatMap(({ id, zone }) => (zone === site ? id : []))
   if (site !== undefined && sets.length === 0) {
     const known = [...new Set(active.map(({ zone }) => zone))].join(', ')
-    throw new RingsetError('SET_UNKNOWN', `no set has its home in ${site}; the sites are ${known}`)
+    throw new RingsetError('SET_UNKNOWN', `no set is homed in ${site}; the sites are ${known}`)
   }
   return { type: 'placeTenant', tenant, sets, isExclusive }
 }
 
-/** The table that the arbiters would make of an order. Throws their refusal. */
+/** The table that the arbiters would make of a command. Throws their refusal. */
 function judged(table: RoutingTable, command: TenantCommand): RoutingTable {
   const next = withRoutingCommand(table, command, table.epoch + 1)
   if (typeof next !== 'string') return next
@@ -409,7 +409,7 @@ function overlapText({ tenants }: RoutingTable, added: { id: string; prefix: str
     one => one.id === id || one.prefix.startsWith(prefix) || prefix.startsWith(one.prefix)
   )
   return other === undefined
-    ? `a removed tenant has had a longer prefix that begins with "${prefix}"`
+    ? `a removed tenant used a longer prefix that begins with "${prefix}"`
     : `tenant ${other.id} has the prefix "${other.prefix}"`
 }
 

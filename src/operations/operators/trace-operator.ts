@@ -24,7 +24,7 @@ export class TraceOperator {
 
   /** @param forMs 0 ends the trace. Throws BAD_UID, OVERLOADED, NO_GATEWAY. */
   async set(uid: string, forMs: number): Promise<void> {
-    if (this.#nodes.length === 0) throw new RingsetError('NO_GATEWAY', 'no gateway responds')
+    if (this.#nodes.length === 0) throw new RingsetError('NO_GATEWAY', 'no gateway is responding')
     await Promise.all(this.#nodes.map(id => this.#control.node(id).calls.setTrace({ uid, forMs })))
   }
 

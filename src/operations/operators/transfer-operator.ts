@@ -97,7 +97,7 @@ export class TransferOperator {
         return { transfer: id, node: nodeId, ...now, seconds, changed }
       }
       if (waitedMs > bound) {
-        const why = held ? ': no other gateway of the set accepts clients' : ''
+        const why = held ? ': no other gateway in the set accepts clients' : ''
         throw new RingsetError(
           'TIMEOUT',
           `${id} is draining, but ${left} connections are left${why}`,
@@ -137,7 +137,7 @@ export class TransferOperator {
     const sample = await this.#cluster.sample()
     if (sample.nodes.every(({ status }) => status === undefined)) {
       const code = sample.nodes[0]?.error ?? 'UNREACHABLE'
-      throw new RingsetError(code, 'no node of the cluster responds')
+      throw new RingsetError(code, 'no cluster node is responding')
     }
     const known = clusterStatus(sample).sets.flatMap(({ transfers }) => transfers)
     const found = known.find(transfer => transfer.id === id)
@@ -147,7 +147,7 @@ export class TransferOperator {
       throw new RingsetError('TRANSFER_UNKNOWN', text, { id })
     }
     if (found.state === 'unreachable') {
-      const text = `node ${found.node} of gateway ${id} does not respond`
+      const text = `node ${found.node} of gateway ${id} is not responding`
       throw new RingsetError('UNREACHABLE', text, { peer: found.node })
     }
     return { node: this.#cluster.node(found.node), nodeId: found.node }

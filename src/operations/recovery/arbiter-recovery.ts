@@ -57,7 +57,8 @@ const pollMs = 200
  */
 export function planArbiterRecovery(sample: ClusterSample, nodeId?: string): ArbiterRecoveryPlan {
   const { table } = sample
-  if (table === undefined) throw new RingsetError('NO_TABLE', 'no node that responds has a table')
+  if (table === undefined)
+    throw new RingsetError('NO_TABLE', 'no reachable node has a routing table')
   const answered = sample.nodes.flatMap(({ status }) => status ?? [])
   mustBeOneCluster(answered, table)
   const responders = answered.flatMap(({ nodeId: node, arbiters }) =>
@@ -131,7 +132,7 @@ function mustHaveNewestTable(answered: readonly NodeStatus[], { epoch }: Routing
   const routers = answered.flatMap(({ routers }) => routers)
   const ahead = routers.find(({ routeEpoch }) => routeEpoch > epoch)
   if (ahead === undefined) return
-  const text = `set ${ahead.set} has acted on the table of epoch ${ahead.routeEpoch}, but the newest table of the nodes has epoch ${epoch}`
+  const text = `set ${ahead.set} has used the table of epoch ${ahead.routeEpoch}, but the newest table on any node has epoch ${epoch}`
   throw new RingsetError('TABLE_LOST', text, { set: ahead.set })
 }
 
@@ -143,12 +144,9 @@ function choose(candidates: readonly Responder[], nodeId: string | undefined): R
   const chosen = nodeId === undefined ? best : candidates.find(({ node }) => node === nodeId)
   if (chosen === undefined || best === undefined) {
     const where = nodeId === undefined ? '' : ` on node ${nodeId}`
-    throw new RingsetError(
-      'NO_ARBITER',
-      `no arbiter of the table, and no new one, responds${where}`
-    )
+    throw new RingsetError('NO_ARBITER', `no existing or new arbiter is responding${where}`)
   }
   if (chosen.raft.commit >= best.raft.commit) return chosen
-  const text = `the arbiter on node ${best.node} has more entries than that on node ${chosen.node}`
+  const text = `the arbiter on node ${best.node} has more entries than the one on node ${chosen.node}`
   throw new RingsetError('SURVIVOR_BEHIND', text, { node: best.node })
 }

@@ -70,7 +70,7 @@ it('reads a damaged or an empty replica if the operator names it', () => {
   const from = ['a1']
   expect(repairs({ a: [damaged(20), {}, null], b: healthy }, { from })).toBe('retire from a1')
   const empty = { a: [{ lastIndex: 0 }, null, null], b: healthy }
-  expect(() => repairs(empty)).toThrow('name it with --history-of')
+  expect(() => repairs(empty)).toThrow('select it with --history-of')
   expect(repairs(empty, { from })).toBe('retire from a1')
 })
 

@@ -80,7 +80,7 @@ export async function findDropped(
   const sources = inRepairOrder(table, id => survivors.has(id)).flatMap((set): Source[] => {
     const copies = copiesOf(reports, set).sort((a, b) => b.raft.applied - a.raft.applied)
     if (copies.length === 0) {
-      const text = `no replica of set ${set} responds, and the repair needs its copies of conversations`
+      const text = `no replica of set ${set} is responding, and the repair needs its copies of conversations`
       throw new RingsetError('REPLICA_DOWN', text, { set })
     }
     const chosen = copies.find(({ node }) => node.nodeId === survivors.get(set))
@@ -258,7 +258,7 @@ export function exportDropped(file: string, dropped: readonly DroppedMessage[]):
   try {
     writeFileSync(file, Buffer.concat(lines), { flag: 'wx', mode: 0o600, flush: true })
   } catch (error) {
-    const text = `no message was dropped, because the export failed (${(error as Error).message}): name another file with --export`
+    const text = `no message was dropped, because the export failed (${(error as Error).message}): specify another file with --export`
     throw new RingsetError('USAGE', text, {}, error)
   }
 }

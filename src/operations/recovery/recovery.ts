@@ -122,7 +122,7 @@ export class Recovery {
     for (const { id, router } of [{ id: '', router: status.arbiter }, ...listedSets(status)]) {
       if (router.leader !== null || this.#choices.only?.includes(id || 'arbiters') === false)
         continue
-      const text = `no leader of ${groupName(id)} responds, but its majority is not known to be lost: check the network with \`ringset doctor\``
+      const text = `no leader of ${groupName(id)} is responding, but its majority is not known to be lost: check the network with \`ringset doctor\``
       throw new RingsetError(id === '' ? 'ARBITERS_ALIVE' : 'SET_ALIVE', text)
     }
   }
@@ -208,7 +208,7 @@ export class Recovery {
       )
       if (open.length === 0) return stoppedPolls === 0 || undefined
       const down = status.nodes.flatMap(({ id, state }) => (state === 'running' ? [] : id))
-      const hint = down.length === 0 ? '' : `; these nodes do not respond: ${down.join(', ')}`
+      const hint = down.length === 0 ? '' : `; these nodes are not responding: ${down.join(', ')}`
       this.#work.onWait?.(`waiting for ${open.map(({ id }) => `set ${id}`).join(', ')}${hint}`)
       return undefined
     }

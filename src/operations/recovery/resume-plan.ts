@@ -42,7 +42,8 @@ export function namedNodes(nodes: readonly NodeHistories[], from: readonly strin
   const named = from.map(choice => {
     const [id, group] = choice.split('=').reverse()
     const node = nodes.find(({ nodeId }) => nodeId === id)
-    if (node === undefined) throw new RingsetError('NODE_UNKNOWN', `no node ${id} responds`)
+    if (node === undefined)
+      throw new RingsetError('NODE_UNKNOWN', `node ${id} is unknown or not responding`)
     return { node, group }
   })
   return [set || 'arbiters', undefined].map(group =>

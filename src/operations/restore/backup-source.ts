@@ -25,7 +25,7 @@ export const isBackupName = (text: string): boolean => /^(latest|[\dT.-]+Z-[0-9a
 /** The absolute path of a backup's folder. Throws USAGE if it is a repository. */
 export function backupFolder(path: string): string {
   if (!existsSync(join(path, 'backups'))) return resolve(path)
-  throw new RingsetError('USAGE', `${path} is a repository: write \`latest --repository ${path}\``)
+  throw new RingsetError('USAGE', `${path} is a repository: use \`latest --repository ${path}\``)
 }
 
 /** Returns the folder of a backup, which it fetches into `work` unless `wanted` is a folder. */
@@ -36,7 +36,8 @@ export async function obtainBackup(
 ): Promise<string> {
   if (!isBackupName(wanted)) return backupFolder(wanted)
   const opened = await source.open(work)
-  if (opened === undefined) throw new RingsetError('USAGE', 'name the repository with --repository')
+  if (opened === undefined)
+    throw new RingsetError('USAGE', 'specify the repository with --repository')
   const backup = await findBackup(opened.repository, wanted, source.untilMs)
   return await fetch(source, opened, backup, work, false)
 }

@@ -64,7 +64,7 @@ export function deployedTarget(site: Site, draft: string, request: RestoreReques
       const script = `{ cd ${installed.data}/${name} && ls -d nodes/*/db nodes/*/table.bin; } 2>/dev/null |
         { cd ${installed.data}/${name} 2>/dev/null || true; tar -c -T - || [ $? = 1 ]; }`
       for (const host of hosts) {
-        site.onProgress(`reading ${name || 'the present data'} on ${host}`)
+        site.onProgress(`reading ${name || 'the current data'} on ${host}`)
         await withTar(['-x', '-o', '-f', '-', '-C', copy], ({ stdin }) =>
           site.shell(host, script, '', stdin)
         )
@@ -111,7 +111,7 @@ export function deployedTarget(site: Site, draft: string, request: RestoreReques
 async function check(site: Site, draft: string, request: RestoreRequest): Promise<void> {
   const { change } = pathsOf(site.directory)
   if (existsSync(change)) {
-    const text = `a change of the machines is unfinished: complete it, or delete ${change}`
+    const text = `a machine change is unfinished: complete it, or delete ${change}`
     throw new RingsetError('USAGE', text)
   }
   await prepareInstall({ ...site, directory: draft }, []).catch((error: RingsetError) => {
@@ -134,6 +134,6 @@ async function check(site: Site, draft: string, request: RestoreRequest): Promis
     return Promise.any(asked).catch(() => undefined)
   })
   if (running === undefined) return
-  const text = `the former cluster still runs on ${running}: stop it, and name a copy of its ${installed.data} with --newer. To test the backup, add --trial`
+  const text = `the former cluster is still running on ${running}: stop it, and pass a copy of its ${installed.data} with --newer. To test the backup, add --trial`
   throw new RingsetError('USAGE', text)
 }

@@ -68,11 +68,11 @@ export async function writeDraft(
 ): Promise<PlanNotes> {
   const { sources, revisions } = chooseBundle(directory, request, stored)
   if (sources['cluster.yaml'] === undefined) {
-    const text = `neither ${directory} nor this backup has a configuration: name your copy of the cluster's folder with --secrets, or a file with --config`
+    const text = `neither ${directory} nor this backup has a configuration: specify your copy of the cluster's folder with --secrets, or a file with --config`
     throw new RingsetError('USAGE', text)
   }
   if (sources.secret === undefined && !request.isTrial && !request.isBreakIn) {
-    const text = `neither ${directory} nor this backup has the secrets: name their folder with --secrets. If they are lost, --break-in creates new ones`
+    const text = `neither ${directory} nor this backup has the secrets: specify their folder with --secrets. If they are lost, --break-in creates new ones`
     throw new RingsetError('USAGE', text)
   }
   for (const folder of [draft, originalOf(draft)]) {
@@ -105,7 +105,7 @@ function chooseBundle(
   const own = readBundle(directory)
   const isNew = (host: string) => !hostsOf(readDeployment(directory).config).includes(host)
   if (own.revisions !== '' && (configFile !== undefined || (isTrial && hosts?.some(isNew)))) {
-    const text = `${directory} has a deployment: name a new folder for the other cluster with --data`
+    const text = `${directory} already contains a deployment: specify a new folder for the other cluster with --data`
     throw new RingsetError('USAGE', text)
   }
   const base = own.sources.secret === undefined && kept ? kept : own
@@ -139,7 +139,7 @@ async function moveHosts(
   const publicHost = await publicHostOf({ hosts: wanted, publicUrl, acme: setup.acme })
   const after = wanted.map(host => (host === hostOfUrl(publicUrl) && publicHost) || host)
   if (new Set(after).size !== before.length) {
-    const text = `--hosts must name one machine for each of ${before.join(', ')}. For another layout, restore into a folder from \`ringset deploy init\``
+    const text = `--hosts must list one machine for each of ${before.join(', ')}. For another layout, restore into a folder from \`ringset deploy init\``
     throw new RingsetError('USAGE', text)
   }
   const added = after.filter(host => !before.includes(host))

@@ -29,7 +29,7 @@ export function localTarget({ directory, timeoutMs }: Site, draft: string): Rest
       const areHere = await Promise.all(hostsOf(config).map(isThisMachine))
       if (areHere.includes(false) || supervisedNodes(folder).length > 0) {
         const text =
-          'the nodes run under a supervisor or on other machines: restore each machine with --node and --label, or name another --config and --data'
+          'the nodes run under a supervisor or on other machines: restore each machine with --node and --label, or specify another --config and --data'
         throw new RingsetError('USAGE', text)
       }
       refuseOtherOwner(folder)
@@ -42,7 +42,8 @@ export function localTarget({ directory, timeoutMs }: Site, draft: string): Rest
       if (!isLaunched(root)) return
       const cluster = openCluster(root)
       await cluster.stopAll().finally(() => cluster.close())
-      if (isLaunched(root)) throw new RingsetError('ALREADY_RUNNING', 'a former node does not stop')
+      if (isLaunched(root))
+        throw new RingsetError('ALREADY_RUNNING', 'a node of the former cluster did not stop')
     },
     swap: async replacedName => swap(root, draft, replacedName),
     async start() {

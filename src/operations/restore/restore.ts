@@ -97,7 +97,7 @@ export async function planRestore(run: RestoreRun): Promise<Restore> {
   if (present !== undefined) journal.warnings.push(...judgeReplacement(run, restored, present))
   if ((await target.list()).includes('nodes')) {
     const kept = `${target.root}/${journal.replacedName}`
-    journal.steps.unshift(`stop the present cluster, and move its data to ${kept}`)
+    journal.steps.unshift(`stop the current cluster, and move its data to ${kept}`)
   }
   return { journal, target }
 }
@@ -140,7 +140,9 @@ export async function stage(
     mkdirSync(dataFolder(draft).filesFolder, { recursive: true, mode: 0o700 })
   warnings.push(...restored.warnings)
   if (restored.secrets === 'other' && !request.isBreakIn)
-    warnings.push('The backup was made with another cluster secret, so users must sign in again.')
+    warnings.push(
+      'The backup was made with a different cluster secret, so users must sign in again.'
+    )
   const origin = { clusterId: manifest.clusterId, backupAtMs: manifest.atMs }
   const replacedName = `replaced-${new Date().toISOString().replaceAll(':', '-')}`
   return {
@@ -171,7 +173,7 @@ function judgeReplacement(
   if (modeOf(present) === 'trial') return []
   const isRelated = familyOf(present).some(id => ancestors.includes(id))
   if (request.isTrial && (isRelated || !startsOver)) {
-    const text = `the trial would replace cluster ${clusterId}, which is not a trial: use a new --data folder, with other --hosts or another --config${isRelated ? '' : ', or add --again'}`
+    const text = `the trial would replace cluster ${clusterId}, which is not a trial: use a new --data directory, with other --hosts or another --config${isRelated ? '' : ', or add --again'}`
     throw new RingsetError('USAGE', text)
   }
   // Once the restored cluster has made a backup, a repeated `latest` means that one.
@@ -181,7 +183,7 @@ function judgeReplacement(
     const text = `cluster ${clusterId} was already restored from the backup of ${new Date(origin.backupAtMs).toISOString()}. To restore again and discard its changes since ${new Date(manifest.atMs).toISOString()}, add --again`
     throw new RingsetError('USAGE', text)
   }
-  return isRelated ? [] : [`The present cluster ${clusterId} is not related to this backup.`]
+  return isRelated ? [] : [`The current cluster ${clusterId} is not related to this backup.`]
 }
 
 /** Runs `work` with everything that may have recorded revocations since the backup. */
@@ -262,7 +264,8 @@ export async function finishRestore(
   try {
     const table = await persist(site, async () => {
       const serving = await servingTable(control)
-      if (serving === undefined) throw new RingsetError('NO_LEADER', 'a group has no leader yet')
+      if (serving === undefined)
+        throw new RingsetError('NO_LEADER', 'a Raft group has no leader yet')
       return serving
     })
     if (table.clusterId !== journal.clusterId || modeOf(table) === 'replaced') {

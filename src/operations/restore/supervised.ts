@@ -32,7 +32,7 @@ export interface SupervisedMachine {
 /** Machines that were given different backups get different ids, and refuse each other. */
 function clusterIdOf(backup: string, label: string): string {
   if (backup === 'latest') {
-    const text = 'all machines need the same backup: name one of `ringset backup list`'
+    const text = 'all machines need the same backup: choose one from `ringset backup list`'
     throw new RingsetError('USAGE', text)
   }
   const manifest = isBackupName(backup) ? undefined : new BackupReader(backup).manifest
@@ -89,7 +89,7 @@ export function installedRestore(run: RestoreRun, machine: SupervisedMachine): R
   }
   if (journal.step === 'done') {
     if (journal.choices === choices) return { journal }
-    const text = 'this restore was completed with other options: restore again with a new label'
+    const text = 'this restore was completed with different options: restore again with a new label'
     throw new RingsetError('USAGE', text)
   }
   const connect = () => controlFor(loadConfig(machine.configFile), machine.credentialFile)

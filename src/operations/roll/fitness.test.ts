@@ -117,7 +117,7 @@ describe('a rolling restart', () => {
     [{ quarantined: 'a2' }, 'REPLICA_QUARANTINED', /^the arbiters: replica 2/],
     [{ behind: ['n2', 201] }, 'REPLICA_BEHIND', /^set s1: replica 2 \(n2\) is 201 entries behind/],
     [{ leader: 'nobody' }, 'NO_LEADER', /^set s1/],
-    [{ outgoing: [1, 2] }, 'CHANGE_PENDING', /^the arbiters: a change of its members/],
+    [{ outgoing: [1, 2] }, 'CHANGE_PENDING', /^the arbiters: a membership change/],
     [{ silent: ['g'] }, 'NODE_FAILED', /^node g: does not respond/],
     [{ state: ['g', 'stopping'] }, 'NODE_FAILED', /^node g: stopping/],
     [{ transfers: ['up', 'up', 'down'] }, 'CHANGE_PENDING', /transfer t3 is in the table/],

@@ -105,7 +105,7 @@ export function stopFault(
     const list = role.role === 'transfer' ? set?.transfers : set?.logics
     if (list?.some(other => other.nodeId !== nodeId && other.state === 'up')) continue
     const what = role.role === 'transfer' ? 'gateway' : 'logic'
-    const text = `every ${what} of set ${role.set} that is up runs on node ${nodeId}`
+    const text = `every running ${what} of set ${role.set} is on node ${nodeId}`
     return new RingsetError('LAST_TRANSFER', text, { group: role.set, node: nodeId })
   }
   return detourFault(sample, nodeId)
@@ -192,7 +192,7 @@ function faultOf({ id, name, view }: NamedGroup): RingsetError | undefined {
     return new RingsetError('NO_LEADER', `${name}: no leader`, { group: id })
   }
   if (view.joint) {
-    const text = `${name}: a change of its members is in progress`
+    const text = `${name}: a membership change is in progress`
     return new RingsetError('CHANGE_PENDING', text, { group: id })
   }
   for (const member of members) {

@@ -105,7 +105,7 @@ class MaintenanceLease {
       if (!isOutage(error)) throw error
       // The renewals take the lease as soon as the arbiters are back.
       if (withoutArbiters) return true
-      const text = `cannot take the maintenance lease: ${error.message}. Restarts, upgrades and machine changes accept --without-arbiters if nobody else works on the cluster`
+      const text = `cannot take the maintenance lease: ${error.message}. Restarts, upgrades and machine changes accept --without-arbiters if nobody else is working on the cluster`
       throw new RingsetError(error.code, text, {}, error)
     }
     return true

@@ -29,8 +29,8 @@ describe('the restart of a node', () => {
   })
 
   it.each([
-    ['exit 3', 2, 10_000, /ended with exit code 3/],
-    ['sleep 60', 2, 50, /ended with SIGKILL/],
+    ['exit 3', 2, 10_000, /exited with exit code 3/],
+    ['sleep 60', 2, 50, /exited with SIGKILL/],
     ['true', 1, 1_000, /has not stopped after 1 s/]
   ])('fails with the command %s', async (command, bootId, timeoutMs, message) => {
     const restarted = restartsWith(command, bootId, timeoutMs).restart(before, () => {})

@@ -34,14 +34,14 @@ export class Restarts {
   fault({ nodeId, supervised }: NodeStatus): RingsetError | undefined {
     const { local, command } = this.#options
     if (command !== undefined || supervised || local?.isRunning(nodeId)) return undefined
-    const text = `node ${nodeId} runs from another data folder, and has no supervisor`
+    const text = `node ${nodeId} runs from another data directory, and has no supervisor`
     return new RingsetError('NOT_SUPERVISED', text, { node: nodeId })
   }
 
   /**
    * Resolves with the status of the new process. Throws RESTART_FAILED, NODE_FAILED, TIMEOUT.
    * @param before the status of the running process.
-   * @param onStopped called when that process has ended or was told to end.
+   * @param onStopped called when that process has exited or was asked to stop.
    * @param graceful false: a supervised node does not wait for others to take over its work.
    */
   async restart(before: NodeStatus, onStopped: () => void, graceful = true): Promise<NodeStatus> {
@@ -80,7 +80,7 @@ export class Restarts {
     })
     const [code, signal] = await superviseProcessGroup(child, this.#options.timeoutMs)
     if (code === 0) return
-    const text = `the command for node ${nodeId} ended with ${signal ?? `exit code ${code}`}`
+    const text = `the command for node ${nodeId} exited with ${signal ?? `exit code ${code}`}`
     throw new RingsetError('RESTART_FAILED', text, { node: nodeId })
   }
 
@@ -92,7 +92,7 @@ export class Restarts {
       const status = nodes.find(({ id }) => id === nodeId)?.status
       if (status?.state === 'running' && status.bootId !== bootId) return status
       if (isLast) {
-        const state = status?.bootId === bootId ? 'has not stopped' : 'is not running again'
+        const state = status?.bootId === bootId ? 'has not stopped' : 'has not restarted'
         const text = `node ${nodeId} ${state} after ${timeoutMs / 1_000} s`
         throw new RingsetError('RESTART_FAILED', text, { node: nodeId })
       }

@@ -265,7 +265,10 @@ export class Roll {
 
 function fileFault({ nodeId, restartFault }: NodeStatus): RingsetError | undefined {
   if (!restartFault) return undefined
-  return new RingsetError('CHANGE_WITHOUT_EFFECT', `the file of node ${nodeId}: ${restartFault}`)
+  return new RingsetError(
+    'CHANGE_WITHOUT_EFFECT',
+    `the configuration file of node ${nodeId}: ${restartFault}`
+  )
 }
 
 /** @param sample of a healthy cluster, in which every node responds. */

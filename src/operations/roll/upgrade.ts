@@ -47,7 +47,7 @@ export function mustAllowUpgrade({ level, nodes }: Versions): void {
   if (fault !== undefined) throw fault
   const newer = nodes.find(node => compareVersions(node.version, version) > 0)
   if (newer === undefined) return
-  const text = `node ${newer.id} has the newer version ${newer.version}: to roll back, run \`upgrade --rollback\` of that version`
+  const text = `node ${newer.id} has the newer version ${newer.version}: to roll back, run \`upgrade --rollback\` with that version`
   throw new RingsetError('USAGE', text)
 }
 
@@ -74,7 +74,7 @@ export function mustHaveUpgraded({ nodes }: Versions): void {
   const isUpgraded = (node: Program) =>
     runsThisProgram(node) || compareVersions(node.version, version) > 0
   if (running.length === 0 || running.some(isUpgraded)) return
-  const text = `the nodes still run ${running[0]!.version}: first run \`upgrade\` of this program, without --finalize`
+  const text = `the nodes still run ${running[0]!.version}: first run \`upgrade\` with this version, without --finalize`
   throw new RingsetError('USAGE', text)
 }
 
@@ -91,7 +91,7 @@ const pollMs = 200
 
 /**
  * Raises the feature level to the one that all nodes know. Older versions no longer start
- * afterwards. Resolves with the level of the cluster, also if it was the highest already. Throws
+ * afterwards. Resolves with the level of the cluster, even if it was the highest already. Throws
  * TIMEOUT, and the errors of `finalLevel` and `backUp`.
  * @param backUp runs before the level rises.
  */
@@ -107,7 +107,7 @@ export async function finalizeUpgrade(
   const raise = async (isLast: boolean) => {
     if (clusterStatus(await control.sample()).level >= level) return level
     if (isLast) {
-      const text = `the cluster version is not ${clusterVersionOf(level)} yet: \`arbiter.finalization_waits\` in the log of the leading arbiter names the nodes that it cannot reach`
+      const text = `the cluster version is not ${clusterVersionOf(level)} yet: \`arbiter.finalization_waits\` in the arbiter leader's log lists the nodes that it cannot reach`
       throw new RingsetError('TIMEOUT', text)
     }
     // The permission expires, and a new leader does not have it.

@@ -82,7 +82,9 @@ function majorityBlocker(
   )
   const needed = (voters.length >> 1) + 1
   if (fit.length >= needed) return []
-  return [`${name}: ${fit.length} of ${voters.length} voters would work, but ${needed} are needed`]
+  return [
+    `${name}: ${fit.length} of ${voters.length} voters would remain, but ${needed} are needed`
+  ]
 }
 
 function setBlockers(sample: ClusterSample, set: SetView, remains: Remains): string[] {

@@ -112,7 +112,7 @@ export class ZoneOperator {
     const sample = await this.#control.sample({ isFresh: true })
     if (sample.nodes.some(({ status }) => status !== undefined)) return sample
     const code = sample.nodes[0]?.error ?? 'UNREACHABLE'
-    throw new RingsetError(code, 'no node of the cluster responds')
+    throw new RingsetError(code, 'no cluster node is responding')
   }
 
   async #planOf(sample: ClusterSample, zone: string): Promise<DrainPlan> {
@@ -208,7 +208,7 @@ function leftIn(sample: ClusterSample, zone: string, epoch: number): string[] {
   if ((sample.table?.epoch ?? 0) < epoch) return ['the nodes do not have the new table yet']
   const drained = drainOf(sample.table, zone)
   if (drained === undefined) {
-    throw new RingsetError('CANCELLED', `the drain of zone ${zone} was ended`, { zone })
+    throw new RingsetError('CANCELLED', `the drain of zone ${zone} was cancelled`, { zone })
   }
   const behind = sample.nodes.flatMap(({ id, status }) =>
     status !== undefined && status.epoch < epoch && !drained.nodes.includes(id)

@@ -26,7 +26,7 @@ export interface MemberPlace {
   readonly session?: string
 }
 
-/** `uid` must be the sender of the message. There is no time limit. */
+/** `uid` must be the sender of the message. There is no edit window. */
 export interface EditOptions extends RecallOptions {
   readonly body: Body
 }
@@ -182,7 +182,7 @@ export class AppendIdentity {
     const missing = deviceId === undefined ? 'deviceId' : 'clientMsgId'
     throw rules.invalid(
       `append.${missing}`,
-      'given together with the other part of the pair',
+      'given as a pair (`deviceId` and `clientMsgId`)',
       undefined
     )
   }

@@ -59,7 +59,7 @@ describe('a logic client that is closed before its first table', () => {
     await expect(client.ready()).rejects.toMatchObject({ code: 'CLIENT_CLOSED' })
   })
 
-  it('ends them also when the table arrives at the same time', async () => {
+  it('ends them even when the table arrives at the same time', async () => {
     const closed = client.ready().then(() => client.close())
     const call = expect(client.sequence('orders')).rejects.toMatchObject({ code: 'CANCELLED' })
     keeper.adopt(oneSetTable(3).encoded)

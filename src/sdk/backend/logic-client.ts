@@ -128,7 +128,7 @@ export class BackendCalls {
   /**
    * Adds a message to a session on behalf of a user. Each call sends a new message, unless it has
    * an identity (`AppendOptions.key` or `clientMsgId`). The messages to one session are stored in
-   * the order of the calls, also if the calls are not awaited.
+   * the order of the calls, even if the calls are not awaited.
    * @throws BAD_UID, BODY_TOO_LARGE, GROUP_NOT_FOUND, NOT_MEMBER, MESSAGE_ID_REUSED,
    * DUPLICATE_EXPIRED, TOO_MANY_KEYS
    * @example
@@ -328,7 +328,11 @@ export class BackendCalls {
   signOut(uid: string, options?: CallOptions): Promise<number> {
     return this.path.run('signOut', options, async call => {
       if (isBotUid(rules.uid(uid, 'signOut.uid'))) {
-        throw rules.invalid('signOut.uid', 'no bot, whose key only the server API can revoke', uid)
+        throw rules.invalid(
+          'signOut.uid',
+          "a user, not a bot (only the server API can revoke a bot's key)",
+          uid
+        )
       }
       return (await this.#changeUser(call, uid, 'sign-out')).connections
     })

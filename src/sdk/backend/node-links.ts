@@ -183,7 +183,10 @@ export class NodeLinks implements BackendLink {
 
   async ready(timeoutMs = this.deadlineMs): Promise<void> {
     if (this.#hostPorts.key === undefined) return await this.connected(timeoutMs)
-    throw new RingsetError('FORBIDDEN', 'a client with only an API key can only serve handlers')
+    throw new RingsetError(
+      'FORBIDDEN',
+      'a client that authenticates with an API key can only serve handlers'
+    )
   }
 
   /** See `LogicClient.ready`. */

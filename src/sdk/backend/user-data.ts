@@ -91,7 +91,8 @@ export async function exportPage(
   roomSlots?: RoomSlots
 ): Promise<ExportPage> {
   const found = /^([0-4])\/(\d{1,9})\/(.{0,64})$/s.exec(after || '0/0/')
-  if (found === null) throw rules.invalid('exportUser.after', '`next` of an earlier page', after)
+  if (found === null)
+    throw rules.invalid('exportUser.after', 'the `next` value from a previous page', after)
   const part = Number(found[1])
   const index = Number(found[2])
   const position = found[3]!

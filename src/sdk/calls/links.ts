@@ -15,7 +15,7 @@ interface Peer {
 /** The minimum lifetime of a link that has failed. */
 const retryMs = 2_000
 
-/** Keeps the connections that the members of a call need. The own leg names the sending one. */
+/** Keeps the connections that the members of a call need. The local leg names the sending one. */
 export class Links {
   readonly #host: LinkHost
   readonly #leg: string

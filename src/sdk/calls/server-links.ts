@@ -10,7 +10,7 @@ export class ServerLink extends Link {
   readonly #source: string | undefined
   #keepAtMs = performance.now() + keepMs
 
-  /** @param what the number of the own feed, or the leg to receive. */
+  /** @param what the number of the local feed, or the leg to receive. */
   constructor(host: LinkHost, what: { feed: number } | { source: string }) {
     super(host)
     this.#source = 'source' in what ? what.source : undefined

@@ -321,8 +321,8 @@ export interface ClientSettings {
   readonly deviceId?: string | undefined
   /**
    * Keeps cursors and unsent messages across restarts: the name of an IndexedDB database in
-   * browsers (default: one per user), the path of a file in Node (default: none), an own store, or
-   * `false`.
+   * browsers (default: one per user), the path of a file in Node (default: none), a custom store,
+   * or `false`.
    */
   readonly store?: string | false | ClientStore | undefined
   /**
@@ -461,7 +461,7 @@ export interface BasicClient extends ConversationCalls, EntryClient, AsyncDispos
   readonly bodyLimitBytes: number
   /** For how long a user may edit and recall a message. Undefined if unlimited or not known yet. */
   readonly editWindowMs: number | undefined
-  /** Numbers of the own messages that conversations show as `waiting` and `failed`. */
+  /** Numbers of the user's own messages that conversations show as `waiting` and `failed`. */
   readonly unsentCounts: { readonly waiting: number; readonly failed: number }
   /**
    * The messages that conversations show as `failed`. With `keepUnsent`, those that were sent by a
@@ -588,7 +588,7 @@ export interface BasicClient extends ConversationCalls, EntryClient, AsyncDispos
 
   /**
    * The user has read the session up to this message. Lower values than before have no effect. The
-   * client retries it until the cluster has stored it, also after a restart. A msgid that does not
+   * client retries it until the cluster has stored it, even after a restart. A msgid that does not
    * exist stands for the newest message that this device knows, and never marks later ones.
    */
   markRead(to: ConversationId, msgid: number): void
@@ -639,7 +639,7 @@ export interface BasicClient extends ConversationCalls, EntryClient, AsyncDispos
   close(): Promise<void>
 
   /**
-   * Signs the user out, also without a connection: closes the client, and those of other tabs with
+   * Signs the user out, even without a connection: closes the client, and those of other tabs with
    * SIGNED_OUT, and deletes the store with the session and unsent messages. Waits up to 2 s for the
    * entry point to end the sign-in; without its answer, the sign-in stays in the list of devices.
    * @throws STORE_OF_OTHER_SERVER, and then deletes nothing

@@ -264,7 +264,7 @@ describe('staying connected', () => {
     expect(harness.dialed.length).toBeGreaterThan(1)
   })
 
-  it('replaces a connection of an earlier run, also if the clock was set back', () => {
+  it('replaces a connection of an earlier run, even if the clock was set back', () => {
     const harness = new ClientHarness()
     const refusal = packet('KICK', { reason: 'same-device', by: undefined, connSeq: 70_000 })
     harness.open().events.onPacket(refusal)

@@ -415,7 +415,7 @@ export class ClientCore {
     this.#dropConnection()
     if (addresses.length === 0) {
       this.#scheduleAttempt(
-        new RingsetError('SET_UNAVAILABLE', "no gateway of the user's set is running")
+        new RingsetError('SET_UNAVAILABLE', "no gateway in the user's set is running")
       )
     } else if (++this.#redirects <= redirectsAtOnce) this.#connect()
     else this.#scheduleAttempt(new RingsetError('MOVED', 'too many redirects'))

@@ -88,7 +88,7 @@ describe('heartbeats', () => {
     expect(harness.take(harness.online(), 'PING')[0]!.payload.intervalMs).toBe(30_000)
   })
 
-  it('check a connection at once after a pause, also while an earlier one has no response', () => {
+  it('check a connection at once after a pause, even while an earlier one has no response', () => {
     const harness = new ClientHarness(false, 0)
     const link = harness.online()
     harness.pong(link, harness.take(link, 'PING')[0]!)

@@ -20,7 +20,7 @@ describe.each(platforms)('a client with a store in %s', platform => {
   const harness = new GatewayHarness(platform)
   const make = (options?: GatewayClientOptions): BasicClient => harness.make(options)
 
-  it('starts at the newest messages once, also after interrupted starts', async () => {
+  it('starts at the newest messages once, even after interrupted starts', async () => {
     const got: string[] = []
     const run = (store: ClientStore): BasicClient => {
       const client = make({ store, startAt: 'newest' })

@@ -62,7 +62,7 @@ describe.each(platforms)('a client in %s', platform => {
     expect(() => client.sendSignal('bob', 'typing')).toThrow(badSession)
   })
 
-  it('reports the presence of contacts, also after a new connection', async () => {
+  it('reports the presence of contacts, even after a new connection', async () => {
     const client = make()
     const got: string[] = []
     client.on('presence', ({ uid, online }) => got.push(`${uid} ${online}`))

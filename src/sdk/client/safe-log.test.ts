@@ -28,7 +28,7 @@ it('survives methods of an application that throw or reject', async () => {
   log.error('rejected')
   await expect.poll(() => reported).toHaveBeenCalledTimes(2)
   expect(reported.mock.calls.map(([text, error]) => [text, error])).toEqual([
-    ['the log of a ringset client failed at thrown:', no],
-    ['the log of a ringset client failed at rejected:', no]
+    ["the ringset client's logger failed at thrown:", no],
+    ["the ringset client's logger failed at rejected:", no]
   ])
 })

@@ -42,7 +42,7 @@ export function safeLog(log: Log): Log {
     (write: (event: string, facts?: LogFacts) => unknown) =>
     (event: string, facts?: LogFacts): void => {
       const failed = (error: unknown): void => {
-        console.error(`the log of a ringset client failed at ${event}:`, error)
+        console.error(`the ringset client's logger failed at ${event}:`, error)
       }
       try {
         const result = write.call(log, event, facts)

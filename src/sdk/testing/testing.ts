@@ -56,7 +56,7 @@ const optionFields = rules.fields({ program: path, config: path })
 const leaderTimeoutMs = 30_000
 
 /**
- * Starts a cluster, and resolves when it is ready. It also stops if the calling process dies.
+ * Starts a cluster, and resolves when it is ready. It also stops if the calling process crashes.
  * @throws INVALID_ARGUMENT if the program cannot be run, NODE_FAILED if the start fails.
  */
 export async function startTestCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
@@ -124,7 +124,7 @@ function reportOf(launcher: ChildProcess): Promise<Report> {
       }
     })
     launcher.on('error', cause => {
-      const text = `cannot run ${launcher.spawnfile}: set \`program\` or RINGSET_PROGRAM to the ringset program, or to the folder of a built copy`
+      const text = `cannot run ${launcher.spawnfile}: set \`program\` or RINGSET_PROGRAM to the ringset executable, or to a built checkout`
       reject(new RingsetError('INVALID_ARGUMENT', text, { argument: 'program' }, cause))
     })
     launcher.once('close', () => {
@@ -137,7 +137,7 @@ async function killLeader(run: TestCluster['run'], setId: string): Promise<strin
   let leader = null as string | null
   const hasLeader = async (): Promise<boolean> => {
     const set = (await run<Status>('status')).sets.find(({ id }) => id === setId)
-    if (set === undefined) throw rules.invalid('killLeader.set', 'the id of a set', setId)
+    if (set === undefined) throw rules.invalid('killLeader.set', 'a set id', setId)
     leader = set.router.leader
     return leader !== null
   }

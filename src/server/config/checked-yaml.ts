@@ -66,7 +66,7 @@ export function readYaml(path: string): string {
   } catch (error) {
     return fail(`cannot be read (${(error as NodeJS.ErrnoException).code ?? String(error)})`, error)
   }
-  return fail(`is over ${maxFileBytes} bytes`)
+  return fail(`exceeds ${maxFileBytes} bytes`)
 }
 
 /** The content of a file as it is written, without defaults. The file must be valid YAML. */

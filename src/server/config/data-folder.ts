@@ -1,7 +1,7 @@
 import { existsSync, realpathSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
 
-/** The data folder of commands without `--data`. */
+/** The data directory of commands without `--data`. */
 export const defaultDataDirectory = '.ringset'
 
 /** The folder of `deploy init` without an argument. */
@@ -38,7 +38,9 @@ export function foundDataDirectory(): string {
   return existsSync(installed.config) ? installed.data : defaultDataDirectory
 }
 
-/** Paths in a data folder. All processes of `up` share one; a node that runs alone has its own. */
+/**
+ * Paths in a data directory. All processes of `up` share one; a node that runs alone has its own.
+ */
 export interface DataFolder {
   readonly root: string
   /** Shared secret of the cluster, which signs connect tokens. */
@@ -66,9 +68,11 @@ export interface DataFolder {
   readonly setAddFile: string
   /** Cursor files and device names of command line clients. */
   readonly clientsFolder: string
-  /** The files of messages, unless the configuration names another store. */
+  /** The attachments, unless the configuration names another store. */
   readonly filesFolder: string
-  /** The state and the orders of the process that generates traffic and faults for the console. */
+  /**
+   * The state and the commands of the process that generates traffic and faults for the console.
+   */
   readonly labFolder: string
   /** The reports of drills that the console shows. */
   readonly reportsFolder: string

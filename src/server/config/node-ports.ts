@@ -40,7 +40,7 @@ export function portsOf(node: NodeInput): NodePort[] {
   ]
 }
 
-/** Whether the ports for clients use TLS. */
+/** Whether the client ports use TLS. */
 export function isEncrypted({ tls }: Pick<ClusterConfigInput, 'tls'>): boolean {
   return tls?.certificate !== undefined || tls?.useNodeCertificate === true
 }

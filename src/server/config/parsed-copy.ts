@@ -1,5 +1,5 @@
 /*
- * The configuration in a data folder has a copy in JSON. Parsing the YAML costs a process about
+ * The configuration in a data directory has a copy in JSON. Parsing the YAML costs a process about
  * 150 ms of CPU time, most of it for compiling the parser, and each node reads each change.
  */
 import { readFileSync, statSync } from 'node:fs'

@@ -19,7 +19,8 @@ const schema = z.object({
 })
 
 /**
- * Where the data of a node was last used. See "Copies of data folders" in docs/operate/backup.md.
+ * Where the data of a node was last used. See "Copies of data directories" in
+ * docs/operate/backup.md.
  */
 export type PlacementRecord = z.infer<typeof schema>
 

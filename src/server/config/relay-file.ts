@@ -61,5 +61,5 @@ export function relayFileText({ cluster, nodes, limits }: ClusterConfig, own: Re
       handshakeMs
     }
   }
-  return `# Written by \`ringset deploy relay init\` from the configuration of the cluster.\n${stringify(file)}`
+  return `# Written by \`ringset deploy relay init\` from the cluster configuration.\n${stringify(file)}`
 }

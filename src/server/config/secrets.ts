@@ -32,7 +32,7 @@ export function acceptedKeys<T>({ current, next, previous }: Rotating<T>): T[] {
   return [current, next, previous].filter(key => key !== undefined)
 }
 
-/** Reads the secrets of a data folder. Throws SECRET_MISSING and CONFIG_INVALID. */
+/** Reads the secrets of a data directory. Throws SECRET_MISSING and CONFIG_INVALID. */
 export function readSecrets(directory: string): Secrets {
   const { secretFile, credentialFile } = dataFolder(directory)
   return { secret: readSecret(secretFile).current, credential: readCredential(credentialFile) }
@@ -48,7 +48,7 @@ export function readCredential(path: string): string {
     throw new RingsetError('SECRET_MISSING', `${path} cannot be read (${code})`, { path }, error)
   }
   if (text !== undefined) return text
-  throw new RingsetError('CONFIG_INVALID', `${path} has more than ${fileBytesMax} bytes`, { path })
+  throw new RingsetError('CONFIG_INVALID', `${path} exceeds ${fileBytesMax} bytes`, { path })
 }
 
 /** Throws SECRET_MISSING and CONFIG_INVALID. */
@@ -111,7 +111,7 @@ export function parseWebhookSecrets(text: string, path: string): Buffer[] {
     .map(line => {
       const secret = Buffer.from(/^whsec_([A-Za-z0-9+/]+=*)$/.exec(line)?.[1] ?? '', 'base64')
       if (secret.length >= 24 && secret.length <= 64) return secret
-      const problem = `each line of ${path} must be whsec_ and 24 to 64 bytes in Base64`
+      const problem = `each line of ${path} must be whsec_ followed by 24 to 64 bytes in Base64`
       throw new RingsetError('CONFIG_INVALID', problem, { file: path })
     })
 }

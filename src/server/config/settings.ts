@@ -109,7 +109,7 @@ export function settingOf(name: string, json: string): Setting {
 }
 
 /**
- * A copy of the configuration with these settings. Throws SETTING_INVALID, also if they break a
+ * A copy of the configuration with these settings. Throws SETTING_INVALID, even if they break a
  * rule that involves several fields.
  */
 export function withOverrides(file: ClusterConfig, settings: readonly Setting[]): ClusterConfig {

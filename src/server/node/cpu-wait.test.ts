@@ -24,7 +24,7 @@ function thread() {
   }
 }
 
-it('is 0 for a busy process that never waits for a processor', () => {
+it('is 0 for a busy process that never waits for a CPU', () => {
   expect(thread().pass(5_000, 1, 0)).toBe(0)
 })
 

@@ -13,6 +13,6 @@ export async function refuseHiddenLoopback({ id, host, listenHost }: NodeConfig)
   // Opening the port reports an unknown name.
   const found = await lookup(host).catch(() => undefined)
   if (found === undefined || !isLoopback(found.address)) return
-  const text = `on this machine, ${host} means ${found.address}, where other machines cannot reach node ${id}: set its \`listenHost\` to an address of the machine or to 0.0.0.0, or correct /etc/hosts`
+  const text = `on this machine, ${host} resolves to ${found.address}, where other machines cannot reach node ${id}: set its \`listenHost\` to an address of the machine or to 0.0.0.0, or correct /etc/hosts`
   throw new RingsetError('CONFIG_INVALID', text, { host, address: found.address })
 }

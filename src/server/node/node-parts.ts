@@ -43,9 +43,9 @@ export interface NodeParts {
   readonly requestLog: RequestLog
   /** The limit that all ports of the node apply to tenants and API keys. */
   readonly tenantWork: TenantWork
-  /** The files of messages, unless the cluster keeps them in an S3 store. */
+  /** The attachments, unless the cluster keeps them in an S3 store. */
   readonly filesFolder: string
-  /** Defined if the ports for clients are encrypted. */
+  /** Defined if the client ports are encrypted. */
   readonly certificate: Certificate | undefined
   /** Defined only if `cluster.faultControl` is on. */
   readonly faults: NodeFaults | undefined

@@ -49,7 +49,7 @@ export class NodeSecrets {
     return this.tokenKeys.value.map(secretFingerprint)
   }
 
-  /** Fingerprints of the trusted authorities, the issuer of the own certificate first. */
+  /** Fingerprints of the trusted authorities, the issuer of its own certificate first. */
   authorityIds(): string[] {
     const { issuer, authorities } = this.credential.value
     return [...new Set([issuer, ...authorities])].map(authorityId)

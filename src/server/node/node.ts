@@ -88,7 +88,7 @@ export interface NodeOptions {
   /** The optional features of the program. `registerSettings` must have got the same list. */
   readonly features: readonly NodeFeature[]
   readonly dataDirectory: string
-  /** The folder with `secret` and `pki/`. Default: the data folder. */
+  /** The folder with `secret` and `pki/`. Default: the data directory. */
   readonly secretsDirectory?: string | undefined
   /** The highest feature level that the node knows. Default: that of this program. */
   readonly knownLevel?: number
@@ -620,7 +620,7 @@ export class Node implements RunningNode {
     this.#settle.resolve()
   }
 
-  /** Releases all resources, also after a failure. Idempotent. */
+  /** Releases all resources, even after a failure. Idempotent. */
   close(): Promise<void> {
     this.#closing ??= this.#close()
     return this.#closing

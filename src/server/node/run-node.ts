@@ -6,11 +6,11 @@ import { Node, type NodeOptions, type RunningNode } from './node.ts'
 import { createLog } from './observe/log.ts'
 
 /**
- * Limit of automatic restarts within an hour. Then the process ends, and its supervisor decides.
+ * Limit of automatic restarts within an hour. Then the process exits, and its supervisor decides.
  */
 const restartsMax = 5
 const hourMs = 3_600_000
-/** Timeout for closing the node. Then the process ends. */
+/** Timeout for closing the node. Then the process exits. */
 const closeMs = 10_000
 
 /**

@@ -20,7 +20,7 @@ const formatOf = (directory: string): string => readFileSync(join(directory, 'fo
 const open = (directory: string) =>
   openDatabase({ directory, log, metrics, clusterNodeIdentity: 'c/n', onFatal: ignore })
 
-describe('the format of a data folder', () => {
+describe('the format of a data directory', () => {
   it('is stated in a new folder', async () => {
     const directory = folderWith({})
     await (await open(directory)).close()

@@ -38,7 +38,7 @@ export async function prepareFormat(
   if (found > current) throw new RingsetError('FORMAT_TOO_NEW', text, facts)
   const steps = Array.from({ length: current - found }, (_, i) => found + i)
   if (!steps.every(from => migrations.has(from))) {
-    throw new RingsetError('FORMAT_TOO_OLD', `${text} and has no migration to it`, facts)
+    throw new RingsetError('FORMAT_TOO_OLD', `${text} and cannot migrate the data`, facts)
   }
   for (const from of steps) {
     log.info('storage_migrating', { from, to: from + 1 })

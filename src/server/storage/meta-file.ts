@@ -221,7 +221,7 @@ function decodeBlock(
     return { state: { ...state, groups: new Map(state.groups) }, version }
   } catch (error) {
     // The checksum is right, so this is not damage: nothing may be repaired or replaced.
-    const text = 'the meta file does not have the format that the file `format` states'
+    const text = 'the meta file does not match the version in the `format` file'
     throw new RingsetError('FORMAT_TOO_OLD', text, {}, error)
   }
 }

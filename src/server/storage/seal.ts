@@ -29,5 +29,5 @@ export function unseal(key: Buffer, value: Buffer): Buffer | undefined {
 }
 
 export function rowDamaged(key: string): RingsetError {
-  return new RingsetError('DATA_DAMAGED', 'a row of the database fails its checksum', { key })
+  return new RingsetError('DATA_DAMAGED', 'a database row fails its checksum', { key })
 }

@@ -20,17 +20,17 @@ interface Reason {
 const reasons: readonly Reason[] = [
   {
     code: 'DISK_FAILED',
-    text: 'the disk of the data folder is full',
+    text: 'the data disk is full',
     pattern: /ENOSPC|EDQUOT|no space left|quota exceeded/i
   },
   {
     code: 'NO_DESCRIPTORS',
-    text: 'the database cannot open a file: no file descriptor is left',
+    text: 'the database cannot open a file: out of file descriptors',
     pattern: /EMFILE|ENFILE|too many open files|no file descriptors/i
   },
   {
     code: 'DATA_INACCESSIBLE',
-    text: 'the system denies access to the data folder',
+    text: 'the operating system denied access to the data directory',
     pattern: /EACCES|EPERM|EROFS|permission denied|not permitted|read-only file system/i
   },
   {
@@ -45,18 +45,18 @@ const reasons: readonly Reason[] = [
   },
   {
     code: 'DATA_DAMAGED',
-    text: 'a file of the database is missing',
+    text: 'a database file is missing',
     pattern: /ENOENT|ENOTDIR|EISDIR|no such file|not a directory|is a directory/i
   },
   {
     // LevelDB maps tables into memory, and so reports a read behind the end of a shortened one.
     code: 'DATA_DAMAGED',
-    text: 'a file of the database is too short',
+    text: 'a database file is truncated',
     pattern: /\.(ldb|sst): invalid argument/i
   },
   {
     code: 'DATA_DAMAGED',
-    text: 'a file of the database cannot be read from the disk',
+    text: 'a database file cannot be read from disk',
     pattern: /EIO: i\/o error, read/
   }
 ]
@@ -74,11 +74,11 @@ export function storageError(error: unknown): RingsetError {
     return new RingsetError(reason.code, reason.text, { ...full, detail }, error)
   }
   if (namesUnreadableFile(detail)) {
-    const text = 'a file of the database cannot be read from the disk'
+    const text = 'a database file cannot be read from disk'
     return new RingsetError('DATA_DAMAGED', text, { detail }, error)
   }
   if (!systemError.test(detail)) return new RingsetError('INTERNAL', detail, {}, error)
-  const text = 'reading or writing the data folder failed'
+  const text = 'reading or writing the data directory failed'
   return new RingsetError('DISK_FAILED', text, { full: false, detail }, error)
 }
 

@@ -24,19 +24,19 @@ import { type DeployedOptions, deployedLayout } from './deployed-layout.ts'
 /** A cluster on free loopback ports. */
 export interface BenchCluster {
   readonly cluster: RunningCluster
-  /** The data folder. */
+  /** The data directory. */
   readonly secret: Buffer
   readonly credential: string
   readonly config: ClusterConfigInput
   isClosing(): boolean
-  /** Stops the processes, and deletes the data folder if it is a temporary one. */
+  /** Stops the processes, and deletes the data directory if it is a temporary one. */
   close(): Promise<void>
 }
 
 export interface LayoutOptions extends DeployedOptions {
   /** The name of a file in cluster-configs, or the path of a configuration file. */
   readonly layout: string
-  /** A data folder that is kept. Default: a temporary one. */
+  /** A data directory that is kept. Default: a temporary one. */
   readonly data?: string | undefined
   /** Fixed interval of the heartbeats of clients, in seconds. Default: that of the layout. */
   readonly heartbeat?: number | undefined
@@ -85,7 +85,7 @@ export function useProgram(path: string): void {
 
 /**
  * The cluster of a configuration, but on this machine, without entry points and without TLS. Throws
- * CONFIG_INVALID, and WRONG_CLUSTER if the data folder belongs to a real cluster.
+ * CONFIG_INVALID, and WRONG_CLUSTER if the data directory belongs to a real cluster.
  */
 export async function startLayout(options: LayoutOptions): Promise<BenchCluster> {
   const { program, nodeArguments = [] } = options
@@ -153,7 +153,7 @@ export async function closeBenchClusters(): Promise<void> {
   await Promise.all(started.map(one => one.then(cluster => cluster.close()).catch(() => {})))
 }
 
-/** @param kept a data folder that is not deleted. @param program the arguments of Node. */
+/** @param kept a data directory that is not deleted. @param program the arguments of Node. */
 export function startBenchCluster(
   config: ClusterConfigInput,
   kept?: string,

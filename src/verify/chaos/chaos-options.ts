@@ -25,7 +25,7 @@ export interface ChaosOptions {
   readonly programFaults?: readonly ProgramFault[] | undefined
   /** The drill's own cluster gets the layout and the settings of this one. */
   readonly config?: ClusterConfig | undefined
-  /** If given, the drill's own cluster is not removed. Called with its data folder. */
+  /** If given, the drill's own cluster is not removed. Called with its data directory. */
   readonly onKept?: ((directory: string) => void) | undefined
   readonly onProgress: (progress: ChaosProgress) => void
   /** Performs a rolling restart, as `ringset node restart` does. */

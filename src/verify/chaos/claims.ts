@@ -49,7 +49,7 @@ const limitClaims: readonly (readonly [Limit, check: string, text: (limit: numbe
   [
     'wrongOnlineMs',
     'wrong-online',
-    ms => `Lookups drop a dead gateway within ${ms} ms of its death or of the last election.`
+    ms => `Lookups drop a dead gateway within ${ms} ms of its crash or of the last election.`
   ],
   ['connectedTimes', 'connected', n => `The p99 of connected users grows at most ${n}-fold.`],
   ['untouchedTimes', 'untouched', n => `The p99 of other sets grows at most ${n}-fold.`],

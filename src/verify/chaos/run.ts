@@ -511,7 +511,7 @@ class ChaosRun {
   }
 
   /**
-   * Reads all messages back, also if devices are behind: only a read can show a loss then. Returns
+   * Reads all messages back, even if devices are behind: only a read can show a loss then. Returns
    * what new devices did not get from the replicas.
    */
   async #readBack(workload: Workload, isSettled: boolean): Promise<string[]> {

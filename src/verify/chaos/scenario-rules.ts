@@ -61,8 +61,8 @@ const disconnections: readonly [string, Fits] = [
 const subjects: Readonly<Partial<Record<keyof Scenario['expect'], readonly [string, Fits]>>> = {
   refusals: ['operations', isOperation],
   operations: ['operations', isOperation],
-  slotsMoved: ['moves of slots', action => movers.includes(action)],
-  sealedMs: ['moves of slots', action => movers.includes(action)],
+  slotsMoved: ['slot moves', action => movers.includes(action)],
+  sealedMs: ['slot moves', action => movers.includes(action)],
   firstAckMs: ['faults', () => true],
   firstAckMedianMs: ['faults', () => true],
   untouchedTimes: ['faults', () => true],
@@ -169,7 +169,7 @@ function targetViolations(fault: Written, at: FieldPath, names?: Planned): Viola
   })
 }
 
-/** True also if the cluster or the target is not known. */
+/** Also true if the cluster or the target is not known. */
 function mayHitGateway(fault: Written, names?: Planned): boolean {
   const text = fault.target ?? fault.from
   if (names === undefined || typeof text !== 'string') return true

@@ -163,7 +163,7 @@ describe('scenarios', () => {
   })
 
   it('are not read from a device without an end', () => {
-    expect(() => findScenario('/dev/zero')).toThrow(/is over 4194304 bytes/)
+    expect(() => findScenario('/dev/zero')).toThrow(/exceeds 4194304 bytes/)
   })
 
   it('are objects', () => {

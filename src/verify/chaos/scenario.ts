@@ -11,7 +11,7 @@ import { z } from 'zod'
  * - `wipe`: SIGKILL, database deleted, restart
  * - `powerLoss`: SIGKILL, unsynced data lost, restart
  * - `bitRot`: SIGKILL, one bit of the newest log file flipped, restart
- * - `oldDirectory`: the data folder is copied at the beginning and restored at the end, after
+ * - `oldDirectory`: the data directory is copied at the beginning and restored at the end, after
  *   SIGKILL
  * - `rollBack`: all nodes of a set run on earlier copies of their folders, and get the newest ones
  *   back at the end
@@ -129,7 +129,7 @@ const fault = z.strictObject({
   seconds: seconds.default(1),
   /** Waits until all other faults with `alone` have ended and the cluster has recovered. */
   alone: z.boolean().default(false),
-  /** Maximum number of repetitions of a fault with `every`. */
+  /** Maximum number of occurrences of a fault with `every`. */
   times: z.number().int().min(1).max(10_000).optional()
 })
 

@@ -45,7 +45,7 @@ describe('pages of history', () => {
     // The sender knows the message from its acknowledgement.
     ['a', 1, 0, []]
   ])(
-    'have what the reader has received, also if stale, in case %#',
+    'have what the reader has received, even if stale, in case %#',
     (uid, from, latest, failed) => {
       const read = of('history', 'invoke', { from, uid }, 'b')
       const empty = got({ latest, stale: true, messages: [] })

@@ -100,5 +100,5 @@ function gap(
   // The newest page takes `latest` from the home set, and perhaps its messages from a copy.
   const lags = from === undefined && stale
   const short = last === 0 ? next <= latest : from === undefined && last < latest
-  return short && !lags ? `lacks msgid ${next}, and ${latest} is the newest` : undefined
+  return short && !lags ? `is missing msgid ${next}, and ${latest} is the newest` : undefined
 }

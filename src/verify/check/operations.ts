@@ -33,7 +33,10 @@ export class Operations<Request> {
   invoke(line: HistoryLine, number: number, request: Request): Pending<Request> {
     const before = this.#pending.get(line.process)
     if (before !== undefined) {
-      throw invalidLine(number, `the process has not ended its operation of line ${before.call}`)
+      throw invalidLine(
+        number,
+        `the process has not completed its operation from line ${before.call}`
+      )
     }
     const f = line.f as OperationName
     const pending: Pending<Request> = { f, key: keyOf(line, number), request, call: number }

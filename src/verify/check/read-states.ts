@@ -57,7 +57,7 @@ export class ReadStates {
     return { uid, request, known: new Map(this.#knownOf(uid)) }
   }
 
-  /** A set announces an expiry when it chooses to, also after all clients have become idle. */
+  /** A set announces an expiry when it chooses to, even after all clients have become idle. */
   expired(session: string): void {
     this.#lateExpiries?.add(session)
   }

@@ -37,7 +37,7 @@ describe('the recipients of a message', () => {
     const delivered = judged('recipients', receive('c'))
     expect(delivered.red).toEqual(['recipients'])
     expect(delivered.example).toBe(
-      '"c" is no member, and got 1 message of "p2p/a/b", first in line 2'
+      '"c" is not a member, but got 1 message of "p2p/a/b", first in line 2'
     )
     expect(judged('recipients', ...read('c')).red).toEqual(['recipients'])
   })

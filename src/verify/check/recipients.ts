@@ -34,7 +34,7 @@ export class Recipients {
         findings.judged += count
         if (members.has(uid)) continue
         const what = `${counted(count, 'message')} of ${quote(session)}, first in line ${line}`
-        findings.bad(() => `${quote(uid)} is no member, and got ${what}`, count)
+        findings.bad(() => `${quote(uid)} is not a member, but got ${what}`, count)
       }
     }
     return findings.check('recipients', 'received or read messages')

@@ -13,7 +13,7 @@ type Election = {
   -readonly [Field in keyof Incident['elections'][number]]: Incident['elections'][number][Field]
 }
 
-/** An order that the lab has carried out. `startMs`: by `performance.now`. */
+/** A command that the lab has carried out. `startMs`: by `performance.now`. */
 export interface Injected {
   readonly fault: Fault
   readonly node: string

@@ -26,7 +26,7 @@ const lingerMs = 30_000
 const incidentsMax = 20
 
 /**
- * Carries out the orders of the console for the local cluster of a folder, until there is nothing
+ * Carries out the commands of the console for the local cluster of a folder, until there is nothing
  * to do or the cluster has stopped. Returns at once if another process does that. Throws
  * NOT_RUNNING, SUPERVISED.
  */

@@ -17,7 +17,7 @@ export function visitByMqtt(
   const packets = parser()
   return new Promise<void>((resolve, reject) => {
     socket.on('data', data => packets.parse(data)).on('error', reject)
-    socket.on('close', () => reject(new RingsetError('UNREACHABLE', 'the connection has ended')))
+    socket.on('close', () => reject(new RingsetError('UNREACHABLE', 'the connection was closed')))
     packets.on('error', reject).on('packet', ({ cmd, messageId }) => {
       if (cmd === 'connack')
         send({ cmd: 'subscribe', messageId: 1, subscriptions: [{ topic: 'inbox/#', qos: 1 }] })

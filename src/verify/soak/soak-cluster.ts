@@ -83,7 +83,7 @@ interface SinkFields {
   readonly secretFile: string
 }
 
-/** Starts the nodes. `onStarted` gets the cluster also if it never becomes ready. */
+/** Starts the nodes. `onStarted` gets the cluster even if it never becomes ready. */
 export async function startSoakCluster(
   dataDirectory: string,
   sink: SinkFields,
@@ -107,21 +107,21 @@ export const snapshotFile = (cluster: RunningCluster, id: string): string =>
 
 /**
  * Measures each of `measuredNodes`, after a full garbage collection. The whole cluster stands still
- * meanwhile. Rejects with NODE_FAILED, also if the signal aborts.
+ * meanwhile. Rejects with NODE_FAILED, even if the signal aborts.
  */
 export async function measureNodes(
   cluster: RunningCluster,
   signal: AbortSignal
 ): Promise<NodeSize[]> {
   const stopped = nodeIds.find(id => !cluster.isRunning(id))
-  if (stopped) throw new RingsetError('NODE_FAILED', `node ${stopped} has stopped by itself`)
+  if (stopped) throw new RingsetError('NODE_FAILED', `node ${stopped} exited unexpectedly`)
   const pids = measuredNodes.map(id => cluster.processes().find(node => node.id === id)!.pid)
   const stems = pids.map(pid => join(cluster.dataDirectory, `${pid}`))
   for (const id of nodeIds) if (!measuredNodes.includes(id)) cluster.pauseNode(id)
   for (const pid of pids) process.kill(pid, 'SIGUSR2')
   const areWritten = () => stems.every(stem => existsSync(`${stem}.descriptors`))
   if (!(await waitUntil(areWritten, { timeoutMs: snapshotTimeoutMs, intervalMs: 100, signal })))
-    throw new RingsetError('NODE_FAILED', 'a node has written no heap snapshot')
+    throw new RingsetError('NODE_FAILED', 'a node did not write a heap snapshot')
   // This takes seconds, so each node has stopped itself before it is continued.
   const censuses = stems.map((stem, i) => {
     const file = snapshotFile(cluster, measuredNodes[i]!)

@@ -157,7 +157,7 @@ class Crowd {
 
   async steady(): Promise<BenchRun> {
     const { seconds, rate, onProgress } = this.#options
-    onProgress(`${rate} messages a second`)
+    onProgress(`${rate} messages per second`)
     await this.#load('all', rate, () => pause(warmupSeconds * 1_000))
     return await this.#measure('steady', async () => {
       const sent = await this.#load('all', rate, () => pause(seconds * 1_000))

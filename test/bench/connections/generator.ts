@@ -137,7 +137,7 @@ export class Generator {
     this.#child.on('message', (reply: Reply) => this.#waiting.get(reply.id)?.(reply))
     this.#child.on('error', () => {})
     this.#child.on('exit', () => {
-      for (const onReply of this.#waiting.values()) onReply({ error: 'its process has ended' })
+      for (const onReply of this.#waiting.values()) onReply({ error: 'its process has exited' })
     })
   }
 

@@ -17,7 +17,7 @@ import { type Operation, openLoop } from '@ringset/verify/bench/load.ts'
 import { ConversationGraph } from '@ringset/verify/bench/population/conversation-graph.ts'
 import { type BenchTransport, OnlineUsers } from '@ringset/verify/bench/population/online-users.ts'
 
-/** The probe: conversations of two, at a rate that costs little. */
+/** The probe: direct conversations, at a rate that costs little. */
 const probeShape = { online: 100, conversationsEach: 4 }
 const probePerSecond = 100
 const warmupSeconds = 4
@@ -26,7 +26,7 @@ const bodyBytes = 128
 /** One of this many listeners records the latency of its messages. */
 export const sampleEvery = 500
 const acked =
-  'a listener has the message; further rows show the acknowledgement of the sender, and conversations of two at the same time'
+  'a listener has the message; further rows show the acknowledgement of the sender, and direct conversations at the same time'
 
 export interface FanOutOptions extends BenchOptions {
   readonly layout: string
@@ -38,7 +38,7 @@ type Publisher = (body: Buffer, n: number) => Promise<unknown>
 
 /**
  * Measures messages to a large audience: the CPU time per delivery, and the latency of
- * conversations of two in the same cluster. The listeners report what they receive.
+ * direct conversations in the same cluster. The listeners report what they receive.
  */
 export class FanOutMeter {
   /** One message at one listener is one delivery. */
@@ -85,7 +85,7 @@ export class FanOutMeter {
     publish: Publisher
   ): Promise<BenchRun> {
     const { layout, transport, seconds, onProgress } = this.#options
-    onProgress(`${rate} messages a second`)
+    onProgress(`${rate} messages per second`)
     const period = { warmupSeconds, seconds }
     const send: Operation = (n, _worker, startedMs) => {
       const body = Buffer.alloc(bodyBytes, 'x')
@@ -94,7 +94,7 @@ export class FanOutMeter {
     }
     const publishing = openLoop(send, { ...period, perSecond: rate })
     let counted = { deliveries: 0, frames: 0, ...this.latencies.summary() }
-    const probed = await measured('conversations of two', this.own.cluster.control, plan =>
+    const probed = await measured('direct conversations', this.own.cluster.control, plan =>
       openLoop((_n, _worker, startedMs) => this.#probe.message(startedMs), {
         ...period,
         perSecond: probePerSecond,

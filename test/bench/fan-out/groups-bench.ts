@@ -38,7 +38,7 @@ async function measureGroup(meter: FanOutMeter, options: GroupsOptions): Promise
     const runs = [await perMember('creation', own, count, () => createGroup(backend, count))]
     runs.push(await perMember('sign-in', own, count, signIn))
     for (const rate of rates) {
-      const name = `${grouped(rate)} messages a second`
+      const name = `${grouped(rate)} messages per second`
       const ratesSince = countRates(members.counts)
       const run = await meter.measure(name, count, rate, (body, n) =>
         backend.append({ group, uid: listenerUid(n % count), body })

@@ -73,7 +73,7 @@ async function channelsIn(directory: string) {
   return Promise.all(sets.map(read))
 }
 
-it('takes one cut of all sets under traffic, also if one snapshot is late', async () => {
+it('takes one cut of all sets under traffic, even if one snapshot is late', async () => {
   const logic = original.logicClient()
   let isOver = false
   let acked = 0

@@ -51,7 +51,7 @@ describe('the examples', () => {
     expect(readdirSync(folder).sort()).toEqual(names)
   })
 
-  it('echo-bot.ts answers each message once, also after a restart', async () => {
+  it('echo-bot.ts answers each message once, even after a restart', async () => {
     const ann = cluster.client('ann')
     const answers: string[] = []
     ann.on('message', message => {

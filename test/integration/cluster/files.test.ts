@@ -153,7 +153,7 @@ it('a move takes late uploads and deletions along, and empties the folder last',
   const folder = join(work, 'moved', 'files')
   const has = (store: string, { file }: { file: Attachment }) =>
     existsSync(storedFilePath(store, file.id))
-  expect(() => new FileMove(`${from}/.`, files)).toThrow('is the store')
+  expect(() => new FileMove(`${from}/.`, files)).toThrow('is already the configured store')
   const move = new FileMove(from, { ...files, folder })
   const user = await cluster.user('yan')
   const recalled = await sendFile(user)

@@ -34,7 +34,7 @@ describe('a set with two nearly full disks', () => {
     return set.cluster.logs([nodeId], 1_000_000).split('leaders_leave_full_disk').length - 1
   }
 
-  it('is led by the third replica, also after a forced change of the leader', async () => {
+  it('is led by the third replica, even after a forced change of the leader', async () => {
     const [first, second, roomy] = set.cluster.routerNodes('s1') as [string, string, string]
     await fill(first)
     await fill(second)

@@ -92,7 +92,7 @@ describe('launch', () => {
     expect(status.sets[0]).toMatchObject({ id: 's1', state: 'active', router: { leader: 'n1' } })
     expect(await codeOf(start(config, data))).toBe('ALREADY_RUNNING')
 
-    // Another command finds the same processes through the data folder.
+    // Another command finds the same processes through the data directory.
     const other = openCluster(data)
     expect(other.processes()).toEqual(cluster.processes())
     expect(await other.killNode('n2')).toMatchObject({ id: 'n2', how: 'killed' })
@@ -118,7 +118,7 @@ describe('launch', () => {
       ['n2', 'stopped'],
       ['n1', 'stopped']
     ])
-    expect(() => openCluster(data)).toThrow(/no cluster runs/)
+    expect(() => openCluster(data)).toThrow(/no cluster is running/)
   })
 
   it('reports the failed node and the reason, and stops all processes', async () => {
@@ -213,7 +213,7 @@ describe('launch', () => {
       startedAtMs: 1
     }))
     writeFileSync(clusterFile, JSON.stringify({ version: 1, cluster: 'fake', nodes }))
-    expect(() => openCluster(data)).toThrow(/no cluster runs/)
+    expect(() => openCluster(data)).toThrow(/no cluster is running/)
     const cluster = await start(await twoNodes('n1', 'n2'), data)
     expect(JSON.parse(readFileSync(clusterFile, 'utf8')).nodes).toHaveLength(2)
     await cluster.stopAll()

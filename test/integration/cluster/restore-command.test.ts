@@ -73,7 +73,7 @@ afterAll(async () => {
 it('changes nothing without confirmation, or after a refusal', async () => {
   const before = readdirSync(data)
   expect((await cli.run('restore', 'latest', ...fromRepository)).stdout).toMatch(
-    /stop the present cluster.*Nothing was changed/s
+    /stop the current cluster.*Nothing was changed/s
   )
   await expect(cli.json('restore', 'latest', '--yes')).rejects.toThrow('BACKUP_KEY_MISSING')
   await expect(restore('latest', '--trial', '--again')).rejects.toThrow('which is not a trial')

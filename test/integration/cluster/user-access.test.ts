@@ -71,7 +71,7 @@ describe('access control by an operator', () => {
     await fresh.close()
   })
 
-  it('bans a user with a valid token, also after an election and a slot move', async () => {
+  it('bans a user with a valid token, even after an election and a slot move', async () => {
     const device = cluster.client(ann, { class: 'web' })
     await device.connect()
     const ended = stateOf(device)

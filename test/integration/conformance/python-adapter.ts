@@ -12,7 +12,7 @@ import { listen } from './stage.ts'
 
 const script = join(root, 'test/integration/conformance/python_client.py')
 
-/** A process ends when its connection does. A copy is made by `fork`. */
+/** A process exits when its connection closes. A copy is made by `fork`. */
 async function startPython({ uid, credentialFile, peers }: Setup): Promise<Client> {
   const arrivals: Socket[] = []
   const server = await listen(socket => arrivals.push(socket))

@@ -79,7 +79,7 @@ describe('on two sets', () => {
     expect(shown).toMatchObject({ title: 'Team', members: [{ uid: ann }, { uid: bob }] })
   })
 
-  it('a live group shows the same as a new device, also after a removal', async () => {
+  it('a live group shows the same as a new device, even after a removal', async () => {
     const [annId, bobId, cidId] = await newUsers('live')
     const [ann, bob] = await Promise.all([connected(annId), connected(bobId)])
     const list = await listOf(bob)

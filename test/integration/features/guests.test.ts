@@ -107,7 +107,7 @@ describe('the invitation', () => {
 })
 
 describe('a guest', () => {
-  it('cannot widen the own access, and neither can a member', async () => {
+  it('cannot widen their own access, and neither can a member', async () => {
     const { client, group, token } = await newGuest('max')
     await ann.group(group).update({ adding: 'members' })
     await ann.group(group).invite()
@@ -153,7 +153,7 @@ describe('a guest', () => {
     expect((await call('groups-with-guests', { groups }, token)).groups).toEqual([group])
   })
 
-  it('reaches the members of the own groups, and afterwards only those who have written', async () => {
+  it('reaches the members of their own groups, and afterwards only those who have written', async () => {
     const { client, group } = await newGuest('ned')
     const names = async () =>
       (

@@ -157,5 +157,5 @@ it('an HTTP endpoint gets signed requests, and its answers become results and er
   // The gateway learns the result of a check with the next offer.
   await expect
     .poll(async () => healthOf(await sample()).warnings.join(), soon)
-    .toContain('e1 fails its health check')
+    .toContain('e1 is failing its health check')
 })

@@ -360,7 +360,7 @@ describe('sync with include', () => {
     expect(answer).toEqual({ events: [events[0]], next: expect.any(String) })
   })
 
-  it('gives a changed profile, also after a lost answer', async () => {
+  it('gives a changed profile, even after a lost answer', async () => {
     const vic = new HttpUser('vic')
     const request = { include: ['profiles'], watch: ['wes'] }
     const named = (name: string) => ({ profile: expect.objectContaining({ name }) })
@@ -460,7 +460,7 @@ describe('a call with a token', () => {
     ])
   })
 
-  it('has the rights of its user in a group, with threads, amendments and read state', async () => {
+  it('has the permissions of its user in a group, with threads, amendments and read state', async () => {
     const ida = new HttpUser('ida')
     const jon = new HttpUser('jon')
     const start = await jon.begin()
@@ -536,7 +536,7 @@ describe('a call with a token', () => {
     expect(await new HttpUser('max').post('get-key', {})).toMatchObject({ features })
   })
 
-  it('has few large requests parsed, also if they are malformed and arrive together', async () => {
+  it('has few large requests parsed, even if they are malformed and arrive together', async () => {
     const ned = new HttpUser('ned')
     const junk = { x: 'x'.repeat(900_000) }
     const answers = await Promise.all(Array.from({ length: 8 }, () => ned.post('sync', junk)))

@@ -60,7 +60,7 @@ describe('a room', () => {
     expect(await ringset('show', 'hall')).toMatchObject({ keep: 5, kept: 1 })
   })
 
-  it('reaches the listeners of all sets, also after its leader has died', async () => {
+  it('reaches the listeners of all sets, even after its leader has died', async () => {
     const uids = [...(await cluster.usersOf('s1', 2)), ...(await cluster.usersOf('s2', 2))]
     const rooms = await Promise.all(uids.map(uid => roomOf(uid, 'lobby')))
     await Promise.all(rooms.map(room => room.join()))

@@ -183,7 +183,7 @@ describe('the server API', () => {
     expect((await post('search-messages', { uid: 'eva', words: '!' }, admin)).status).toBe(400)
   })
 
-  it('executes a call with an Idempotency-Key once, also after a restart', async () => {
+  it('executes a call with an Idempotency-Key once, even after a restart', async () => {
     const message = { from: 'shop', to: 'ida', text: 'once' }
     const batch = { messages: [message, { from: 'shop', group: 'later', text: 'b' }] }
     const first = await call('send-message', message, admin, 'k1')

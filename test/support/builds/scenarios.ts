@@ -128,7 +128,7 @@ const growth: Scenario = (build, { slots, users }) =>
     return { ...costs, ...quantiles('set add under traffic', latenciesMs) }
   })
 
-/** The latency of acknowledgements of one process at 200 messages a second. */
+/** The latency of acknowledgements of one process at 200 messages per second. */
 const tail: Scenario = (build, { seconds }) =>
   withCluster(new BuiltCluster(build, 'single'), async cluster => {
     const { latenciesMs, stop } = await startTraffic(cluster, 500, 200)
@@ -136,7 +136,7 @@ const tail: Scenario = (build, { seconds }) =>
     latenciesMs.length = 0
     await sleep(seconds * 1_000)
     await stop()
-    return quantiles('200 messages a second', latenciesMs)
+    return quantiles('200 messages per second', latenciesMs)
   })
 
 const idle: Scenario = (build, { seconds }) =>

@@ -5,7 +5,7 @@
 
 import type { GroupChoice, GroupSettings } from '../../../src/core/protocol/group-settings.ts'
 
-/** A group, a room or a conversation of two. All belong to the tenant `acme`. */
+/** A group, a room or a direct conversation. All belong to the tenant `acme`. */
 export interface Place {
   readonly type: 'group' | 'room' | 'pair'
   /** Of a group or room. For a pair, the user who talks with the victim. */
@@ -162,7 +162,7 @@ const rules = {
   attack: { user: () => true, scopes: [] }
 } satisfies Record<string, Rule>
 
-/** The kinds of data that a guest sees in the own groups. An invitation is not among them. */
+/** The kinds of data that a guest sees in their own groups. An invitation is not among them. */
 const ofGroups: readonly Item['kind'][] = [
   'message',
   'lateReaction',

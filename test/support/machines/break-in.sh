@@ -14,7 +14,7 @@ cmp attachment first/attachment
 
 lose b
 restore='ringset restore latest --hosts 10.99.0.1,10.99.0.4,10.99.0.5 --yes'
-refused 'still runs on 10.99.0.3' $restore
+refused 'still running on 10.99.0.3' $restore
 lose c
 publish 1 4 5
 $restore --again &

@@ -36,7 +36,7 @@ inside a node backup run
 refused FOLDER_READ_ONLY inside a node backup create /backup
 say 'after the backup'
 (api doctor --verbose || true) | tee doctor.txt
-grep 'stay on the machines' doctor.txt
+grep 'would be lost with them' doctor.txt
 
 echo '== Restore'
 backup=$(inside a backup backup list | awk '/yes/ { print $1; exit }')

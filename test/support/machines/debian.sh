@@ -60,8 +60,8 @@ refused 'stale is older than the deployment' admin ringset deploy machine add b.
 refused 'stale is older than the deployment' admin ringset deploy uninstall --purge --data stale --yes
 refused 'this folder is older' admin sudo stale/machines/*/install.sh
 admin 'cp deploy/recovery-key.txt .; rm -r deploy; ringset deploy init --hosts chat.example.com --acme you@example.com'
-refused 'belongs to another deployment' admin ringset deploy install
-refused 'would replace the authority' admin ringset deploy pull
+refused 'belongs to a different deployment' admin ringset deploy install
+refused 'would replace the CA' admin ringset deploy pull
 admin ringset deploy pull --accept "$(grep -oP '^copy \K\w+' refusal.txt)"
 admin ringset deploy install 2>&1 | tee again.txt
 grep -x ' *none' again.txt

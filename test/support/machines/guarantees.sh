@@ -1,4 +1,4 @@
-# Breaks each promise of a deployment in three sites, and follows the remedy of `doctor`.
+# Breaks each deployment guarantee in three sites, and follows the remedy of `doctor`.
 source /mnt/ringset/test/support/machines/helpers.sh
 ringset deploy init --public-url https://chat.example.com --seaweedfs --sets 1 \
   --certificate fullchain.pem --key privkey.pem \
@@ -26,33 +26,33 @@ undo() { cp good.yaml deploy/cluster.yaml; }
 echo '== Files'
 found ok file-copies 'any one site'
 store c stop
-found fail file-copies 'SeaweedFS on 10.99.0.3 does not respond' 'ringset deploy install'
+found fail file-copies 'SeaweedFS on 10.99.0.3 is not responding' 'ringset deploy install'
 metric file-copies 1
 refused 'SeaweedFS on 10.99.0.3' ringset status
 store b stop
-found fail file-copies 'SeaweedFS on 10.99.0.2 does not respond'
-refused 'too few machines' timeout 20 ringset send --as ann --to ann --file file
+found fail file-copies 'SeaweedFS on 10.99.0.2 is not responding'
+refused 'too few file store machines' timeout 20 ringset send --as ann --to ann --file file
 ringset deploy install
 found ok file-copies 'any one site'
 for name in a b; do ssh $name.example.com 'ls /var/lib/ringset-store/*.dat' && break; done
 store $name stop
 ssh $name.example.com 'cd /var/lib/ringset-store; rm *.dat *.idx *.vif'
 store $name start
-until found fail file-copies 'in one place only' 'ringset deploy install'; do sleep 1; done
+until found fail file-copies 'only one copy' 'ringset deploy install'; do sleep 1; done
 ringset deploy install
 found ok file-copies 'any one site'
 
 echo '== Configuration'
 tenants='s/^cluster:/&\n  tenants: [{ id: acme, prefix: acme-, slots: 8 }]/'
 edit "$tenants"
-refused '`cluster.tenants` was fixed at the first start' ringset deploy install
+refused '`cluster.tenants` cannot change after the first start' ringset deploy install
 refused 'has no tenants' ringset config set cluster.isolateTenants true
 refused 'no tenant acme' ringset config set retention.tenants '[{ tenant: acme, maxCount: 5 }]' --yes
 refused 'ringset deploy domain' ringset config set entry.publicUrl https://other.example.com
 undo
 ssh b.example.com "cp /etc/ringset/cluster.yaml /tmp/good.yaml; sed -i '$tenants' /etc/ringset/cluster.yaml"
-found fail configuration 'was fixed at the first start' 'put the former `cluster.tenants` back'
-refused 'the file of node m2' ringset node restart
+found fail configuration 'cannot change after the first start' 'restore the previous value of `cluster.tenants`'
+refused 'the configuration file of node m2' ringset node restart
 ssh b.example.com 'cat /tmp/good.yaml >/etc/ringset/cluster.yaml'
 ringset config set limits.bodyBytes 16KiB
 edit 's/^limits:/&\n  bodyBytes: 8192/'
@@ -64,7 +64,7 @@ undo
 edit 's/^backup:/&\n  isOffMachine: true/'
 found fail configuration 'differs from the file of m1, m2, m3' 'ringset deploy install'
 ringset deploy install
-found fail configuration 'changes wait for a restart: backup.isOffMachine' 'ringset node restart'
+found fail configuration 'changes require a restart: backup.isOffMachine' 'ringset node restart'
 
 echo '== Messages'
 refused 'do not survive the loss of' ringset set replica remove --yes s1 3
@@ -72,7 +72,7 @@ ringset set replica remove --yes s1 3 --accept-risk
 found fail message-copies 'set s1 would have no majority' 'ringset deploy machine rebalance'
 ringset deploy machine rebalance --yes
 found ok message-copies 'any one site'
-found ok configuration 'is in force'
+found ok configuration 'matches the files'
 
 echo '== Backups'
 found warn backups 'no backup yet'

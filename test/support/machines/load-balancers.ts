@@ -113,7 +113,7 @@ async function checkAddress(): Promise<void> {
     // An earlier attempt may have held the last place while those connections arrived.
     sockets.push(open('10.0.0.10'), open('10.0.0.10'))
     const answer = await open('10.0.0.1').end().toArray()
-    return /limit of connections/.test(`${Buffer.concat(answer)}`)
+    return /connection limit/.test(`${Buffer.concat(answer)}`)
   })
   for (const socket of sockets) socket.destroy()
 }

@@ -12,7 +12,7 @@ refused 'cannot read /opt/absent.mjs' ringset deploy install
 cp good.yaml deploy/cluster.yaml
 ssh a.example.com "node -e 'net.createServer(() => process.exit()).listen(7090)'" &
 until ssh a.example.com ss -Hltn | grep :7090; do sleep 0.2; done
-refused 'another program uses port 7090' ringset deploy install
+refused 'another program is using port 7090' ringset deploy install
 curl --silent a.example.com:7090 || true
 ringset deploy install
 

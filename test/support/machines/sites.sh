@@ -51,7 +51,7 @@ leaders() {
 }
 at_home() { until [[ $(leaders) =~ ^m1:[0-9]+\ m2:[0-9]+\ m3: ]]; do sleep 1; done; }
 mark() { echo "{\"event\": \"$1\", \"atMs\": $(date +%s%3N), \"text\": \"${2-}\"}" >>"marks-$round_trip.jsonl"; }
-# A leader that gets too little processor time hands over, at any distance.
+# A leader that gets too little CPU time hands over, at any distance.
 lags() { for name in a b c; do ssh $name.example.com 'cat /var/log/ringset*'; done | grep -c leader_lags || true; }
 count() { cat s?-"$round_trip.jsonl" | grep -c "$1"; }
 

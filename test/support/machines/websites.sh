@@ -15,7 +15,7 @@ for turn in 'a 1 nginx /etc/nginx/conf.d/chat.conf' 'b 2 caddy /etc/caddy/Caddyf
   until curl --fail --silent "http://$host" >website.html; do sleep 0.2; done
 
   ringset deploy init "direct-$name" --hosts chat.example.com --acme you@example.com
-  refused 'another program uses port 80' ringset deploy install "direct-$name" --archive "$archive"
+  refused 'another program is using port 80' ringset deploy install "direct-$name" --archive "$archive"
   ssh "$host" '! ls -d /etc/ringset /opt/ringset 2>/dev/null | grep .'
 
   ringset deploy init "$server" --hosts chat.example.com --behind "$server" | sed -n '/{$/,/^}/p' >block.conf
@@ -26,7 +26,7 @@ for turn in 'a 1 nginx /etc/nginx/conf.d/chat.conf' 'b 2 caddy /etc/caddy/Caddyf
   if [[ $server == nginx ]]; then
     ssh "$host" 'mkdir /etc/systemd/system/ringset.service.d
       printf "[Service]\nEnvironment=NODE_OPTIONS=--wrong\n" >/etc/systemd/system/ringset.service.d/fail.conf'
-    refused 'ringset.service has not started' ringset deploy install "$server" --archive "$archive"
+    refused 'ringset.service did not start' ringset deploy install "$server" --archive "$archive"
     ssh "$host" '! systemctl list-units --no-legend --state=active,activating "ringset*" | grep . &&
       ! systemctl is-enabled ringset.service && rm -r /etc/systemd/system/ringset.service.d'
   fi

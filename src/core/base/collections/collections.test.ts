@@ -29,7 +29,7 @@ it('a small map behaves like a map, also in its order', () => {
   )
 })
 
-it('a queue keeps its order, also if it never becomes empty', () => {
+it('a queue keeps its order, even if it never becomes empty', () => {
   const runs = fc.array(fc.record({ pushes: fc.nat(6_000), shifts: fc.nat(6_000) }))
   fc.assert(
     fc.property(runs, all => {

@@ -10,37 +10,37 @@ export const accountErrors = {
   UID_RETIRED: refusal(
     795,
     'The uid belongs to an erased user or a deleted bot, and is never reused.',
-    'Use another uid. Inviting the user name of an erased account creates one.'
+    "Use a different uid. Inviting the erased account's user name again creates a new uid."
   ),
   ACCOUNT_EXISTS: refusal(
     515,
-    'An account with this name exists.',
-    'Choose another name, or reset its password.'
+    'An account with this name already exists.',
+    "Choose another name, or reset the existing account's password."
   ),
   PASSWORD_WEAK: refusal(
     511,
     'The password is too short or too easy to guess.',
-    'Choose a longer one, such as several words.'
+    'Choose a longer password, such as a phrase of several words.'
   ),
   SECOND_FACTOR_REQUIRED: refusal(
     680,
-    'The account needs a second factor.',
-    'Continue with `SecondFactor` and the ticket.'
+    'The account requires a second factor.',
+    'Call `SecondFactor` with the ticket to finish signing in.'
   ),
   SECOND_FACTOR_REFUSED: refusal(
     681,
-    'The code or passkey is wrong or was used.',
+    'The code or passkey is incorrect or has already been used.',
     'Try the next code.'
   ),
   CODES_PAUSED: refusal(
     682,
-    'Too many codes were wrong.',
+    'Too many incorrect codes were entered.',
     'Wait, or use a passkey or a recovery code.'
   ),
   TICKET_EXPIRED: refusal(683, 'The ticket has expired.', 'Enter the password again.'),
   NOT_ADMITTED: refusal(
     512,
-    'Your account at the identity provider may not use this service.',
+    'Your identity provider account is not allowed to use this service.',
     'Ask an administrator for access.'
   )
 } as const

@@ -4,8 +4,8 @@ import { refusal } from './error-code-entry.ts'
 export const conversationErrors = {
   MESSAGE_NOT_FOUND: refusal(
     330,
-    'The conversation has no content message with this msgid that the user may read.',
-    'Check the msgid. Edits, reactions and changes of a group cannot be amended.'
+    'No content message with this msgid is visible to the user in this conversation.',
+    'Check the msgid. Edits, reactions and group changes cannot be amended.'
   ),
   MESSAGE_RECALLED: refusal(
     331,
@@ -19,8 +19,8 @@ export const conversationErrors = {
   ),
   EDIT_WINDOW_OVER: refusal(
     333,
-    'The time in which the message could be edited or recalled is over.',
-    'Send a new message, or ask an admin of the group to recall it. Operators set `limits.editWindowMs`.'
+    'The time window for editing or recalling this message has expired.',
+    'Send a new message, or ask a group admin to recall it. Operators can raise `limits.editWindowMs`.'
   ),
   TOO_MANY_EDITS: refusal(
     334,
@@ -30,7 +30,7 @@ export const conversationErrors = {
   TOO_MANY_REACTIONS: refusal(
     335,
     'The message has reached its limit of 20 different emoji, or of 5,000 reactions.',
-    'Use an emoji that the message already has, or remove a reaction.'
+    'React with an emoji that is already on the message, or remove a reaction.'
   ),
   TOO_MANY_REPLIES: refusal(
     349,
@@ -49,43 +49,43 @@ export const conversationErrors = {
   ),
   TOO_MANY_SETTINGS: refusal(
     338,
-    'The user has blocked 1,000 users, or has settings for 100,000 conversations.',
+    'The user has reached the limit of 1,000 blocked users, or of 100,000 conversations with custom settings.',
     'Unblock another user first. With `firstMessage: request`, messages from new senders become requests, so you need not block them.'
   ),
   ADD_REFUSED: refusal(
     339,
-    'The privacy settings of a user do not allow the caller to add that user to groups.',
+    "The user's privacy settings do not allow the caller to add them to groups.",
     'Retry the change without that user, and send the user an invitation.'
   ),
   TOO_MANY_NEW_CONVERSATIONS: refusal(
     340,
-    'The user has begun too many conversations in the last hour.',
-    'Try again later. Operators set `limits.newConversationsPerHour`; back ends have no limit.'
+    'The user has started too many conversations in the last hour.',
+    'Try again later. Operators can raise `limits.newConversationsPerHour`; back ends have no limit.'
   ),
   TOO_MANY_NEW_GROUPS: refusal(
     341,
     'The user has created too many groups in the last hour.',
-    'Try again later. Operators set `limits.newGroupsPerHour`; back ends have no limit.'
+    'Try again later. Operators can raise `limits.newGroupsPerHour`; back ends have no limit.'
   ),
   STORAGE_QUOTA_EXCEEDED: refusal(
     445,
-    'The stored messages or other data of the user, or of the tenant, have reached their quota.',
+    'The user or the tenant has reached its storage quota.',
     'Recall large messages or delete other data, or wait until old ones expire. If the user is below the quota, the tenant is full: ask the operator to raise `retention.quotas`.'
   ),
   CONVERSATION_EMPTY: refusal(446, 'The conversation has no messages.', 'Send a message first.'),
   TOO_MANY_TIMERS: refusal(
     620,
-    'Messages of the conversation wait for 64 different timers.',
+    'The conversation has reached its limit of 64 pending disappearing-message timers.',
     'Wait until earlier messages have disappeared. The timer can always be turned off.'
   ),
   ARCHIVE_UNAVAILABLE: refusal(
     447,
-    'These messages are in the archive, which does not answer.',
+    'These messages are in the archive, which is not responding.',
     'Try again later. Newer messages can still be read.'
   ),
   BAD_SEARCH: refusal(
     475,
-    'The search has no word, or an invalid position.',
-    'Give at least one letter or digit.'
+    'The search query is empty, or its page cursor is invalid.',
+    'Include at least one letter or digit in the query.'
   )
 } as const

@@ -4,8 +4,8 @@ import { refusal, temporaryRefusal } from './error-code-entry.ts'
 export const directoryErrors = {
   OUTSIDE_TENANT: refusal(
     458,
-    'The request names a user, group or room outside the tenant of the API key or of the user.',
-    'Use only names with the prefix of the tenant.'
+    "The request refers to a user, group or room outside the caller's tenant.",
+    "Use only names that start with the tenant's prefix."
   ),
   TENANT_SUSPENDED: temporaryRefusal(
     793,
@@ -14,13 +14,13 @@ export const directoryErrors = {
   ),
   BANNED_BY_OPERATOR: refusal(
     794,
-    'The operator has banned this user, so the key of a tenant cannot lift the ban or act as the user.',
+    'The operator has banned this user, so a tenant API key cannot lift the ban or act as the user.',
     'Contact the operator.'
   ),
   USER_UNKNOWN: refusal(
     530,
     'No user has this uid or handle.',
-    'Check the spelling. A user is known after the first sign-in.'
+    'Check the spelling. Users appear in the directory after their first sign-in.'
   ),
   USER_DEACTIVATED: refusal(
     791,
@@ -30,16 +30,16 @@ export const directoryErrors = {
   BAD_PROFILE: refusal(
     531,
     'The name, handle, status or picture is not allowed.',
-    'The message says why.'
+    'See the error message for the reason.'
   ),
   HANDLE_TAKEN: refusal(
     532,
-    'Another user has this handle, or one that looks like it.',
+    'This handle, or one that looks like it, is already taken.',
     'Choose another handle.'
   ),
   DIRECTORY_SEARCH_OFF: refusal(
     533,
-    'The search for people is switched off.',
-    'Use the exact handle. Operators set `directory.search`.'
+    'People search is disabled.',
+    'Use the exact handle. Operators can enable `directory.search`.'
   )
 } as const

@@ -2,7 +2,7 @@
 import { entry } from './error-code-entry.ts'
 
 export const featureToolErrors = {
-  EXPORT_INVALID: entry(832, "not-done", false, "The file is not a usable export.", "Download the export again, and pass the ZIP file unchanged."),
-  IMPORT_STOPPED: entry(833, "unknown", false, "The import has stopped before its end.", "Remove the cause and retry the command, which continues where it has stopped."),
-  IMPORT_INCOMPLETE: entry(839, "unknown", false, "The import has ended, but a part of the history is missing.", "The report lists each part with its reason. Keep the export."),
+  EXPORT_INVALID: entry(832, "not-done", false, "The file is not a valid export.", "Download the export again, and pass the ZIP file unchanged."),
+  IMPORT_STOPPED: entry(833, "unknown", false, "The import stopped before it was complete.", "Fix the problem and rerun the command; the import resumes where it left off."),
+  IMPORT_INCOMPLETE: entry(839, "unknown", false, "The import finished, but some history is missing.", "See the report for what is missing and why. Keep the export file."),
 } as const

@@ -5,8 +5,8 @@ export const groupErrors = {
   GROUP_NOT_FOUND: refusal(300, 'The group does not exist.', 'Check its name, or create it.'),
   GROUP_EXISTS: refusal(
     301,
-    'A group with this name exists, or has existed.',
-    'Choose another name; case is ignored. The name of a dissolved group is not used again.'
+    'This group name is already taken.',
+    'Choose another name. Names are case-insensitive, and the name of a dissolved group cannot be reused.'
   ),
   GROUP_DISSOLVED: refusal(
     302,
@@ -20,73 +20,73 @@ export const groupErrors = {
   ),
   NOT_ADMIN: refusal(
     304,
-    'Only an admin of the group may do this.',
-    'Ask an admin, or ask the owner for the role.'
+    'Only a group admin can do this.',
+    'Ask an admin, or ask the owner to make you an admin.'
   ),
   NOT_OWNER: refusal(
     305,
-    'Only the owner of the group may do this.',
-    'Ask the owner. Only the owner changes roles, removes or mutes admins, and dissolves the group.'
+    'Only the group owner can do this.',
+    'Ask the owner. Only the owner can change roles, remove or mute admins, and dissolve the group.'
   ),
   TARGET_IS_OWNER: refusal(
     306,
     'The owner of a group cannot be removed, muted or given another role.',
-    'Make another member the owner first.'
+    'Transfer ownership to another member first.'
   ),
   TARGET_NOT_MEMBER: refusal(
     307,
-    'A user that the change names is not a member of the group.',
+    'One of the specified users is not a member of the group.',
     'Add the user first.'
   ),
   MEMBER_MUTED: refusal(
     308,
     'An admin has muted the user in this group.',
-    'Wait until the time is over, or ask an admin.'
+    'Wait for the mute to expire, or ask an admin to lift it.'
   ),
   GROUP_MUTED: refusal(
     309,
-    'Only admins may write to this group.',
-    'An admin can change the setting `posting`.'
+    'Only admins can post in this group.',
+    'An admin can change the `posting` setting.'
   ),
   SLOW_MODE: refusal(
     316,
-    'The group is in slow mode, and the user has written too recently.',
-    'Wait for the time of the setting `slowMode`, then send the message again.'
+    'The group is in slow mode, and the user posted too recently.',
+    'Wait for the `slowMode` interval to pass, then send the message again.'
   ),
   GROUP_ARCHIVED: refusal(
     790,
     'The group is archived.',
-    'An admin can change the setting `status`.'
+    'An admin can change the `status` setting.'
   ),
   GROUP_FULL: refusal(
     310,
-    'The group has reached its limit of members, or of requests to join.',
+    'The group has reached its member limit or its limit of pending join requests.',
     'Remove members or decline requests. Use a room for a larger audience.'
   ),
   GROUP_CLOSED: refusal(
     311,
     'The group can be joined only with an invitation.',
-    'Ask an admin for an invitation, or to add the user.'
+    'Ask an admin to invite or add the user.'
   ),
   INVITE_INVALID: refusal(
     312,
-    'The invitation is wrong, has expired or was revoked.',
+    'The invitation is invalid, has expired or was revoked.',
     'Ask an admin for a new one.'
   ),
   MEMBER_REMOVED: refusal(
     313,
-    'An admin has removed the user, who cannot join again without an admin.',
+    'The user was removed by an admin and cannot rejoin on their own.',
     'Ask an admin to add the user.'
   ),
   GROUP_TOO_LARGE: refusal(
     314,
     'The group is too large to report who has read a message.',
-    'It is reported for groups of up to 100 members.'
+    'Read receipts are available in groups of up to 100 members.'
   ),
   TOO_MANY_JOINS: refusal(
     700,
     'The user has joined this group too often in the last hour.',
-    'Try again later, or ask an admin to add the user. Operators set `limits.joinsPerHour`.'
+    'Try again later, or ask an admin to add the user. Operators can raise `limits.joinsPerHour`.'
   ),
   JOIN_REQUEST_INVALID: refusal(
     796,
@@ -95,7 +95,7 @@ export const groupErrors = {
   ),
   REQUEST_TOO_SOON: refusal(
     315,
-    'The user has asked to join this group less than a minute ago.',
-    'Ask again later.'
+    'The user already asked to join this group less than a minute ago.',
+    'Wait a minute and try again.'
   )
 } as const

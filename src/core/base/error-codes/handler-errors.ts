@@ -4,33 +4,33 @@ import { entry, refusal, temporaryRefusal } from './error-code-entry.ts'
 export const handlerErrors = {
   NO_HANDLER: temporaryRefusal(
     950,
-    'No running instance handles this request for this user.',
+    'No running handler instance can serve this request for this user.',
     'Check the name. `ringset status` lists the instances, with their sets and tenants.'
   ),
   HANDLER_REFUSED: refusal(
     951,
-    'The handler has refused the request.',
-    'The application defines the `reason` and the text of this error.'
+    'The handler rejected the request.',
+    "See the error's `reason` and message, which are defined by the application."
   ),
   HANDLER_FAILED: entry(
     952,
     'unknown',
     false,
-    'The handler has ended with an unexpected error.',
-    'The log of its instance has the cause.'
+    'The handler failed with an unexpected error.',
+    "Check the handler instance's log for the cause."
   ),
   HANDLER_LOST: entry(
     953,
     'unknown',
     true,
     'The connection to the handler was lost, and the result of the request is unknown.',
-    'Give requests a key. They are then retried, if necessary at another instance.'
+    'Send requests with an idempotency key so that they are retried automatically, on another instance if necessary.'
   ),
   HANDLER_CRASHED: entry(
     954,
     'unknown',
     false,
-    'Instances were lost repeatedly while they ran this request, so it is not retried.',
-    'Search the logs of the gateways for `handler_request_stopped`, and read those of the instances.'
+    'Handler instances repeatedly disconnected while processing this request, so it will not be retried.',
+    'Search the gateway logs for `handler_request_stopped`, and check the instance logs.'
   )
 } as const

@@ -4,14 +4,14 @@ import { entry, refusal } from './error-code-entry.ts'
 export const outboundErrors = {
   ADDRESS_FORBIDDEN: refusal(
     570,
-    'An address that a user has supplied is not a public HTTPS address.',
+    'A user-supplied URL is not a public HTTPS address.',
     'Use a public address. An operator can allow a private network in `outbound.allowedNetworks`.'
   ),
   HTTP_FAILED: entry(
     571,
     'unknown',
     false,
-    'Another system could not be reached, or its answer was too late or too large.',
-    'Check that the node can resolve names and open connections to that system.'
+    'An external system was unreachable, timed out, or sent an oversized response.',
+    'Check that the node can resolve hostnames and open connections to that system.'
   )
 } as const

@@ -6,61 +6,61 @@ export const requestErrors = {
     1,
     'unknown',
     false,
-    'A ringset process is in a state that should be impossible: this is a bug.',
-    'Report the error with the lines of the node log around its time.'
+    'A ringset process reached an invalid internal state. This is a bug.',
+    'Report the error, and include the surrounding lines of the node log.'
   ),
   TIMEOUT: entry(
     2,
     'unknown',
     true,
     'No response arrived before the timeout. The request may still take effect.',
-    'Retry; a message needs the same key or id. If the error persists, check `ringset status`.'
+    'Retry, reusing the same key or id if the request was a message. If the error persists, check `ringset status`.'
   ),
   UNREACHABLE: temporaryRefusal(
     3,
     'The peer could not be reached.',
-    'Check that the process runs and that the address is correct.'
+    'Check that the process is running and that the address is correct.'
   ),
   CANCELLED: entry(
     4,
     'unknown',
     false,
     'The caller or the process stopped before a response arrived.',
-    'Retry it if it is still needed. If it was a message, use the same key or id.'
+    'Retry the request if it is still needed. If it was a message, use the same key or id.'
   ),
   OVERLOADED: temporaryRefusal(
     5,
-    'A bounded queue is full.',
-    'Send more slowly, and retry after the time that the response gives.'
+    'The request was rejected because a queue is full.',
+    'Reduce the request rate, and retry after the delay given in the response.'
   ),
   UNSUPPORTED: refusal(
     6,
     'This process does not support the request.',
-    'Use a process with the right role or a newer version.'
+    'Send the request to a process with the required role, or upgrade this one.'
   ),
   FEATURE_DISABLED: refusal(
     19,
-    'This feature needs a newer cluster version.',
-    'Upgrade all nodes, then run `ringset upgrade --finalize`. `ringset doctor` names the nodes that are missing.'
+    'This feature requires a newer cluster version.',
+    'Upgrade all nodes, then run `ringset upgrade --finalize`. `ringset doctor` lists the nodes that still need upgrading.'
   ),
   FRAME_TOO_LARGE: refusal(
     20,
-    'A frame announced more bytes than the limit.',
+    'A frame exceeds the size limit.',
     'Split the message or raise `limits.frameBytes`.'
   ),
   BAD_FRAME: refusal(
     21,
-    'The connection received bytes that are not a ringset frame, or very many invalid packets.',
+    'The connection received data that is not a ringset frame, or too many invalid packets.',
     'Check that the client speaks this protocol version.'
   ),
   BAD_PACKET: refusal(
     22,
-    'A packet of a known kind has malformed or out-of-range fields.',
-    'Compare the packet with docs/reference/protocol.md.'
+    'A packet has malformed or out-of-range fields.',
+    'Check the packet against docs/reference/protocol.md.'
   ),
   UNKNOWN_KIND: refusal(
     23,
-    'The process does not know this packet kind.',
+    'The process does not recognize this packet kind.',
     'Check the versions of both processes. The connection stays open.'
   ),
   UNEXPECTED_PACKET: refusal(
@@ -75,8 +75,8 @@ export const requestErrors = {
   ),
   SLOW_CONSUMER: temporaryRefusal(
     26,
-    'The client reads too slowly, and its backlog exceeded a limit.',
-    'Reconnect. No message is lost: the client catches up from its cursors.'
+    'The client is reading too slowly, and its backlog exceeded a limit.',
+    'Reconnect. No messages are lost: the client catches up from its cursors.'
   ),
   IDLE_TIMEOUT: temporaryRefusal(
     27,
@@ -85,19 +85,19 @@ export const requestErrors = {
   ),
   TOO_MANY_CONNECTIONS: temporaryRefusal(
     28,
-    'The gateway has reached its limit of connections, in total or from the address of the client.',
-    'Connect to another gateway. If many clients share an address, raise the limits for addresses.'
+    'The gateway has reached its total or per-address connection limit.',
+    'Connect to another gateway. If many clients share an address, raise the per-address limits.'
   ),
   BAD_TOKEN: refusal(
     40,
-    'The connect token is malformed or its signature is wrong.',
+    'The connect token is malformed or its signature is invalid.',
     'Get a new token from your auth service (`ringset user token UID`).'
   ),
   TOKEN_EXPIRED: refusal(41, 'The connect token has expired.', 'Get a new token.'),
   FORBIDDEN: refusal(
     43,
-    'The caller is not a member of the session or not allowed to do this.',
-    'Use a user who has this permission, such as a member of the session.'
+    'The caller is not a member of the session or lacks the required permission.',
+    'Make the request as a user who has this permission, such as a member of the session.'
   ),
   WRONG_CLUSTER: refusal(
     44,
@@ -111,12 +111,12 @@ export const requestErrors = {
   ),
   SIGN_IN_REFUSED: refusal(
     49,
-    'The sign-in was refused: the user is unknown, or the credentials are wrong.',
+    'Sign-in failed: unknown user or incorrect credentials.',
     'Ask the user to sign in again.'
   ),
   SIGNED_OUT: refusal(
     57,
-    'The user has signed out, in this tab of the browser or in another one, or an operator has signed the user out.',
+    'The user signed out in this or another browser tab, or was signed out by an operator.',
     'Ask the user to sign in again.'
   ),
   TOKEN_REVOKED: refusal(
@@ -126,33 +126,33 @@ export const requestErrors = {
   ),
   ORIGIN_REFUSED: refusal(
     59,
-    'The web page has an origin that may not use the cluster.',
-    'Add the origin of the page to `cluster.origins`.'
+    "The web page's origin is not allowed to access the cluster.",
+    "Add the page's origin to `cluster.origins`."
   ),
   MOVED: temporaryRefusal(
     63,
     'This set does not own the slot.',
-    'Route the request again with the table in the response.'
+    'Reroute the request using the routing table in the response.'
   ),
   SET_UNAVAILABLE: temporaryRefusal(
     67,
-    'The set that has this user, group or room is down.',
+    'The set that hosts this user, group or room is down.',
     'Retry later. Other sets may still be available.'
   ),
   SET_OVERLOADED: temporaryRefusal(
     91,
-    'The home set of the session is overloaded.',
-    'Retry after the time that the response gives. Other sets are not affected.'
+    "The session's home set is overloaded.",
+    'Retry after the delay given in the response. Other sets are not affected.'
   ),
   NO_TABLE: temporaryRefusal(
     68,
     'The process has no routing table yet.',
-    'Wait until the arbiter has a leader.'
+    'Wait for the arbiters to elect a leader.'
   ),
   DISK_NEARLY_FULL: temporaryRefusal(
     73,
-    'The free space for the data folder of the leader is below `storage.reserveBytes`.',
-    'Free space on the disk, or lower `storage.reserveBytes`. See docs/operate/troubleshooting.md.'
+    'Free disk space on the leader is below `storage.reserveBytes`.',
+    'Free up disk space, or lower `storage.reserveBytes`. See docs/operate/troubleshooting.md.'
   ),
   BODY_TOO_LARGE: refusal(
     80,
@@ -161,13 +161,13 @@ export const requestErrors = {
   ),
   UNSUPPORTED_MESSAGE: refusal(
     188,
-    'The header of the message asks for a feature that this cluster does not have.',
-    'Send the message with an empty header: of the kind content, without a target and without mentions.'
+    'The message header uses a feature that this cluster does not support.',
+    'Send a plain content message, with no target or mentions in its header.'
   ),
   BAD_UID: refusal(
     81,
-    'A uid is empty, longer than 64 bytes, not well-formed Unicode, or contains control characters. At an entry point, it may also not contain invisible characters, and must have the Unicode form NFC.',
-    'Use 1 to 64 bytes of UTF-8 without control characters, invisible characters, and spaces at the ends.'
+    'A uid is empty, longer than 64 bytes, not well-formed Unicode, or contains control characters. Entry points also reject uids that contain invisible characters or are not NFC-normalized.',
+    'Use 1 to 64 bytes of UTF-8 without control characters, invisible characters, or leading or trailing spaces.'
   ),
   BAD_SESSION: refusal(
     82,
@@ -176,55 +176,55 @@ export const requestErrors = {
   ),
   DUPLICATE_EXPIRED: refusal(
     84,
-    'The message id is older than the deduplication window of its device, or a later message of its stream is stored. The message was either stored or abandoned before.',
-    'Increase clientMsgId with each message, also across restarts. Do not retry a message that has left the window: `order.window` messages, or 64 without an order.'
+    "The message id is outside the device's deduplication window, or a later message in the same stream has been stored. The message has already been either stored or abandoned.",
+    'Increase clientMsgId with each message, even across restarts. Do not retry a message that has left the window: `order.window` messages, or 64 if `order` is omitted.'
   ),
   MESSAGE_ID_REUSED: refusal(
     85,
-    'The message id or idempotency key was used before with different content.',
+    'The message id or idempotency key has already been used with different content.',
     'Use a new key for each message. Increase clientMsgId with each message and persist it across restarts, or use a new deviceId.'
   ),
   TOO_MANY_KEYS: refusal(
     622,
     'The sender has reached the limit of unexpired idempotency keys in this conversation.',
-    'Send the message when older keys have expired. Operators can raise `limits.idempotencyKeys` or shorten `limits.idempotencyWindowMs`.'
+    'Retry after older keys have expired. Operators can raise `limits.idempotencyKeys` or shorten `limits.idempotencyWindowMs`.'
   ),
   OUT_OF_ORDER: entry(
     90,
     'unknown',
     true,
-    'The message arrived before its predecessor was stored, or a newer connection of its device has written to the session. An earlier attempt may still succeed.',
-    'Send the message again after its predecessor, with the present `order.after`. The SDK does this automatically.'
+    'The message arrived before its predecessor was stored, or a newer connection from the same device has written to the session. An earlier attempt may still succeed.',
+    'Send the message again after its predecessor, with the current `order.after`. The SDK does this automatically.'
   ),
   MESSAGE_REFUSED: refusal(
     466,
-    'The message is not allowed.',
-    'Show the text of the error: it is the reason from the hook.'
+    'The message was rejected.',
+    'Show the error message to the user: it contains the reason given by the hook.'
   ),
   HOOK_FAILED: refusal(
     467,
-    'The message could not be examined.',
-    'Send it again later. Operators: see `hook_failed` in the logs.'
+    'The message could not be checked.',
+    'Try again later. Operators can look for `hook_failed` in the logs.'
   ),
   RATE_LIMITED: temporaryRefusal(
     88,
-    'The connection sends faster than its limit.',
-    'Send more slowly, and retry after the time that the response gives.'
+    'The rate limit was exceeded.',
+    'Reduce the request rate, and retry after the delay given in the response.'
   ),
   KICKED: refusal(
     89,
-    'A newer connection of the same device replaced this one, or an operator ended it.',
-    'Do not reconnect automatically. Ask the user.'
+    'The connection was replaced by a newer one from the same device, or closed by an operator.',
+    'Ask the user before reconnecting.'
   ),
   DEVICE_REPLACED: refusal(
     99,
-    'The user has connected with another device, and the number of connected devices of this class is limited.',
-    'Do not reconnect automatically. Ask the user. `devices` in the configuration sets the limits.'
+    'The user connected from another device and exceeded the limit for this device class.',
+    'Ask the user before reconnecting. The `devices` section of the configuration sets the limits.'
   ),
   WRONG_PORT: refusal(
     94,
-    'The address belongs to a port of another kind than the client needs.',
-    'A LogicClient needs the peer port of a node, `--connect` the control port, and a messenger client the client port of a gateway. The configuration lists them.'
+    'The client connected to the wrong kind of port.',
+    "Use a node's peer port for a LogicClient, its control port for `--connect`, and a gateway's client port for a messaging client. The ports are listed in the configuration."
   ),
   CLIENT_CLOSED: refusal(
     95,
@@ -240,52 +240,52 @@ export const requestErrors = {
     167,
     'unknown',
     false,
-    'The store of the SDK client could not be read or written.',
-    'Check that the path is that of a file in a writable folder, and that the disk has free space. `cause` is the error of the store.'
+    "The SDK client's store could not be read or written.",
+    'Check that the path points to a file in a writable directory, and that the disk has free space. `cause` holds the underlying error.'
   ),
   STORE_DAMAGED: refusal(
     168,
-    'The store of the SDK client does not contain the state of a client.',
-    'Check the path: the file may belong to another program. A damaged store can be deleted. The client then begins as a new device.'
+    "The SDK client's store does not contain valid client state.",
+    'Check the path: the file may belong to another program. If the store is corrupt, delete it; the client then starts as a new device.'
   ),
   STORE_OF_OTHER_SERVER: refusal(
     1002,
-    'The store of the SDK client belongs to a server at another address.',
+    "The SDK client's store was created for a different server address.",
     'Use a separate store for each server. If the server has moved, pass its former address as `movedFrom`.'
   ),
   BAD_REQUEST: refusal(
     96,
     'An HTTP request is malformed or too large, or its path does not exist.',
-    'Compare it with `GET /v1/openapi.json` of the entry point.'
+    "Check the request against the entry point's API description (`GET /v1/openapi.json`)."
   ),
   REQUEST_TOO_LARGE: refusal(
     460,
-    'The HTTP request is larger than the server API (1 MiB) or a proxy accepts, or the JSON of a request has too many levels or values.',
-    'Send smaller batches, or raise the limit of the proxy, such as `client_max_body_size` of nginx.'
+    'The HTTP request exceeds the size limit of the server API (1 MiB) or of a proxy, or its JSON is nested too deeply or has too many values.',
+    "Send smaller batches, or raise the proxy's limit, such as `client_max_body_size` in nginx."
   ),
   NO_ENTRY_POINT: temporaryRefusal(
     97,
-    'The HTTP entry point, which signs users in, does not respond.',
+    'The HTTP entry point, which signs users in, is not responding.',
     'Check the URL and the network. The client retries automatically.'
   ),
   NO_GATEWAY: temporaryRefusal(
     98,
-    'No gateway has accepted the client before the timeout.',
-    'Check the addresses and `ringset status`. `cause` is the error of the last attempt.'
+    'No gateway accepted the connection before the timeout.',
+    'Check the addresses and `ringset status`. `cause` holds the error from the last attempt.'
   ),
   INVALID_ARGUMENT: refusal(
     93,
     'An SDK call has a missing or invalid argument.',
-    'The message names the argument and its valid values. See docs/build/client.md.'
+    'The error message identifies the argument and its valid values. See docs/build/client.md.'
   ),
   CONFIG_INVALID: refusal(
     100,
-    'The configuration breaks a rule.',
-    'The message names file, line, field and rule.'
+    'The configuration is invalid.',
+    'Correct the field identified in the error message.'
   ),
   FORMAT_TOO_NEW: refusal(
     211,
-    'A later version of ringset has written the data. It was not changed.',
+    'The data was written by a newer version of ringset. It has not been modified.',
     'Use that version or a later one.'
   )
 } as const satisfies Record<string, ErrorCodeEntry>

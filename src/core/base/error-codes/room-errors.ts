@@ -4,13 +4,13 @@ import { refusal } from './error-code-entry.ts'
 export const roomErrors = {
   BAD_ROOM: refusal(
     350,
-    'The name of a room is empty, longer than 64 bytes, not well-formed Unicode, or contains control characters.',
+    'The room name is empty, longer than 64 bytes, not well-formed Unicode, or contains control characters.',
     'Use 1 to 64 bytes of UTF-8 without control characters.'
   ),
   ROOM_BUSY: refusal(
     351,
-    'The room receives more messages than its limit.',
-    'Send the message again later if it is still of interest.'
+    'The room has exceeded its message rate limit.',
+    'Send the message again later if it is still relevant.'
   ),
   ROOM_READ_ONLY: refusal(
     352,
@@ -19,12 +19,12 @@ export const roomErrors = {
   ),
   ROOM_BANNED: refusal(
     353,
-    'The user is banned from this room, and may neither listen nor send.',
+    'The user is banned from this room and cannot listen or send.',
     'An operator can lift the ban: `ringset group room set NAME --unban UID`.'
   ),
   TOO_MANY_ROOMS: refusal(
     354,
-    'The connection is in as many rooms as it may be.',
+    'The connection has joined the maximum number of rooms.',
     'Leave another room first.'
   )
 } as const

@@ -16,28 +16,28 @@ export const toolErrors = {
   ),
   BACKUP_DAMAGED: refusal(
     379,
-    'A file of the backup does not match its checksum.',
+    'A backup file failed checksum verification.',
     'Use another copy of the backup, or an older backup.'
   ),
   BACKUP_LACKS_FILES: refusal(
     603,
-    'Files of messages were missing in their store when the backup was made.',
-    'Mount the store, or put the files back with `ringset restore BACKUP --stores-only`. If they are lost permanently, run `backup create` once with `--accept-loss`.'
+    'Some attachments were missing from the file store when the backup was taken.',
+    'Mount the store, or restore the files with `ringset restore BACKUP --stores-only`. If they are lost permanently, run `backup create` once with `--accept-loss`.'
   ),
   REPOSITORY_FAILED: refusal(
     760,
-    'The folder or the bucket of the scheduled backups cannot be used.',
-    'Check `backup.to` and its credentials. The earlier backups are unchanged.'
+    'The directory or bucket for scheduled backups is not usable.',
+    'Check `backup.to` and its credentials. Existing backups are not affected.'
   ),
   BACKUP_KEY_MISSING: refusal(
     761,
     'The backup is encrypted, and no matching private key was given.',
-    'Name the recovery key with `--recovery-key`. It is the file from `ringset deploy init` or `ringset backup keygen`.'
+    'Specify the recovery key with `--recovery-key`. The key file was created by `ringset deploy init` or `ringset backup keygen`.'
   ),
   TAKEOVER_REFUSED: refusal(
     601,
-    'A store or the backup belongs to an unrelated cluster, or data would be missing.',
-    'Check the stores in the configuration, and the backup. See docs/operate/backup.md.'
+    'A store or the backup belongs to an unrelated cluster, or the restore would be incomplete.',
+    'Check that the configured stores match the backup. See docs/operate/backup.md.'
   ),
   FOLDER_NOT_EMPTY: refusal(
     380,
@@ -46,7 +46,7 @@ export const toolErrors = {
   ),
   SUPERVISED: refusal(
     390,
-    'A supervisor such as systemd runs the nodes of this data folder.',
+    'The nodes in this data directory are managed by a supervisor such as systemd.',
     'Start and stop the nodes with the supervisor. `ringset set` needs `-c FILE`.'
   ),
   RESTART_FAILED: entry(
@@ -54,84 +54,84 @@ export const toolErrors = {
     'unknown',
     true,
     'The supervisor did not restart the node.',
-    'Read the log of the node at its supervisor, which must start a process again after exit code 75. Start the node, then retry the command.'
+    "Check the node's log, and make sure that the supervisor restarts processes that exit with code 75. Start the node, then retry the command."
   ),
   NO_ARBITER: temporaryRefusal(
     394,
-    'No arbiter responds that could continue the group.',
+    'No arbiter that could be used to rebuild the arbiter group is responding.',
     'Start a node with a new arbiter (a new number, `join: true`, an empty folder), and add its address to `--connect`.'
   ),
   TABLE_LOST: temporaryRefusal(
     395,
-    'A set has acted on a newer routing table than any node that responds has.',
-    'Start the other nodes, or restore the folder of an arbiter. If the table is on no disk any more, restore a backup.'
+    'A set has used a routing table newer than that of any reachable node.',
+    "Start the other nodes, or restore an arbiter's data directory. If no copy of the table remains, restore a backup."
   ),
   MACHINE_FAILED: entry(
     396,
     'unknown',
     true,
-    'A command has failed on a machine of the deployment.',
-    'The machine must accept `ssh`, as root or with `sudo` without a password; `--ssh` names another command. Correct the cause, then retry the command: it continues.'
+    "A command failed on one of the deployment's machines.",
+    'The machine must accept `ssh` logins as root or as a user with passwordless `sudo`; use `--ssh` to override the command. Fix the problem, then rerun the command to resume.'
   ),
   DEPLOYMENT_DIFFERS: refusal(
     398,
-    'The folder is older than the deployment on a machine, or belongs to another one.',
-    'Use the folder that has made the last change, or rebuild it with `ringset deploy pull --machine HOST`.'
+    'The deployment folder is out of date, or belongs to a different deployment.',
+    'Use the folder from which the last change was made, or rebuild it with `ringset deploy pull --machine HOST`.'
   ),
   COPY_UNCONFIRMED: refusal(
     762,
-    'The machines have different copies of the deployment, or theirs has other keys or code than the folder.',
-    'Nothing was changed. If you have made these changes, rerun the command with `--accept` and the id of that copy. Otherwise accept the copy that you know, and replace the machines that have another one.'
+    "The machines' copies of the deployment differ from each other, or contain different keys or code than the local folder.",
+    'Nothing was changed. If you made these changes, rerun the command with `--accept` and the id of that copy. Otherwise accept the copy that you trust, and replace the machines that hold a different one.'
   ),
   PROMISE_WEAKENED: refusal(
     763,
-    'After this change, the deployment would survive fewer losses.',
-    'Nothing was changed. If you want that, rerun the command with `--accept-risk`. See docs/operate/guarantees.md.'
+    "This change would reduce the deployment's fault tolerance.",
+    'Nothing was changed. To proceed, rerun the command with `--accept-risk`. See docs/operate/guarantees.md.'
   ),
   BACKUP_NEEDED: refusal(
     767,
-    'An upgrade of a deployment becomes final only after a backup.',
-    'The cluster version has not changed. Repair the backup, then run `ringset upgrade --finalize`. If you have another backup, add `--accept-risk`.'
+    'A backup is required before the upgrade can be finalized.',
+    'The cluster version has not changed. Fix the backup failure, then run `ringset upgrade --finalize`. If you have another backup, add `--accept-risk`.'
   ),
   CHANGE_WITHOUT_EFFECT: refusal(
     766,
-    'A change of the configuration file would not take effect.',
+    'A change to the configuration file would not take effect.',
     'Nothing was changed. Undo that edit. docs/operate/guarantees.md lists such settings.'
   ),
   DEPLOYED: refusal(
     764,
-    'The command controls the processes of `up`, and the nodes of a deployment are services.',
-    'On a machine, `systemctl stop ringset.target` stops its nodes, and `start` starts them. With the folder of the deployment, `ringset deploy install` starts all, `ringset node restart` restarts them, `ringset set` changes the sets, `ringset chaos run --attach` injects faults, and `ringset deploy uninstall` stops all.'
+    "This command manages processes started by `up`, but this deployment's nodes run as system services.",
+    'On a machine, `systemctl stop ringset.target` stops its nodes, and `start` starts them. From the deployment folder, `ringset deploy install` starts all nodes, `ringset node restart` restarts them, `ringset set` changes the sets, `ringset chaos run --attach` injects faults, and `ringset deploy uninstall` stops everything.'
   ),
   FOLDER_READ_ONLY: refusal(
     765,
     'The folder is on a file system that is mounted read-only.',
-    'Name another folder. In a container, only the data folder and the mounted volumes can be written. If the disk should be writable, read the log of the kernel: a failing disk is often remounted read-only.'
+    'Choose another directory. In a container, only the data directory and the mounted volumes are writable. If the disk should be writable, check the kernel log: a failing disk is often remounted read-only.'
   ),
   MACHINE_UNFIT: refusal(
     399,
-    'A machine lacks something that the installation needs.',
-    'Correct this, then retry the command.'
+    'A machine does not meet the installation requirements.',
+    'Fix the reported problem, then retry the command.'
   ),
   ACME_FAILED: temporaryRefusal(
     397,
-    'The certificate authority has issued no public certificate.',
-    'All addresses of the public name, also those of IPv6, must belong to running machines of the cluster, with port 80 open. The machines try again each hour, and at `ringset deploy install`.'
+    'The certificate authority did not issue a public certificate.',
+    'Every IPv4 and IPv6 address of the public hostname must point to a running cluster machine with port 80 open. The machines retry hourly and whenever you run `ringset deploy install`.'
   ),
   NOT_RUNNING: refusal(
     102,
-    'No cluster runs from this data folder.',
-    'If a supervisor such as systemd runs the nodes, name their data folder with `--data`, or a node with `--connect`. To start a cluster on this machine, run `ringset up`.'
+    'No cluster is running from this data directory.',
+    'If a supervisor such as systemd runs the nodes, specify their data directory with `--data`, or a node with `--connect`. To start a cluster on this machine, run `ringset up`.'
   ),
   PREFIX_REUSED: refusal(
     925,
-    'Users, groups or invitations of a removed tenant have this prefix, and would join the new tenant.',
+    'This prefix matches users, groups or invitations left by a removed tenant, which the new tenant would inherit.',
     'Nothing was changed. Choose another prefix, or rerun the command with `--yes`.'
   ),
   SINK_BEHIND: refusal(
     926,
-    'A sink lacks events. After a new tenant, no slot could move until the sink has them.',
-    'Nothing was changed. Repair or remove the sink, and resolve its refused events: see `ringset app events sinks`.'
+    'A sink has undelivered events. Adding a tenant now would block all slot moves until they are delivered.',
+    'Nothing was changed. Fix or remove the sink, and resolve its dead-lettered events: see `ringset app events sinks`.'
   ),
   SET_ALIVE: refusal(
     162,
@@ -140,92 +140,92 @@ export const toolErrors = {
   ),
   NO_SURVIVOR: temporaryRefusal(
     163,
-    'No replica of the set that holds data responds.',
-    'Start a node whose data folder still exists. If no data folder exists, see docs/operate/recovery.md.'
+    "None of the replicas that hold the set's data is responding.",
+    'Start a node whose data directory still exists. If no data directory exists, see docs/operate/recovery.md.'
   ),
   SURVIVOR_BEHIND: refusal(
     164,
-    'Another reachable replica has newer data than the given one, so avoidable data loss would follow.',
+    'Recovering from this replica would lose data, because another reachable replica is more up to date.',
     'Omit `--history-of`. If the other replica must not be used, stop its node first.'
   ),
   HISTORIES_DIVERGED: refusal(
     990,
-    'Replicas of a group have different histories, because some were started from older folders.',
-    'Run `ringset recover` to see which node has what, and choose a history with `--history-of`.'
+    'The replicas of a Raft group have diverged because some were started from stale data directories.',
+    "Run `ringset recover` to compare the nodes' histories, then choose one with `--history-of`."
   ),
   PLAN_UNCONFIRMED: refusal(
     991,
-    'The command cannot be undone and needs a confirmation.',
-    'Read the plan, and rerun the command with `--yes`.'
+    'The command cannot be undone and requires confirmation.',
+    'Review the plan, and rerun the command with `--yes`.'
   ),
   LOSS_NOT_ACCEPTED: refusal(
     165,
-    'The command may lose acknowledged messages and needs explicit consent.',
-    'Read the output of the command, switch off the machines that it names as not responding, and rerun it with `--yes`.'
+    'The command may lose acknowledged messages and requires explicit confirmation.',
+    'Review the output, power off the machines listed as not responding, and rerun the command with `--yes`.'
   ),
   HISTORY_INVALID: refusal(
     120,
-    'A line of the history has an invalid format.',
-    'Compare the line with docs/reference/history-format.md. The last line may be incomplete if the run was interrupted.'
+    'The history file contains a malformed line.',
+    'Check the line against docs/reference/history-format.md. The last line may be incomplete if the run was interrupted.'
   ),
   DRILL_UNABLE: refusal(
     126,
     'This cluster or machine does not support a step of the scenario.',
-    'Remove what the message names, choose another scenario, or omit the option.'
+    'Remove the unsupported step, choose another scenario, or omit the option.'
   ),
   RECORD_DAMAGED: refusal(
     169,
-    'A file in which a command records its processes or changes is malformed.',
-    'No messages are affected. For `cluster.json`, end the processes of the nodes, delete the file, and run `ringset up`. For `drill.json`, delete the file; `ringset status` then shows nodes that are down and gateways that are draining.'
+    'A state file written by an earlier command is malformed.',
+    'No messages are affected. For `cluster.json`, stop the node processes, delete the file, and run `ringset up`. For `drill.json`, delete the file; `ringset status` then shows nodes that are down and gateways that are draining.'
   ),
   NOT_JOINING: refusal(
     132,
-    'The node runs no replica of the group that is waiting to be added.',
-    'Give the node a router role of the set, or an arbiter role, with a new number and `join: true`, and start it. Its folder must have no data of an earlier replica of the group.'
+    'The node has no replica waiting to join this Raft group.',
+    'Give the node a router role for the set, or an arbiter role, with a new number and `join: true`, and start it. Its directory must not contain data from an earlier replica of the group.'
   ),
   ZONE_DECIDES: temporaryRefusal(
     142,
-    'After the change, the failure of one zone would cost the group its majority.',
+    'After this change, a single zone failure would leave the Raft group without a majority.',
     'Choose a node in another zone, or use `--force`.'
   ),
   ZONE_UNKNOWN: refusal(
     936,
-    'No node of the cluster is in this zone.',
-    'See `ringset status` for the zones of the nodes.'
+    'The cluster has no nodes in this zone.',
+    "Run `ringset status` to see each node's zone."
   ),
   ZONE_NEEDED: temporaryRefusal(
     937,
-    'The other zones lack a majority, a role or the capacity to do the work of this zone.',
-    'Repair or add nodes in the other zones. With `--force`, the work that can move does so.'
+    'The other zones cannot take over from this zone: they lack a majority, a required role or enough capacity.',
+    'Repair or add nodes in the other zones. Use `--force` to move as much of the load as possible.'
   ),
   NOT_LOCAL: refusal(
     581,
-    'Test traffic and faults need a cluster that `ringset up` has started.',
+    'Test traffic and fault injection require a cluster started with `ringset up`.',
     'For other clusters, use `ringset chaos run --attach`.'
   ),
   CONSOLE_SECRET_WRONG: refusal(
     661,
-    'The secret of the console is missing or wrong.',
+    'The console secret is missing or incorrect.',
     'Open the link that `ringset console` prints.'
   ),
   LAST_ENTRY_POINT: refusal(
     582,
-    'This node has the last working entry point, so the console could not restore it.',
+    'This node hosts the last working entry point, so the console would be unable to bring it back.',
     'Restore another entry point first, or use `ringset node`.'
   ),
   ACTION_IN_PROGRESS: temporaryRefusal(
     583,
-    'Another long action of the console is running.',
-    'Wait for its end, or stop it.'
+    'Another long-running console action is in progress.',
+    'Wait for it to finish, or stop it.'
   ),
   SET_NOT_PREPARED: refusal(
     584,
-    'The configuration has no new set, and the console cannot start nodes on other machines.',
+    'No new set is configured, and the console cannot start nodes on other machines.',
     'Add the set and its roles to the configuration of all machines, and start or restart their nodes. Then add it here. See docs/operate/machines.md.'
   ),
   BACKUP_HAS_NO_ROOM: refusal(
     585,
-    'The disk for backups of the console has less than twice `storage.reserveBytes` free.',
+    "Free space on the console's backup disk is less than twice `storage.reserveBytes`.",
     'Delete old backups, or set `console.backupFolder` to a folder on another disk.'
   )
 } as const satisfies Record<string, ErrorCodeEntry>

@@ -6,7 +6,7 @@ const { integer, optional, text } = rules
 
 export const fileId: rules.Rule<string> = (value, name) => {
   if (isFileId(value)) return value
-  throw rules.invalid(name, 'the id of a file', value)
+  throw rules.invalid(name, 'a file id', value)
 }
 
 const pixels = integer(1, 1_000_000)

@@ -19,7 +19,7 @@ export function checkContent(type: number, body: Buffer): void {
     throw new RingsetError('BAD_PACKET', 'this message type is reserved', { type })
   }
   if (!platformBytes.isUtf8(body)) {
-    throw new RingsetError('BAD_PACKET', 'the body of a text or URL is not UTF-8', { type })
+    throw new RingsetError('BAD_PACKET', 'a text or URL body must be valid UTF-8', { type })
   }
 }
 
@@ -46,24 +46,36 @@ export function checkMessage(message: Pick<Message, 'type' | 'header' | 'body'>)
     throw new RingsetError('UNSUPPORTED_MESSAGE', undefined, { kind })
   }
   if (isAmendment(kind) !== target > 0) {
-    throw new RingsetError('BAD_PACKET', 'amendments have a target, and content has none')
+    throw new RingsetError(
+      'BAD_PACKET',
+      'an amendment must have a target, and a content message must not'
+    )
   }
   if ((header.notice || header.thread || header.mentionsAll) && kind !== messageKinds.content) {
-    throw new RingsetError('BAD_PACKET', 'only content can be a notice or a reply, or mention all')
+    throw new RingsetError(
+      'BAD_PACKET',
+      'only a content message can be a notice or a reply, or mention @all'
+    )
   }
   if (header.uncounted && (!header.notice || header.thread))
-    throw new RingsetError('BAD_PACKET', 'only a notice of the main timeline can be uncounted')
+    throw new RingsetError(
+      'BAD_PACKET',
+      'only a notice in the main timeline can be excluded from unread counts'
+    )
   if ((header.deferred || header.permit) && kind !== messageKinds.content)
-    throw new RingsetError('BAD_PACKET', 'only content can be deferred or have a permit')
+    throw new RingsetError('BAD_PACKET', 'only a content message can be deferred or carry a permit')
   if (header.reminder && (!header.notice || header.thread || header.uncounted))
-    throw new RingsetError('BAD_PACKET', 'only a counted notice can be a reminder')
+    throw new RingsetError('BAD_PACKET', 'a reminder must be a notice that counts as unread')
   if (header.previewOf && kind !== messageKinds.edit)
     throw new RingsetError('BAD_PACKET', 'only an edit can add a preview')
   if (
     header.files !== undefined &&
     (kind !== messageKinds.content || !header.files.every(isFileId))
   ) {
-    throw new RingsetError('BAD_PACKET', 'only content has files, and their ids are 32 hex digits')
+    throw new RingsetError(
+      'BAD_PACKET',
+      'only a content message can have attachments, and each file id must be 32 hex digits'
+    )
   }
   if (header.onBehalfOf !== undefined) checkUid(header.onBehalfOf)
   for (const uid of mentions) checkUid(uid)
@@ -71,8 +83,8 @@ export function checkMessage(message: Pick<Message, 'type' | 'header' | 'body'>)
   const isText = type === messageTypes.text && mentions.length === 0
   if (kind === messageKinds.reaction || kind === messageKinds.unreaction) {
     if (isText && body.length > 0 && body.length <= conversationLimits.emojiBytes) return
-    throw new RingsetError('BAD_PACKET', 'a reaction is a text of 1 to 64 bytes')
+    throw new RingsetError('BAD_PACKET', 'a reaction must be a string of 1 to 64 bytes')
   }
   if (!isText || body.length > 0)
-    throw new RingsetError('BAD_PACKET', 'a recall or pin is an empty text')
+    throw new RingsetError('BAD_PACKET', 'a recall or pin must have an empty text body')
 }

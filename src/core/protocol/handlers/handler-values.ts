@@ -19,7 +19,7 @@ export function exactJson(value: unknown): string {
     const isOmitted = given === undefined && !Array.isArray(this)
     if (isOmitted || (given === converted && isJsonValue(given))) return converted
     const type = typeof given === 'object' ? given?.constructor?.name : typeof given
-    const what = typeof given === 'number' ? given : `a value of the type ${type}`
+    const what = typeof given === 'number' ? given : `a value of type ${type}`
     throw new TypeError(`${what}${key && ` at ${JSON.stringify(key)}`} is not JSON`)
   })
 }

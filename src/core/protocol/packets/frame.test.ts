@@ -110,7 +110,7 @@ describe('encodeFrame', () => {
     expect(decoded(bytes).table?.toString()).toBe('table')
   })
 
-  it('appends behind what the writer holds, also when it grows', () => {
+  it('appends behind what the writer holds, even when it grows', () => {
     const writer = new ByteWriter(8)
     writer.raw(Buffer.from('before'))
     const size = encodeFrame(writer, packet('LINK_PING', {}), 0, 0, 0, 0)

@@ -113,7 +113,8 @@ export function encodeFrame(
  * @param isLent the buffer will be overwritten, so all byte fields are copied.
  */
 export function decodeFrame(buffer: Buffer, start: number, end: number, isLent = false): Frame {
-  if (end - start < headerBytes) throw new RingsetError('BAD_FRAME', 'shorter than a header')
+  if (end - start < headerBytes)
+    throw new RingsetError('BAD_FRAME', 'the frame is shorter than its header')
   const version = buffer[start + 4]!
   const flags = buffer[start + 6]!
   if (version !== frameVersion) {
@@ -131,7 +132,7 @@ export function decodeFrame(buffer: Buffer, start: number, end: number, isLent =
     const sizeBytes = end - at < 4 ? -1 : getU32(buffer, at)
     at += 4
     if (sizeBytes < 0 || sizeBytes > end - at) {
-      throw refused('BAD_PACKET', header, to, from, 'the table runs past the end')
+      throw refused('BAD_PACKET', header, to, from, 'the attached routing table is truncated')
     }
     table = buffer.subarray(at, at + sizeBytes)
     at += sizeBytes
@@ -302,7 +303,8 @@ export class FrameReader {
       const limitBytes = this.limitBytes
       throw new RingsetError('FRAME_TOO_LARGE', undefined, { sizeBytes: size, limitBytes })
     }
-    if (size < headerBytes) throw new RingsetError('BAD_FRAME', 'shorter than a header')
+    if (size < headerBytes)
+      throw new RingsetError('BAD_FRAME', 'the frame is shorter than its header')
     return size
   }
 }

@@ -192,7 +192,7 @@ export function headerField(uidBytes: number): Field<MessageHeader | undefined> 
       const bytes = outer.varint()
       if (bytes === 0) return undefined
       if (bytes > headerLimits.headerBytes) {
-        throw new RingsetError('BAD_PACKET', 'a message header is over its limit', { bytes })
+        throw new RingsetError('BAD_PACKET', 'a message header exceeds its size limit', { bytes })
       }
       const reader = new ByteReader(outer.raw(bytes))
       let header: MessageHeader = {

@@ -9,7 +9,7 @@ export type UserRole = (typeof userRoles)[number]
 export const factor = z.object({
   id: z.string(),
   kind: z.enum(['passkey', 'totp']),
-  name: z.string().describe('For a passkey: the browser that has added it.'),
+  name: z.string().describe('For a passkey: the browser that registered it.'),
   createdAtMs: z.number()
 })
 

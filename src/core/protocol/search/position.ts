@@ -20,6 +20,7 @@ export const placeText = ({ atMs, msgid, session }: SearchPosition): string =>
 export function parsePlace(text: string): SearchPosition | undefined {
   if (text === '') return undefined
   const found = /^(\d{1,14})\/(\d{1,16})\/([^\0]+)$/s.exec(text)
-  if (found === null) throw new RingsetError('BAD_SEARCH', 'the position is not from a search')
+  if (found === null)
+    throw new RingsetError('BAD_SEARCH', 'the position is not a valid search cursor')
   return { atMs: Number(found[1]), msgid: Number(found[2]), session: found[3]! }
 }

@@ -63,7 +63,7 @@ test('a text that expands costs the work for its expansion', () => {
   expect(query.takeWork()).toBe(0)
 })
 
-test('a structured body costs work also if it has no text and no files', () => {
+test('a structured body costs work even if it has no text and no files', () => {
   const query = new SearchQuery('', { hasFiles: true })
   const body = Buffer.concat([
     Buffer.from([0x81, 0xa1, 0x78, 0xdc, 0xea, 0x60]),

@@ -23,7 +23,7 @@ it('counts no users and one user exactly', () => {
   expect([0, 1].map(users => sketchOf('u', 0, users).estimate())).toEqual([0, 1])
 })
 
-it('a merge counts the common users once, also if it is repeated', () => {
+it('a merge counts the common users once, even if it is repeated', () => {
   const other = sketchOf('u', 400, 1_000)
   const merged = sketchOf('u', 0, 700).merge(other).merge(other)
   expect(merged.toText()).toBe(sketchOf('u', 0, 1_000).toText())

@@ -18,28 +18,28 @@ export interface ApiKey {
 
 /** The scopes of this release, and what they allow. api.proto gives each method's scope. */
 export const apiScopes = {
-  tokens: 'issue connect tokens, and so act as any user',
+  tokens: 'issue connect tokens, and thereby act as any user',
   'messages:read': 'read and search histories, and list conversations',
   'messages:write': 'send, edit and recall messages and notices, and react',
-  'users:read': 'list users, and see online states, devices and profiles',
+  'users:read': 'list users, and view presence, devices and profiles',
   'users:write': 'kick, sign out and ban users, and change profiles',
-  'users:export': 'export all data of users',
+  'users:export': "export all of a user's data",
   'users:erase': 'erase users',
   'accounts:read': 'list accounts',
-  'accounts:write': 'invite and reset accounts, and so act as users without a role',
-  'accounts:roles': 'give roles, and so control the cluster; not part of `all`',
-  import: 'import people, groups and messages of any sender and time',
-  bots: 'create, change and delete bots, and so act as any bot',
-  'calls:read': 'list running calls and their members',
-  'calls:write': 'end calls, and test their servers',
-  'calls:dial': 'dial conferences of telephones; not part of `all`',
-  'statistics:read': 'see the daily numbers of users, messages and bytes',
+  'accounts:write': 'invite and reset accounts; can act as users without a role',
+  'accounts:roles': 'grant roles, which control the cluster; not part of `all`',
+  import: 'import people, groups and messages with any sender and time',
+  bots: 'create, change and delete bots, and thereby act as any bot',
+  'calls:read': 'list active calls and their participants',
+  'calls:write': 'end calls, and test call servers',
+  'calls:dial': 'start phone conferences; not part of `all`',
+  'statistics:read': 'view daily user, message and byte counts',
   'sms:send': 'send text messages to phones; not part of `all`',
-  'groups:read': 'see groups and their members',
+  'groups:read': 'view groups and their members',
   'groups:write': 'create, change and dissolve groups',
-  'rooms:read': 'see rooms and their kept messages',
+  'rooms:read': 'view rooms and their retained messages',
   'rooms:write': 'send to rooms, and change them',
-  handlers: 'handle the requests of clients; not part of `all`'
+  handlers: 'handle client requests; not part of `all`'
 } as const
 
 /** The scope for assigning roles. It can create administrators, so `all` does not include it. */

@@ -21,7 +21,7 @@ const takenBy = (percent: number, version = '0.2.0', of = users) => {
 const spread = (percent: number, count: number) =>
   6 * Math.sqrt((percent / 100) * (1 - percent / 100) * count) + 1
 
-describe('rules of grey releases', () => {
+describe('rules of canary releases', () => {
   it('select the given percentage for any version', () => {
     const percents = fc.integer({ min: 0, max: 10_000 }).map(hundredths => hundredths / 100)
     const version = fc.stringMatching(/^[a-z0-9.-]{1,12}$/)

@@ -155,7 +155,7 @@ class StringPool implements DecodedParts {
         if (number === 0) this.#add(plain.read(reader))
         this.#highestNumber = Math.max(this.#highestNumber, number)
         const value = number === 0 ? this.texts.at(-1) : this.texts[number - 1]
-        if (value === undefined) throw new RingsetError('BAD_PACKET', 'an unknown string number')
+        if (value === undefined) throw new RingsetError('BAD_PACKET', 'unknown string index')
         return value
       }
     }
@@ -327,7 +327,7 @@ export function decodeTable(encoded: Buffer, earlier?: RoutingTable): RoutingTab
   const table = read(reader, pool)
   if (table.level >= tableLevels['1.1.0'] && table.level <= highestLevel) reader.end()
   const fault = tableFault(table, earlier)
-  if (fault !== undefined) throw new RingsetError('BAD_PACKET', `a bad routing table: ${fault}`)
+  if (fault !== undefined) throw new RingsetError('BAD_PACKET', `invalid routing table: ${fault}`)
   if (!write(table, pool).finish().equals(encoded.subarray(0, reader.position))) {
     throw new RingsetError('BAD_PACKET', 'a routing table is not in canonical form')
   }
@@ -341,13 +341,14 @@ export function decodeTable(encoded: Buffer, earlier?: RoutingTable): RoutingTab
  */
 export function peekTable(encoded: Buffer): TableLabel {
   if (encoded.length > tableLimits.encodedBytes) {
-    throw new RingsetError('BAD_PACKET', 'a routing table is over its limit', {
+    throw new RingsetError('BAD_PACKET', 'a routing table exceeds its size limit', {
       sizeBytes: encoded.length
     })
   }
   const reader = new ByteReader(encoded)
   const head = readHead(reader)
-  if (reader.remaining < hashBytes) throw new RingsetError('BAD_PACKET', 'a table is cut short')
+  if (reader.remaining < hashBytes)
+    throw new RingsetError('BAD_PACKET', 'a routing table is truncated')
   const at = encoded.length - hashBytes
   const hash = encoded.readUInt32BE(at) * 0x1_0000_0000 + encoded.readUInt32BE(at + 4)
   return { ...head, contentHash: hash }
@@ -365,7 +366,8 @@ export function hasSameContent(a: Buffer, b: Buffer): boolean {
 
 function readHead(reader: ByteReader): Pick<RoutingTable, 'clusterId' | 'epoch'> {
   const found = reader.u8()
-  if (found !== format) throw new RingsetError('BAD_PACKET', 'an unknown table format', { found })
+  if (found !== format)
+    throw new RingsetError('BAD_PACKET', 'unknown routing table format', { found })
   return { clusterId: reader.u48().toString(16).padStart(12, '0'), epoch: reader.varint() }
 }
 

@@ -56,22 +56,22 @@ export function applyDelta(base: Buffer, delta: Buffer): Buffer | undefined {
   readLabel(reader)
   if (!reader.raw(hashBytes).equals(base.subarray(-hashBytes))) return undefined
   const sizeBytes = reader.varint()
-  if (sizeBytes > tableLimits.encodedBytes) throw bad('a table is over its limit')
+  if (sizeBytes > tableLimits.encodedBytes) throw bad('a table exceeds its size limit')
   const next = Buffer.allocUnsafe(sizeBytes)
   let at = 0
   while (reader.remaining > 0) {
     const word = reader.varint()
     const length = Math.floor(word / 2)
-    if (length === 0 || length > sizeBytes - at) throw bad('a piece is empty or too long')
+    if (length === 0 || length > sizeBytes - at) throw bad('a delta segment is empty or too long')
     if (word % 2 === 0) {
       at += reader.raw(length).copy(next, at)
       continue
     }
     const from = reader.varint()
-    if (from + length > base.length) throw bad('a piece is not in the old table')
+    if (from + length > base.length) throw bad('a delta segment is outside the base table')
     at += base.copy(next, at, from, from + length)
   }
-  if (at !== sizeBytes) throw bad('a table is cut short')
+  if (at !== sizeBytes) throw bad('a routing table is truncated')
   return next
 }
 

@@ -134,7 +134,8 @@ export function tableFault(table: RoutingTable, valid?: RoutingTable): string | 
 }
 
 function setsFault(table: RoutingTable, valid?: RoutingTable): string | undefined {
-  if (table.sets.length === 0 || table.sets.length > tableLimits.sets) return 'too few or many sets'
+  if (table.sets.length === 0 || table.sets.length > tableLimits.sets)
+    return 'too few or too many sets'
   if (!ascending(table.sets, set => set.id)) return 'sets are not sorted by id'
   for (const [i, set] of table.sets.entries()) {
     const fault = set === valid?.sets[i] ? undefined : setFault(set)
@@ -193,8 +194,8 @@ function runsFault(table: RoutingTable, valid?: RoutingTable): string | undefine
     if (run.first !== next || !whole(run.count, 1, total - next)) {
       return 'slot runs do not cover the slots without a gap'
     }
-    if (!sets.has(run.setId)) return 'a slot run names an unknown set'
-    if (!whole(run.slotEpoch, 1, table.epoch)) return 'a slot epoch is higher than the epoch'
+    if (!sets.has(run.setId)) return 'a slot run refers to an unknown set'
+    if (!whole(run.slotEpoch, 1, table.epoch)) return 'a slot epoch is higher than the table epoch'
     if (before?.setId === run.setId && before.slotEpoch === run.slotEpoch) {
       return 'two neighbouring slot runs must be merged'
     }
@@ -212,9 +213,9 @@ function pinsFault(table: RoutingTable): string | undefined {
   }
   for (const pin of table.pins) {
     if (!validName(pin.value)) return 'a pin is malformed'
-    if (!sets.has(pin.setId)) return 'a pin names an unknown set'
+    if (!sets.has(pin.setId)) return 'a pin refers to an unknown set'
     if (pin.match === 'tenant' && !table.tenants.some(({ id }) => id === pin.value)) {
-      return 'a pin names an unknown tenant'
+      return 'a pin refers to an unknown tenant'
     }
   }
   return undefined
@@ -224,7 +225,7 @@ function splitsFault(table: RoutingTable): string | undefined {
   const { splits, epoch } = table
   if (splits === undefined) return undefined
   if (!whole(splits.length, 1, tableLimits.splits) || slotTotal(table) > tableLimits.slotTotal) {
-    return 'too few or many splits'
+    return 'too few or too many splits'
   }
   for (const [i, split] of splits.entries()) {
     const hasEpochs = whole(split.epoch, 1, epoch) && whole(split.changedEpoch, 0, epoch)
@@ -249,25 +250,24 @@ function tenantsFault(table: RoutingTable): string | undefined {
     if (!validId(id) || !validPrefix(prefix)) return 'a tenant is malformed'
     // Strings between a prefix and a key with this prefix also have the prefix, so comparing
     // neighbours is sufficient.
-    if (tenants[i + 1]?.prefix.startsWith(prefix))
-      return 'the prefix of a tenant begins with another one'
+    if (tenants[i + 1]?.prefix.startsWith(prefix)) return 'two tenant prefixes overlap'
     const split = splits?.[first / slotCount - 1]
     const hasSplit = split?.prefix === prefix && split.tenant === id && count === slotCount
-    if (first >= slotCount && !hasSplit) return 'an added tenant lacks its split'
+    if (first >= slotCount && !hasSplit) return 'an added tenant has no split'
   }
   return declaredFault(declaredTenants(table), slotCount)
 }
 
 function declaredFault(tenants: readonly Tenant[], slotCount: number): string | undefined {
   let next = tenants[0]?.first ?? slotCount
-  if (!whole(next, 1, slotCount)) return 'the tenants have all slots'
+  if (!whole(next, 1, slotCount)) return 'the tenants leave no slots for other users'
   for (const { first, count } of tenants) {
     if (first !== next || !whole(count, 1, tableLimits.tenantSlots)) {
-      return 'the slots of the tenants have gaps'
+      return 'the tenant slots are not contiguous'
     }
     next += count
   }
-  return next === slotCount ? undefined : 'the slots of the tenants are not the last ones'
+  return next === slotCount ? undefined : 'the tenant slots are not at the end of the slot range'
 }
 
 function placementsFault({ placements, tenants, sets }: RoutingTable): string | undefined {
@@ -304,17 +304,17 @@ function movesFault(table: RoutingTable): string | undefined {
   const owners = ownersOf(runs)
   for (const move of moves) {
     if (!whole(move.slot, 0, slotTotal(table) - 1)) return 'a move has an unknown slot'
-    if (!whole(move.epoch, 1, epoch)) return 'a move has a later epoch'
-    if (!known.has(move.to)) return 'a move names an unknown set'
-    if (owners[move.slot] === move.to) return 'a slot moves to its own set'
+    if (!whole(move.epoch, 1, epoch)) return "a move's epoch is higher than the table epoch"
+    if (!known.has(move.to)) return 'a move refers to an unknown set'
+    if (owners[move.slot] === move.to) return 'a slot is moving to the set that already owns it'
   }
   return undefined
 }
 
 function canaryFault({ grey }: RoutingTable): string | undefined {
-  if (grey.length > tableLimits.canaryRules) return 'too many rules of canary releases'
+  if (grey.length > tableLimits.canaryRules) return 'too many canary rules'
   if (!ascending(grey, rule => rule.version)) return 'rules are not sorted by version'
-  return grey.every(validCanaryRule) ? undefined : 'a rule of a canary release is malformed'
+  return grey.every(validCanaryRule) ? undefined : 'a canary rule is malformed'
 }
 
 function stableVersionsFault({ stableVersions }: RoutingTable): string | undefined {
@@ -359,7 +359,7 @@ function replacementsFault({ replacedAtMs, lineage }: RoutingTable): string | un
   const isValid =
     whole(replacedAtMs.length, 1, lineage?.ancestors.length ?? 0) &&
     replacedAtMs.every(atMs => whole(atMs, 0, Number.MAX_SAFE_INTEGER))
-  return isValid ? undefined : 'the times of the takeovers are malformed'
+  return isValid ? undefined : 'the takeover times are malformed'
 }
 
 function lineageFault({ lineage, clusterId, epoch }: RoutingTable): string | undefined {

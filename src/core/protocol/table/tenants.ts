@@ -6,7 +6,7 @@ import { tableLimits } from './table-rules.ts'
 type Tenants = Pick<RoutingTable, 'tenants'>
 
 /** The rules for names and prefixes, as the error messages state them. */
-export const tenantRules = `the name of a tenant or set has 1 to ${tableLimits.idBytes} of A-Z a-z 0-9 . _ -, and a prefix has 1 to ${tableLimits.tenantPrefixBytes} bytes`
+export const tenantRules = `a tenant or set name must be 1 to ${tableLimits.idBytes} characters from A-Z a-z 0-9 . _ -, and a prefix must be 1 to ${tableLimits.tenantPrefixBytes} bytes`
 
 /** Stands for the users without a tenant, as in `@ann@none`. A new tenant cannot have this name. */
 export const noTenant = 'none'

@@ -80,7 +80,7 @@ describe('an election', () => {
     })
   })
 
-  it('is not given up while the own vote is being written to the disk', () => {
+  it('is not given up while its own vote is being written to the disk', () => {
     const group = new ReplicaGroup()
     const { id, disk, replica } = group.follower()
     group.pass(1_000)

@@ -72,7 +72,7 @@ describe('SnapshotReceiver', () => {
     expect(disk.group('g').firstIndex()).toBe(1)
   })
 
-  it('does not answer a damaged chunk, and accepts its repetition', () => {
+  it('does not answer a damaged chunk, and accepts its retransmission', () => {
     const { disk, answers, installed, hand } = receiverWhere(true)
     const damaged = chunkData()
     damaged[1]! ^= 1

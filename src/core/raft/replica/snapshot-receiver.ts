@@ -139,7 +139,8 @@ export class SnapshotReceiver {
     const crc = crc32(message.data, this.#crc)
     const sound = !this.#crcKnown || crc === message.crc
     try {
-      if (!sound) throw new RingsetError('DATA_DAMAGED', 'a snapshot chunk fails its checksum')
+      if (!sound)
+        throw new RingsetError('DATA_DAMAGED', 'a snapshot chunk failed checksum verification')
       this.#storing = message.snapshotId
       this.#ports.store.installChunk(message.chunk, message.data, () => this.#onStored(message))
     } catch (error) {

@@ -42,7 +42,7 @@ describe.each([1, 2, 3])('a thrifty leader, seed %i', seed => {
     expect(status(leader).commit).toBe(status(leader).lastIndex)
   })
 
-  it('is replaced without a tick, also if the spare follower campaigns first', () => {
+  it('is replaced without a tick, even if the spare follower campaigns first', () => {
     const { group, leader, spare, needed, status, propose } = steadyGroup(seed)
     if (spare > needed) {
       group.cut(needed)

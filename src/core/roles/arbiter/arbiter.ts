@@ -354,7 +354,7 @@ export class Arbiter implements Role {
   recover(recovery: Recovery, done: () => void): void {
     const { replicaId, identity, keeper } = this.#options
     if (this.listed() && hasLeader(this.#replica.status()) && !this.stateLost) {
-      const text = `arbiter ${this.#replica.leader()} leads the arbiters`
+      const text = `arbiter ${this.#replica.leader()} is the leader`
       throw new RingsetError('ARBITERS_ALIVE', text)
     }
     if (!this.listed() && this.#replica.status().lastIndex > 0) {

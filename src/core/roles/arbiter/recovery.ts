@@ -85,13 +85,19 @@ export function judgeRecovery(
   const newest = known.epoch > table.epoch ? known : table
   const numbers = newest.arbiters.map(({ replicaId }) => replicaId)
   if (!numbers.includes(own.replicaId) && own.replicaId < Math.max(...numbers)) {
-    throw new RingsetError('REPLICA_USED', `the cluster has had arbiter ${Math.max(...numbers)}`)
+    throw new RingsetError(
+      'REPLICA_USED',
+      `arbiter number ${Math.max(...numbers)} has already been used`
+    )
   }
   const others = newest.arbiters.filter(({ replicaId }) => {
     return replicaId !== own.replicaId && kept.includes(replicaId)
   })
   if (others.length !== kept.length) {
-    throw new RingsetError('REPLICA_UNKNOWN', 'only other arbiters of the table can be kept')
+    throw new RingsetError(
+      'REPLICA_UNKNOWN',
+      'only other arbiters listed in the routing table can be kept'
+    )
   }
   const arbiters = [...others, own].sort((a, b) => a.replicaId - b.replicaId)
   const fault = tableFault(recoveredTable(newest, arbiters))

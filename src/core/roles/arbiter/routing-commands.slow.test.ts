@@ -197,7 +197,7 @@ describe('pins of tenants', () => {
   })
 })
 
-describe('rules of grey releases', () => {
+describe('rules of canary releases', () => {
   it('are set, replaced and removed by one entry each', () => {
     const log = new ArbiterLog(first)
     log.apply(grey('0.3.0'), grey('0.2.0', { uids: ['ann'], prefixes: ['vip-'] }))

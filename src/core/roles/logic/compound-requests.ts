@@ -280,7 +280,7 @@ function addRefused(uids: readonly string[]): RingsetError {
 }
 
 function userUnknown(uids: readonly string[]): RingsetError {
-  return new RingsetError('USER_UNKNOWN', `the directory does not know ${namesOf(uids)}`)
+  return new RingsetError('USER_UNKNOWN', `${namesOf(uids)} was not found in the directory`)
 }
 
 function namesOf(uids: readonly string[]): string {

@@ -146,6 +146,6 @@ export class OrderedAppends {
 }
 
 function expired({ transmission }: Append): RingsetError {
-  const text = 'the call waited for earlier messages of its session until its deadline'
+  const text = 'the call timed out waiting for earlier messages in its session'
   return new RingsetError(transmission > 0 ? 'TIMEOUT' : 'OVERLOADED', text)
 }

@@ -168,7 +168,7 @@ export class SetFlows {
     else this.#down.add(peer)
   }
 
-  /** False when the link to the replica was lost; true also when there never was one. */
+  /** False when the link to the replica was lost; also true when there never was one. */
   isUp(flow: SetFlow, replicaId: number): boolean {
     return this.#down.size === 0 || !this.#down.has(flow.endpoint(replicaId))
   }

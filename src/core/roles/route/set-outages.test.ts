@@ -51,7 +51,7 @@ it('uses a set that answers, whatever an outdated table says', () => {
   }
 })
 
-it('a set is down also if its idle leader was lost, and the probes wait behind other requests', () => {
+it('a set is down even if its idle leader was lost, and the probes wait behind other requests', () => {
   const harness = new RouteHarness()
   harness.client.learn(hint(1, 4))
   harness.client.onPeer(routerEndpoint('s1', 1), false)

@@ -43,7 +43,7 @@ describe('CONVERSATIONS', () => {
     expect(page.conversations[4]!.state).toMatchObject({ session, latest: 3, readTo: 2 })
   })
 
-  it('has every session once in its pages, also if one of them moves to the beginning', () => {
+  it('has every session once in its pages, even if one of them moves to the beginning', () => {
     const made = world()
     const first = list(made, 4)
     expect(peers(first)).toEqual(['gus', 'fay', 'eve', 'dan'])

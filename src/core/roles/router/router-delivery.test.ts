@@ -101,7 +101,7 @@ describe('presence', () => {
     expect(evictions('transfer/t1')).toEqual([])
   })
 
-  it('evicts again at three renewals, also after a late change of the leader', () => {
+  it('evicts again at three renewals, even after a late change of the leader', () => {
     const { world, evictions } = evicted()
     world.pass(900)
     world.lead('s1', 2)

@@ -19,7 +19,7 @@ const online = (world: RouterWorld, to = leader): readonly string[] => {
 }
 
 describe('ONLINE', () => {
-  it('names users with a device online, unless they hide it, also after an election', () => {
+  it('names users with a device online, unless they hide it, even after an election', () => {
     const world = new RouterWorld(oneSetTable(), ['s1'])
     world.register(leader, 'ann', route({ connId: 1 }))
     world.register(leader, 'bob', route({ connId: 2 }))
@@ -33,7 +33,7 @@ describe('ONLINE', () => {
     expect(online(world, 'router/s1/2')).toEqual(['ann', 'bob'])
   })
 
-  it('is answered also if the first user is banned', () => {
+  it('is answered even if the first user is banned', () => {
     const world = new RouterWorld(oneSetTable(), ['s1'])
     world.register(leader, 'bob', route({ connId: 2 }))
     const ban = { uid: 'ann', change: 'ban' as const, after: 0 }

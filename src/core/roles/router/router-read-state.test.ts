@@ -135,7 +135,7 @@ describe('a changed read state', () => {
     expect(sync(undefined).reads).toEqual([])
   })
 
-  it("goes to the other member's set, also after an outage and changes of leader", () => {
+  it("goes to the other member's set, even after an outage and changes of leader", () => {
     const table = twoSetTable()
     const world = new RouterWorld(table, ['s1', 's2'])
     const ann = uidsOf(table, 's1', 1)[0]!

@@ -222,7 +222,7 @@ describe('batching', () => {
 })
 
 describe('sequences', () => {
-  it('assigns each number once and in ascending order, also across a change of leader', () => {
+  it('assigns each number once and in ascending order, even across a change of leader', () => {
     const world = new RouterWorld(oneSetTable(), ['s1'])
     const seen = new Set<number>()
     let highest = 0

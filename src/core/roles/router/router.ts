@@ -426,7 +426,7 @@ export class Router implements Role {
   }
 
   #dispatch(from: EndpointId, received: Packet): void {
-    if (actorOf(from) === undefined) throw new RingsetError('FORBIDDEN', 'an unknown sender')
+    if (actorOf(from) === undefined) throw new RingsetError('FORBIDDEN', 'unknown sender')
     if (received.hop > hopsMax) throw new RingsetError('BAD_PACKET', 'too many hops')
     const { requests, reads, fence } = this.#leader
     if (fence.state !== 'open' && needsOpenSet(received))

@@ -344,7 +344,7 @@ describe('leaving', () => {
     expect(harness.take('UNREGISTER')).toEqual([])
   })
 
-  it('unregisters all routes in the end, also when there are too many for one turn', () => {
+  it('unregisters all routes in the end, even when there are too many for one turn', () => {
     const harness = new TransferHarness({ pending: 100 })
     const connIds = Array.from({ length: 60 }, (_, i) => harness.online(harness.uid, `d${i}`))
     for (const connId of connIds) harness.transfer.onClientClosed(connId)
@@ -400,7 +400,7 @@ describe('leaving', () => {
     harness.online()
   })
 
-  it('asks its clients to leave, closes the remaining ones, and finishes within a time limit', () => {
+  it('asks its clients to leave, closes the remaining ones, and finishes within a deadline', () => {
     const harness = new TransferHarness()
     const connId = harness.online()
     expect(harness.transfer.stopping()).toBe(false)

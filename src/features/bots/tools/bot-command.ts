@@ -43,19 +43,19 @@ export function configureBot(command: Command): void {
     .option('--no-webhook', 'remove the webhook')
   withCluster(updating, 'ringset app bot update deploy --new-key').action(update)
   withCluster(
-    command.command('list').description('list the bots, and the errors of their webhooks'),
+    command.command('list').description('list bots and their webhook errors'),
     'ringset app bot list'
   ).action(list)
   withCluster(
     destructive(
       command.command('delete <bot>'),
       bot => `This deletes ${bot} and retires its uid.`
-    ).description('delete a bot and retire its uid; the messages stay'),
+    ).description('delete a bot and retire its uid; its messages are kept'),
     'ringset app bot delete deploy'
   ).action(remove)
   const streaming = command
     .command('stream')
-    .description('send standard input as one streamed message of a bot')
+    .description('send standard input as one streamed message from a bot')
   withCluster(
     withConversation(streaming, 'to'),
     'ringset app bot stream --as deploy:bot --group team'
@@ -70,7 +70,7 @@ async function create(uid: string, options: BotOptions): Promise<void> {
 async function update(uid: string, options: BotOptions): Promise<void> {
   const { newKey, webhook } = options
   if (!newKey && webhook === undefined)
-    throw new RingsetError('USAGE', 'give --new-key, --webhook or --no-webhook')
+    throw new RingsetError('USAGE', 'specify --new-key, --webhook or --no-webhook')
   const request = { uid, newKey, webhookUrl: webhook === false ? '' : webhook }
   printSecrets(await withApi(options, api => api.updateBot(request)), options)
 }
@@ -84,7 +84,7 @@ function printSecrets(secrets: ApiResponse<'createBot'>, { json }: ClusterOption
     note(
       key || webhookSecret
         ? `the secrets of ${clean(uid)} cannot be shown again`
-        : `${clean(uid)} has no webhook now`
+        : `${clean(uid)} no longer has a webhook`
     )
   }
 }

@@ -20,7 +20,7 @@ export function configureWebhook(command: Command): void {
   ).action(create)
   add('list <group>', 'list the webhooks of a group', 'list team').action(list)
   destructive(
-    add('remove <group> <id>', 'make an address invalid', 'remove team 3fa85f645717'),
+    add('remove <group> <id>', 'revoke a webhook URL', 'remove team 3fa85f645717'),
     (group, id) => `This revokes the webhook ${id} of ${group}.`
   ).action(remove)
 }

@@ -94,7 +94,7 @@ export class Janus implements MediaServer {
       })
     if ((await codeFor('')) !== codes.unauthorized) throw failure('Janus has no `api_secret`')
     if ((await codeFor(this.#secret())) === codes.unauthorized)
-      throw failure('Janus has another `api_secret`')
+      throw failure('Janus has a different `api_secret`')
   }
 
   async publish(link: MediaLink, feed: string, offer: string): Promise<OpenLink> {
@@ -161,10 +161,10 @@ export class Janus implements MediaServer {
     const { plugins = {}, 'session-timeout': seconds = 0 } = await this.#request('/info')
     for (const plugin of ['sip', 'audiobridge']) {
       if (!(`janus.plugin.${plugin}` in plugins))
-        throw failure(`Janus lacks the plugin \`${plugin}\``)
+        throw failure(`the Janus plugin \`${plugin}\` is not enabled`)
     }
     if (seconds === 0 || seconds > sessionTimeoutSecondsMax)
-      throw failure(`\`session_timeout\` of Janus must be from 1 to ${sessionTimeoutSecondsMax}`)
+      throw failure(`\`session_timeout\` in Janus must be from 1 to ${sessionTimeoutSecondsMax}`)
     return { linkTimeoutMs: seconds * 1_000 }
   }
 
@@ -183,7 +183,7 @@ export class Janus implements MediaServer {
     )
     const join = { request: 'join', room, id: this.#idOf(link.name), codec, generate_offer: true }
     const { jsep: offer } = await this.#message(link, mixer, join)
-    if (offer === undefined) throw failure('the mixer of Janus has made no offer')
+    if (offer === undefined) throw failure('the Janus mixer did not send an offer')
     const phone = await this.#attach(link, 'sip')
     await this.#invite(link, phone, trunk, number, {
       jsep: { ...offer, sdp: withPayloadType(offer.sdp, payloadTypes[codec]) },
@@ -310,7 +310,7 @@ export class Janus implements MediaServer {
       first.janus === 'ack' ? await this.#eventsUntil(link, first.transaction) : [first]
     const answer = events.find(({ transaction }) => transaction === first.transaction)!
     const code = answer.plugindata?.data.error_code
-    if (code) throw failure(`Janus has refused \`${body.request}\` with code ${code}`, code)
+    if (code) throw failure(`Janus rejected \`${body.request}\` with code ${code}`, code)
     return answer
   }
 
@@ -331,7 +331,7 @@ export class Janus implements MediaServer {
       events.push(...[await this.#request(`${this.#pathOf(link)}?${query}`)].flat())
       if (events.some(({ transaction }) => transaction === last)) return events
     }
-    throw failure('Janus has not answered')
+    throw failure('Janus did not respond')
   }
 
   /** Users see the messages of these errors, so only their causes have addresses. */
@@ -349,10 +349,9 @@ export class Janus implements MediaServer {
       })
       answer = JSON.parse(response.body.toString())
     } catch (cause) {
-      throw new RingsetError('MEDIA_FAILED', 'Janus does not respond', {}, cause)
+      throw new RingsetError('MEDIA_FAILED', 'Janus is not responding', {}, cause)
     }
-    if (answer.error)
-      throw failure(`Janus has answered with code ${answer.error.code}`, answer.error.code)
+    if (answer.error) throw failure(`Janus returned code ${answer.error.code}`, answer.error.code)
     return answer
   }
 }
@@ -382,6 +381,6 @@ function jsep(type: 'offer' | 'answer', sdp: string): object {
   const lines = sdp.split(/[\r\n]+/).filter(line => line !== '' && !/candidate/i.test(line))
   // Each subscriber would have to decode all of them.
   if (lines.filter(line => /^\s*m=/.test(line)).length > 2)
-    throw new RingsetError('BAD_REQUEST', 'a description has at most two tracks')
+    throw new RingsetError('BAD_REQUEST', 'a session description can have at most two tracks')
   return { type, sdp: `${lines.join('\r\n')}\r\n` }
 }

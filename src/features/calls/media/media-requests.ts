@@ -103,7 +103,7 @@ export class MediaRequests {
     if (action === 'redirect') return await server.redirect(link, handle, sdp)
     if (action === 'dial') {
       await store.patch(call, ({ isDialed }) => {
-        if (isDialed) throw new RingsetError('CALL_OVER', 'a call dials only once')
+        if (isDialed) throw new RingsetError('CALL_OVER', 'a call can dial only once')
         return { isDialed: true }
       })
       return await server.dial(link, trunkOf(this.#config), call.number!, sdp)
@@ -120,4 +120,4 @@ export class MediaRequests {
   }
 }
 
-const unsuitable = () => new RingsetError('BAD_REQUEST', 'this action does not fit the call')
+const unsuitable = () => new RingsetError('BAD_REQUEST', 'this action is not valid for this call')

@@ -80,7 +80,7 @@ export class MediaServers {
         this.#failures.warn(server, { server, reason: reasonOf(error) })
       }
     }
-    throw new RingsetError('MEDIA_FAILED', 'no media server can mix telephones')
+    throw new RingsetError('MEDIA_FAILED', 'no media server is configured for phone conferences')
   }
 
   #rankedFor(callId: string) {

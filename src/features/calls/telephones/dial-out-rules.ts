@@ -43,7 +43,7 @@ export const isDialOut = (call: StoredCall): call is DialOut => call.dialOut !==
 
 /**
  * No request may use a link of the call from this time on. The media server then hangs up before
- * the limit, also if no node runs.
+ * the limit, even if no node runs.
  */
 export const lastUseMs = ({ dialOut }: DialOut): number =>
   dialOut.limitAtMs - dialOut.linkTimeoutMs - expirySlackMs
@@ -122,7 +122,7 @@ function endOf(telephone: Telephone, report: LegReport, atMs: number): EndReason
   if (telephone.answeredAtMs === undefined) return end === 'completed' ? 'missed' : end
   if (end) return end === 'completed' || end === 'stopped' ? end : 'lost'
   if (isMixed !== false) return undefined
-  // The mixer shows a hang-up also when the link may no longer be used.
+  // The mixer shows a hang-up even when the link may no longer be used.
   if (telephone.isMixed) return 'completed'
   return atMs - telephone.answeredAtMs >= mixingMs ? 'failed' : undefined
 }

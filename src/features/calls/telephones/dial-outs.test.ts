@@ -232,7 +232,7 @@ it.each([5, 200, 234, 236, 260, 292])(
   }
 )
 
-it('a hang-up is noticed also when the links may no longer be used', async () => {
+it('a hang-up is noticed even when the links may no longer be used', async () => {
   await world.connect(a, b)
   await world.pass(limitMs - 40_000)
   world.mixer.hangUp(a)

@@ -91,7 +91,7 @@ export class DialOuts {
       const stored = await this.#receipts.get(uid, idempotency.id).catch(() => {})
       if (stored) return stored.value
       if (error.code !== 'STORAGE_QUOTA_EXCEEDED') throw error
-      const text = `a user can have ${callLimits.dialOutsPerDay} conferences in 24 hours`
+      const text = `a user can start at most ${callLimits.dialOutsPerDay} conferences in 24 hours`
       throw new RingsetError('CALL_NOT_ALLOWED', text)
     })
     if (receipt.id === call.id) this.#pollers.dial(call, trunk)
@@ -151,9 +151,12 @@ export class DialOuts {
 function checkNumbers(numbers: readonly string[]): void {
   const { length } = numbers
   if (length < 2 || length > callLimits.telephones || new Set(numbers).size < length) {
-    const text = `a conference has 2 to ${callLimits.telephones} different numbers`
+    const text = `a conference needs 2 to ${callLimits.telephones} different numbers`
     throw new RingsetError('BAD_REQUEST', text)
   }
   if (!numbers.every(number => phoneNumber.test(number)))
-    throw new RingsetError('BAD_REQUEST', 'a phone number is +, the country code, and digits')
+    throw new RingsetError(
+      'BAD_REQUEST',
+      'a phone number must be + followed by the country code and digits'
+    )
 }

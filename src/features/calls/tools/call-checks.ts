@@ -10,7 +10,7 @@ const wrongAccount = 'Check `calls.phone.user` and `calls.phone.passwordFile`.'
 /** What to do about each SIP status. */
 const trunkRemedies: Record<number, string> = {
   401: wrongAccount,
-  402: 'Check the credit of the account at the provider.',
+  402: 'Check your account balance with the provider.',
   403: `${wrongAccount} The provider may also bar the number, or the address of Janus.`,
   407: wrongAccount,
   488: 'The trunk does not accept the codec. Try the other value of `calls.phone.codec`.',
@@ -19,7 +19,7 @@ const trunkRemedies: Record<number, string> = {
 
 function refusalFinding({ sipStatus, atMs }: { sipStatus: number; atMs: number }): Finding {
   const minutes = Math.max(Math.round((Date.now() - atMs) / 60_000), 0)
-  const text = `the SIP trunk has refused calls with status ${sipStatus}, last ${minutes} min ago`
+  const text = `the SIP trunk has refused calls with status ${sipStatus}, most recently ${minutes} min ago`
   return warn(check, text, trunkRemedies[sipStatus] ?? 'Ask the provider about this status.')
 }
 
@@ -42,14 +42,14 @@ export async function callChecks(control: ClusterControl): Promise<Finding[]> {
           ? warn(
               check,
               `users can reach private networks through ${url}`,
-              'Add them to `denied-peer-ip` of coturn.'
+              "Add them to coturn's `denied-peer-ip`."
             )
           : ok(check, `made an allocation at ${url}`),
       error =>
         fail(
           check,
           `no allocation at ${url}: ${error.name === 'AbortError' ? 'no answer' : reasonOf(error)}`,
-          'Check that coturn runs, that its port is open, and that its secret and its clock agree with the nodes.'
+          'Check that coturn is running, that its port is open, and that its secret and its clock match those of the nodes.'
         )
     )
   )
@@ -60,14 +60,14 @@ export async function callChecks(control: ClusterControl): Promise<Finding[]> {
           `media server ${id}: ${problems[i]}`,
           'Check Janus, and its entry in `calls.mediaServers`.'
         )
-      : ok(check, `media server ${id} answers`)
+      : ok(check, `media server ${id} is responding`)
   )
   const ofMixers = mediaServers.flatMap((id, i) =>
     mixerProblems[i]
       ? fail(
           check,
-          `media server ${id} cannot mix telephones: ${mixerProblems[i]}`,
-          'Enable the plugins `sip` and `audiobridge` of Janus, and keep its default `session_timeout`.'
+          `media server ${id} cannot host phone conferences: ${mixerProblems[i]}`,
+          'Enable the Janus plugins `sip` and `audiobridge`, and keep its default `session_timeout`.'
         )
       : []
   )

@@ -14,7 +14,7 @@ export function configureCall(command: Command): void {
   const ending = command
     .command('end')
     .description('end a call for all its members')
-    .argument('<place>', 'as `list` shows it')
+    .argument('<place>', 'as shown by `list`')
   withCluster(ending, 'ringset chat call end group/team').action(end)
   configureStream(command.command('stream'))
 }

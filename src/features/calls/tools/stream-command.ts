@@ -24,7 +24,7 @@ export function configureStream(command: Command): void {
   command
     .description('publish a live stream in a room with ffmpeg')
     .argument('<room>', 'the room')
-    .argument('<input...>', 'after `--`: options of ffmpeg for an input with video and sound')
+    .argument('<input...>', 'after `--`: ffmpeg options for an input with video and audio')
     .requiredOption('--as <uid>', 'the publisher')
   withExample(withTarget(command), 'ringset chat call stream lobby --as ann -- -re -i talk.mp4')
   command.action((room: string, input: string[], options: TargetOptions & { as: string }) =>
@@ -76,7 +76,7 @@ class Encoder {
     if (generation === this.#generation)
       return await this.#post('media', { action: 'keep', generation })
     const ingest = await this.#post<Ingest>('media', { action: 'ingest', generation })
-    if (this.#feed++ > 0) note('the media server has changed; ffmpeg starts again')
+    if (this.#feed++ > 0) note('the media server has changed; restarting ffmpeg')
     this.#generation = generation
     this.#stopChild()
     const fail = (text: string) => this.#end.abort(new RingsetError('USAGE', text))
@@ -86,7 +86,7 @@ class Encoder {
       { stdio: ['inherit', 'ignore', 'inherit'] }
     )
       .on('error', ({ message }) => fail(`ffmpeg cannot be started: ${message}`))
-      .on('exit', code => (code === 0 ? this.#end.abort() : fail('ffmpeg has failed')))
+      .on('exit', code => (code === 0 ? this.#end.abort() : fail('ffmpeg failed')))
     terminateAtExit(this.#child)
   }
 

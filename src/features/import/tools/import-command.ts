@@ -25,11 +25,17 @@ export function configureImport(command: Command): void {
   withExample(command, 'ringset user import slack export.zip')
   const slack = command
     .command('slack <file>')
-    .description('show the plan for an export of Slack, and import it; a retry continues')
+    .description('preview and import a Slack export; rerun to resume')
     .option('--no-files', 'link to the files at Slack instead of copying them')
-    .option('--user-map <file>', 'lines with a name or id of Slack, a space, and its uid')
+    .option(
+      '--user-map <file>',
+      'file in which each line has a Slack name or id, a space, and a uid'
+    )
     .option('--prefix <prefix>', 'import into the tenant with this prefix')
-    .option('--report <file>', 'gets all that is not converted (default: FILE.report.txt)')
+    .option(
+      '--report <file>',
+      'file that lists everything that was not converted (default: FILE.report.txt)'
+    )
   withCluster(withPlanOptions(slack), 'ringset user import slack export.zip --yes').action(run)
 }
 
@@ -80,17 +86,17 @@ function printResult(
   report: string
 ): void {
   if (counts === undefined) {
-    printText('Nothing was changed. Add --yes to import without the question.')
+    printText('Nothing was changed. Add --yes to import without confirmation.')
     return
   }
   const { skipped, ...imported } = counts
   printText(`Imported: ${listed(imported)}.`)
-  if (skipped > 0) printText(`Skipped ${skipped} messages that an earlier run has imported.`)
+  if (skipped > 0) printText(`Skipped ${skipped} messages that an earlier run imported.`)
   if (Object.keys(losses).length > 0) printText(`Not converted (each is listed in ${report}):`)
   for (const [what, count] of Object.entries(losses)) printText(`  ${what}: ${count}`)
   if (plan.people.new)
     printText(
-      'No one was notified. With built-in accounts, `ringset user invite UID` makes the link for a new person.'
+      'No one was notified. With built-in accounts, `ringset user invite UID` creates an invitation link for a new person.'
     )
 }
 

@@ -108,7 +108,7 @@ export class ConversationImport {
         const { position, sender, fields } = message
         if (position === previous?.position) {
           const isCopy = sender === previous.sender && fields.text === previous.fields.text
-          if (!isCopy) this.#drop('messages with the time of another one', position)
+          if (!isCopy) this.#drop('messages with a duplicate timestamp', position)
           continue
         }
         previous = message
@@ -179,7 +179,7 @@ export class ConversationImport {
     const lost = new Set(losses.filter(({ part }) => part === 'message').map(loss => loss.position))
     for (const { position, part, code } of losses) {
       const what =
-        part === 'thread' ? 'replies outside their thread' : `${part}s that the cluster has refused`
+        part === 'thread' ? 'replies outside their thread' : `${part}s that the cluster rejected`
       this.#lose(`${what} (${code})`, position, '', part === 'message' && code !== 'USER_ERASED')
       const name = countOfPart[part]
       if (name && !lost.has(position)) counts[name]--
@@ -220,7 +220,7 @@ export class ConversationImport {
     let whole = [converted, ...links].filter(Boolean).join('\n')
     if (whole === '' && files.length === 0) {
       this.#lose(
-        'messages without a text, shown as […]',
+        'messages without text, shown as […]',
         position,
         asText(fields.subtype).slice(0, 40)
       )
@@ -232,8 +232,8 @@ export class ConversationImport {
       Math.max(this.#target.bodyBytes - rest - mention * mentions.size - file * files.length, rest)
     )
     if (text.includes('\ufffd') && hasLoneSurrogate(fields))
-      this.#lose('halves of characters, shown as \ufffd', position, '')
-    if (text !== whole) this.#drop('ends of texts above limits.bodyBytes', position)
+      this.#lose('unpaired surrogates, shown as �', position, '')
+    if (text !== whole) this.#drop('texts truncated to limits.bodyBytes', position)
     const root = positionOfTs(fields.thread_ts)
     return {
       position,
@@ -264,7 +264,7 @@ export class ConversationImport {
       if (!('refusal' in copy)) files.push(copy)
       else {
         const name = asText(file.name).slice(0, 200).toWellFormed() || 'file'
-        this.#lose(`files that have become links (${copy.refusal})`, position, name)
+        this.#lose(`files converted to links (${copy.refusal})`, position, name)
         // The address for downloads contains a token for all files of the export.
         links.push(`📎 ${name} ${asText(file.external_url ?? file.permalink)}`.trim())
       }
@@ -284,7 +284,7 @@ export class ConversationImport {
       if (emoji === undefined)
         this.#lose('reactions with a custom emoji, shown by its name', position, name)
       if (Number(asText(asFields(reaction).count)) > uids.length)
-        this.#lose('reactions of which some users are missing', position, name)
+        this.#lose('reactions with an incomplete user list', position, name)
       return uids.length > 0 ? { emoji: emoji ?? `:${name}:`, uids } : []
     })
   }

@@ -40,7 +40,7 @@ const withField = (offset: number, value: number) => (bytes: Buffer) => {
 
 it.for<[string, object, ((bytes: Buffer) => Buffer)?]>([
   ['central directory', valid, bytes => bytes.subarray(0, 100)],
-  ['checksum is wrong', valid, withField(16, 1)],
+  ['checksum does not match', valid, withField(16, 1)],
   ['too many bytes', valid, withField(24, 3)],
   ['expands to more than', valid, withField(24, 2 ** 31)],
   [
@@ -51,7 +51,7 @@ it.for<[string, object, ((bytes: Buffer) => Buffer)?]>([
   ['has no users.json', { 'notes.txt': '' }],
   ['is not a JSON array', { ...valid, '设计/2020-01-01.json': '[{' }],
   ['without a valid id', { 'users.json': [null] }],
-  ['a name of its own', { ...valid, 'groups.json': [{ id: 'G1', name: '设计' }] }]
+  ['a unique id and name', { ...valid, 'groups.json': [{ id: 'G1', name: '设计' }] }]
 ])('refuses an archive with: %s', async ([text, files, damage]) => {
   await expect(scanned(files, damage)).rejects.toMatchObject({
     code: 'EXPORT_INVALID',

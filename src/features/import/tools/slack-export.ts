@@ -95,7 +95,7 @@ export class SlackExport {
       .filter(name => /^([^/]+\/)?(org_)?users\.json$/.test(name))
       .sort((a, b) => a.length - b.length)
     if (userFile === undefined)
-      throw invalidExport('the archive has no users.json, so it is not an export of Slack')
+      throw invalidExport('the archive has no users.json, so it is not a Slack export')
     const root = userFile.slice(0, userFile.indexOf('/') + 1)
     for (const user of await this.zip.readList(userFile)) this.#addUser(userOf(asFields(user)))
     for (const user of this.users.values()) if (user.botId) this.#byBotId.set(user.botId, user)
@@ -110,7 +110,7 @@ export class SlackExport {
       const conversation = isDay && upload === undefined ? byFolder.get(folder) : undefined
       if (conversation !== undefined) await this.#scanDay(conversation, file, onLoss)
       else if (folder === '__uploads' && upload) this.uploads.set(name, file)
-      else if (isDay) onLoss('files of messages that belong to no listed conversation', file, true)
+      else if (isDay) onLoss('message logs that belong to no listed conversation', file, true)
       else if (!known.has(file)) onLoss('other parts of the archive', file)
     }
     for (const { days } of byFolder.values()) days.sort((a, b) => a.first - b.first)
@@ -124,7 +124,7 @@ export class SlackExport {
       const end = all.findIndex(({ position }) => position >= (days[i + 1]?.first ?? Infinity))
       waiting = end < 0 ? [] : all.splice(end)
       if (waiting.length > waitingMax)
-        throw invalidExport(`too many messages in ${JSON.stringify(file)} are of later days`)
+        throw invalidExport(`too many messages in ${JSON.stringify(file)} are dated on later days`)
       yield all
     }
   }
@@ -136,7 +136,7 @@ export class SlackExport {
         const one = conversationOf(asFields(fields), kind)
         // A shared folder would give the messages of a private channel to another one.
         if (!isId(one.id) || this.conversations.has(one.id) || byFolder.has(one.name)) {
-          throw invalidExport(`${list}.json has a conversation without an id and a name of its own`)
+          throw invalidExport(`${list}.json has a conversation without a unique id and name`)
         }
         byFolder.set(one.name, one)
         this.conversations.set(one.id, one)
@@ -172,8 +172,7 @@ export class SlackExport {
       const subtype = asText(fields.subtype)
       const sender = this.#senderOf(fields)
       let loss: string | undefined
-      if (/^(channel|group)_(join|leave)$/.test(subtype))
-        loss = 'notes that a member has joined or left'
+      if (/^(channel|group)_(join|leave)$/.test(subtype)) loss = 'join and leave notices'
       else if (/^message_(changed|deleted)$/.test(subtype))
         loss = 'earlier versions of edited or deleted messages'
       const where = `${file} ${shortText(fields.ts)}`

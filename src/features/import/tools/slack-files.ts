@@ -101,12 +101,12 @@ export class SlackFiles {
     })
     if (status === 404 || status === 410) return 'not stored at Slack'
     if (status === 429 || status >= 500)
-      throw new RingsetError('HTTP_FAILED', `Slack answers with status ${status}`)
+      throw new RingsetError('HTTP_FAILED', `Slack returned status ${status}`)
     const isSignInPage =
       given['content-type']?.startsWith('text/html') && !/html|slack/.test(asText(file.mimetype))
     if (status === 200 && !isSignInPage) return body
     throw new Error(
-      'Slack refuses the download; set SLACK_TOKEN to a token with the scope files:read'
+      'Slack refused the download; set SLACK_TOKEN to a token with the scope files:read'
     )
   }
 
@@ -123,7 +123,7 @@ export class SlackFiles {
     if (status === 204) return id
     throw new RingsetError(
       status === 415 ? 'FILE_TYPE_REFUSED' : 'HTTP_FAILED',
-      `${new URL(url).origin} answers with status ${status}`
+      `${new URL(url).origin} returned status ${status}`
     )
   }
 }

@@ -42,7 +42,9 @@ const usersPerCall = 10
 const conversationsAtOnce = 4
 /** How often a conversation may come into use during its import. */
 const restartsMax = 3
-const withRole = 'these accounts have a role, and get the history of the person with their address'
+const withRole =
+  'these accounts have a role, and will inherit the history of the Slack user with the same ' +
+  'e-mail address'
 /** Leaves room for the name of the source. */
 const titleBytes = 100
 /** These concern only one conversation. */
@@ -132,7 +134,7 @@ class SlackImport {
         warn(withRole, `${uid} (${role}; ${user.handle} in Slack)`)
       if (state === 'erased') warn('the messages of erased users are left out', user.id)
       if (user.isGuest && role !== 'guest' && ['matched', 'known'].includes(state))
-        warn('guests of Slack are members here; see `ringset user guest --demote`', uid)
+        warn('Slack guests become full members; see `ringset user guest --demote`', uid)
       if (state !== 'new' || user.bot || user.deactivated) continue
       if (user.isGuest && role !== 'guest')
         warn('guests are deactivated, unless you finalize the upgrade first', uid)
@@ -164,7 +166,7 @@ class SlackImport {
       if (inUse)
         warn('the history of conversations that are in use goes into archived groups', group)
       else if (kind.endsWith('channel') && group !== this.#options.prefix + name)
-        warn('channels get another name, because theirs is not available', group)
+        warn('channels are renamed because their names are not available', group)
       else if (kind === 'direct conversation' && !isPair(conversation))
         warn('direct messages with a third sender go into archived groups', group)
       if (position > 0) warn('only messages after those of an earlier run are added', session)
@@ -241,7 +243,7 @@ class SlackImport {
       if (length !== 1)
         throw new RingsetError(
           'USAGE',
-          `--user-map: the export has ${length} users ${JSON.stringify(name)}`
+          `--user-map: the export has ${length} users matching ${JSON.stringify(name)}`
         )
     }
     let signIn = ''
@@ -342,7 +344,7 @@ class SlackImport {
   }
 }
 
-/** A conversation of two cannot hold the messages of an integration. */
+/** A direct conversation cannot hold the messages of an integration. */
 function isPair({ kind, members, lastActivity }: SlackConversation): boolean {
   const hasOthers = [...lastActivity.keys()].some(id => !members.has(id))
   return kind === 'direct conversation' && members.size <= 2 && !hasOthers

@@ -68,7 +68,7 @@ export class ZipArchive {
         'end'
       )
       const bytes = Buffer.concat(chunks)
-      if (crc32(bytes) !== entry.crc32) throw new Error('its checksum is wrong')
+      if (crc32(bytes) !== entry.crc32) throw new Error('its checksum does not match')
       return bytes
     } catch (error) {
       throw invalidExport(`${JSON.stringify(name)} is damaged: ${reasonOf(error)}`)
@@ -80,7 +80,7 @@ export class ZipArchive {
     const sizeBytes = this.sizeBytes(name)
     if (sizeBytes === undefined) return []
     if (sizeBytes > zipLimits.jsonBytes)
-      throw invalidExport(`${JSON.stringify(name)} has more than 64 MiB`)
+      throw invalidExport(`${JSON.stringify(name)} exceeds 64 MiB`)
     const bytes = await this.read(name)
     if (countObjects(bytes) > zipLimits.jsonObjects)
       throw invalidExport(`${JSON.stringify(name)} has more than 2,000,000 objects and lists`)
@@ -116,7 +116,7 @@ export class ZipArchive {
         entry.fileNameLength + entry.extraFieldLength + entry.fileCommentLength >
         zipLimits.nameBytes
       )
-        throw new Error('the name of a file is too long')
+        throw new Error('a file name is too long')
       if (/^\/|(^|\/)\.\.\//.test(name) || this.#entries.has(name))
         throw new Error(`the name ${JSON.stringify(name)} is unsafe, or is used twice`)
       if (!name.endsWith('/') && !name.startsWith('__MACOSX/')) this.#entries.set(name, entry)

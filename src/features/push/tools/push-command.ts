@@ -16,16 +16,16 @@ export function configurePush(command: Command): void {
     )
   ofUser('list', 'list the devices of a user that get push notifications').action(list)
   ofUser('test', 'send a test notification to these devices').action(test)
-  ofUser('quiet', 'show or set the hours without notifications')
+  ofUser('quiet', 'show or set the quiet hours')
     .argument('[hours]', 'such as 22:00-07:00, or off')
-    .option('--weekdays <list>', 'days that are quiet as a whole, such as sat,sun')
+    .option('--weekdays <list>', 'days that are quiet all day, such as sat,sun')
     .option(
       '--time-zone <name>',
-      "a fixed one, such as Europe/Berlin (default: this machine's, until the chat page reports another)"
+      "a fixed time zone, such as Europe/Berlin (default: this machine's, until the chat page reports another)"
     )
     .action(quiet)
-  const remove = command.command('remove').description('end the subscription of a device')
-  remove.argument('<uid>', 'the user').argument('<device>', 'as `list` shows it')
+  const remove = command.command('remove').description('unsubscribe a device')
+  remove.argument('<uid>', 'the user').argument('<device>', 'as shown by `list`')
   withCluster(remove, 'ringset user push remove ann phone').action(
     async (uid: string, deviceId: string, options: ClusterOptions) => {
       await withPush(uid, options, push => push.unsubscribe(deviceId))
@@ -62,7 +62,7 @@ async function test(uid: string, options: ClusterOptions): Promise<void> {
   else if (results.length === 0) note(`${uid} has no push subscription`)
   else for (const line of tableLines(['device', 'service', 'result', 'detail'], rows)) print(line)
   if (results.some(({ result }) => result === 'failed')) {
-    throw new RingsetError('HTTP_FAILED', 'a push service has not accepted the notification')
+    throw new RingsetError('HTTP_FAILED', 'a push service did not accept the notification')
   }
 }
 
@@ -73,12 +73,12 @@ async function quiet(
 ): Promise<void> {
   const [, from, to] = /^(\d\d:\d\d)-(\d\d:\d\d)$/.exec(given ?? '') ?? []
   if (given !== undefined && given !== 'off' && !from)
-    throw new RingsetError('USAGE', 'give hours such as 22:00-07:00, or off')
+    throw new RingsetError('USAGE', 'specify hours such as 22:00-07:00, or off')
   if (!from && (options.weekdays ?? options.timeZone) !== undefined)
-    throw new RingsetError('USAGE', 'give the hours too; 00:00-00:00 for none')
+    throw new RingsetError('USAGE', 'specify the hours too; 00:00-00:00 for none')
   const days = options.weekdays?.split(',') as Weekday[] | undefined
   if (days?.some(day => !weekdays.includes(day)))
-    throw new RingsetError('USAGE', `give days out of ${weekdays.join(',')}`)
+    throw new RingsetError('USAGE', `the days must be among ${weekdays.join(',')}`)
   const keepsTimeZone = options.timeZone === undefined ? undefined : true
   const { timeZone = new Intl.DateTimeFormat().resolvedOptions().timeZone } = options
   const hours = await withEntry(uid, options, async client => {

@@ -53,7 +53,7 @@ async function history(options: StatusOptions): Promise<void> {
   else for (const line of statisticsLines(statistics)) print(line)
   if (!statistics.isPartial) return
   process.exitCode = exitCodes.degraded
-  const warning = 'a set does not respond, so the figures that it stores are missing'
+  const warning = 'a set is not responding, so its statistics are missing'
   if (options.json) noteJson({ warning })
   else note(warning)
 }

@@ -20,7 +20,7 @@ export function statisticsLines({
   activeUsersError
 }: ApiResponse<'getStatistics'>): string[] {
   if (days.length === 0) {
-    return ['There are no statistics for these days. A set saves its figures once a minute.']
+    return ['There are no statistics for these days. A set saves its statistics once a minute.']
   }
   const shown = (format: (value: number) => string) => (value: number | undefined) =>
     value === undefined ? '-' : format(value)
@@ -40,6 +40,6 @@ export function statisticsLines({
     `These are estimates with a standard error of ${error}.`,
     'new: first connected with a conversation. peak: simultaneous connections.',
     'database: one replica, without up to 16 MiB of recent writes.',
-    '* The day has not ended, or a part of its figures is missing. - is unknown.'
+    '* The day has not ended, or some of its data is missing. - means unknown.'
   ]
 }

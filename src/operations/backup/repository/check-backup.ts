@@ -3,7 +3,7 @@ import { groupFileName } from '../backup-folder.ts'
 import { filesPrefix, partsOf, type Repository, type StoredBackup } from './repository.ts'
 
 /**
- * The number of files of messages that a check samples. A run has checked all of them, and the next
+ * The number of attachments that a check samples. A run has checked all of them, and the next
  * one repairs them.
  */
 const sampledFiles = 3
@@ -57,7 +57,10 @@ export async function checkBackup(
   }
   const known = wanted.setIds?.map(groupFileName)
   if (known && entries.some(([entry]) => entry.startsWith('set-') && !known.includes(entry))) {
-    throw new RingsetError('CONFIG_INVALID', `${name} has a set that the configuration lacks`)
+    throw new RingsetError(
+      'CONFIG_INVALID',
+      `${name} contains a set that is not in the configuration`
+    )
   }
   return backup
 }

@@ -10,7 +10,7 @@ import { decrypterFor, filesPrefix, type Repository, type StoredBackup } from '.
 interface FetchOptions {
   /** The content of a file with private keys. */
   readonly identities?: string | undefined
-  /** Counts damaged files of messages as lost, and does not fail. */
+  /** Counts damaged attachments as lost, and does not fail. */
   readonly acceptsLoss?: boolean | undefined
   /** Omits the attachments. */
   readonly withoutFiles?: boolean | undefined
@@ -40,7 +40,7 @@ export async function findBackup(
   const names = newest.map(({ name }) => name).join(', ')
   throw new RingsetError(
     'USAGE',
-    `the repository has backups of several clusters: name one of ${names}`
+    `the repository has backups of several clusters: specify one of ${names}`
   )
 }
 

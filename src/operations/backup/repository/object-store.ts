@@ -40,7 +40,7 @@ function exists(path: string): boolean {
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'EACCES') throw error
     // The reader is often a service, which cannot use sudo.
-    const text = `the user with the id ${process.getuid?.()} may not read ${path}: its owner must be the user of the nodes, and the reader that user or root`
+    const text = `user id ${process.getuid?.()} cannot read ${path}: it must be owned by the user that runs the nodes, and read by that user or root`
     throw new RingsetError('DATA_INACCESSIBLE', text, { path })
   }
 }
@@ -130,7 +130,8 @@ class Bucket implements ObjectStore {
       for (const key of values('Key')) names.push(key.slice(base.length))
       if (values('IsTruncated')[0] === 'false') return names
       const [token] = values('NextContinuationToken')
-      if (!token) throw new RingsetError('REPOSITORY_FAILED', `${this.#url} sends no whole list`)
+      if (!token)
+        throw new RingsetError('REPOSITORY_FAILED', `${this.#url} returned an incomplete listing`)
       query = `${first}&continuation-token=${encodeURIComponent(token)}`
     }
   }

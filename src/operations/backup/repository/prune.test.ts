@@ -8,7 +8,7 @@ import { openObjectStore } from './object-store.ts'
 import { keptOf, prune } from './prune.ts'
 import { type BackupPosition, backupName, Repository } from './repository.ts'
 
-it('keeps the newest backup of each period, also after one with a wrong time', () => {
+it('keeps the newest backup of each period, even after one with a wrong time', () => {
   const days = Array.from({ length: 60 }, (_, i) => ({ atMs: Date.UTC(2026, 2, 4 - i) }))
   const policy = { keepLast: 1, keepDaily: 3, keepWeekly: 4, keepMonthly: 3 }
   const kept = [...keptOf([{ atMs: Date.UTC(2099, 0) }, ...days], policy)]
@@ -74,7 +74,7 @@ it('does not call a repository missing that this user may not read', () => {
   chmodSync(above, 0)
   if (isRoot) process.seteuid!(65_534)
   try {
-    expect(() => openObjectStore(backup.parse({ to: join(above, 'own') }))).toThrow('may not read')
+    expect(() => openObjectStore(backup.parse({ to: join(above, 'own') }))).toThrow('cannot read')
   } finally {
     if (isRoot) process.seteuid!(0)
     chmodSync(above, 0o700)

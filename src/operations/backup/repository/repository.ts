@@ -13,7 +13,7 @@ import type { ObjectStore } from './object-store.ts'
  *   backups/NAME/I.PART        file I of its folder, in the order of the index
  *   backups/NAME/position      of the cluster, which orders its backups even if a clock is wrong
  *   backups/NAME/index         written last: the backup is complete
- *   files/CLUSTER/KEYS/ID.PART a file of a message, for all backups with the same recipients
+ *   files/CLUSTER/KEYS/ID.PART an attachment, for all backups with the same recipients
  *
  * NAME is the time and the cluster id. Each object ends with the SHA-256 of its name and content,
  * so it can be checked without a private key. Only parts are encrypted. Backups are not signed, so
@@ -29,7 +29,7 @@ const indexSchema = z.object({
   recipients: z.array(z.string().regex(/^\w+$/)),
   /** Name and size of each file of the folder. */
   entries: z.array(z.tuple([z.string().regex(/^\w[\w.%-]*$/), size])),
-  /** Id and size of each file of a message. */
+  /** Id and size of each attachment of a message. */
   files: z.array(z.tuple([z.string().refine(isFileId), size]))
 })
 
@@ -105,7 +105,8 @@ export class Repository {
 
   async index(name: string): Promise<BackupIndex> {
     const json = JSON.parse(`${gunzipSync(await this.#read(`backups/${name}/index`))}`)
-    if (json.format > 1) throw new RingsetError('FORMAT_TOO_NEW', `a newer version wrote ${name}`)
+    if (json.format > 1)
+      throw new RingsetError('FORMAT_TOO_NEW', `${name} was written by a newer version`)
     const { data } = indexSchema.safeParse(json)
     if (data === undefined) throw damaged(`backups/${name}/index`)
     return data
@@ -224,7 +225,7 @@ function encrypterFor(recipients: readonly string[]): Encrypter | undefined {
 }
 
 function throwWrongKey(cause: unknown): never {
-  throw new RingsetError('BACKUP_KEY_MISSING', `the key does not fit: ${reasonOf(cause)}`)
+  throw new RingsetError('BACKUP_KEY_MISSING', `the key does not match: ${reasonOf(cause)}`)
 }
 
 const sumOf = (name: string, content: Uint8Array): Buffer =>

@@ -41,7 +41,7 @@ export interface RunOptions extends BackupOptions {
 
 export interface BackupRun extends CreatedBackup {
   readonly name: string
-  /** Numbers of files of messages. `repaired`: copied again, because their copy was damaged. */
+  /** Numbers of attachments. `repaired`: copied again, because their copy was damaged. */
   readonly copied: number
   readonly repaired: number
   /** Names of the deleted backups. */
@@ -58,7 +58,7 @@ export async function runBackup(
   options: RunOptions
 ): Promise<BackupRun | string> {
   const { clusterId, mode } = clusterStatus(await control.sample())
-  if (clusterId === '') throw new RingsetError('UNREACHABLE', 'no node of the cluster responds')
+  if (clusterId === '') throw new RingsetError('UNREACHABLE', 'no cluster node is responding')
   if (mode !== 'production') throw new RingsetError('NOT_IN_PRODUCTION')
   const { settings, unlessWithinMs = 0 } = options
   const atMs = Date.now()
@@ -171,7 +171,7 @@ class Upload {
     await this.#repository.store.remove(`backups/${this.name}/started`)
   }
 
-  /** The copied files of messages remain for the next run. */
+  /** The copied attachments remain for the next run. */
   async abandon(): Promise<void> {
     const own = (await this.#repository.backups()).find(({ name }) => name === this.name)
     if (own?.isComplete === false) await this.#repository.remove(own)

@@ -131,7 +131,7 @@ export function gapAfter(
 ): Gap | undefined {
   const { table, backupAtMs: sinceMs = 0 } = backup
   if (isBreakIn) return { sinceMs, reason: 'an intruder may have tampered with them' }
-  if (!backup.isRecording) return { sinceMs, reason: 'the backup precedes cluster version 4.0' }
+  if (!backup.isRecording) return { sinceMs, reason: 'the backup predates cluster version 4.0' }
   if (sinceMs < Date.now() - revocationKeepMs)
     return { sinceMs, reason: 'their records have expired' }
   if (table.closure !== undefined || modeOf(table) !== 'production') {

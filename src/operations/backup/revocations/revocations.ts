@@ -142,7 +142,7 @@ export class RevocationReplay {
     for (const history of [...histories, ...(await readNodeFolders(folders, onFailure))]) {
       if (this.#add(history) || !areRequired) continue
       throw new RingsetError('WRONG_CLUSTER', `${history.source} is not related to this cluster`, {
-        remedy: 'Name a backup or a data directory of the same cluster.'
+        remedy: 'Specify a backup or a data directory of the same cluster.'
       })
     }
   }
@@ -190,7 +190,7 @@ export class RevocationReplay {
       return gapAfter(this.chosen, this.sources, this.choices)
     return {
       sinceMs: closure?.sinceMs,
-      reason: 'data that was lost or overwritten may have had more'
+      reason: 'data that was lost or overwritten may have contained more'
     }
   }
 
@@ -226,7 +226,7 @@ export class RevocationReplay {
     const changes = plan.due.filter(one => !isDeletion(one) || (listed.has(one) && !isSkipped(one)))
     const refused = new Map<AccessChange, string>()
     for (const [batch, done] of batchesOf([...plan.precautions, ...changes])) {
-      onProgress(`${done} of ${plan.precautions.length + changes.length} revocations are replayed`)
+      onProgress(`${done} of ${plan.precautions.length + changes.length} revocations replayed`)
       await apply(control, batch, refused)
     }
     if (refused.size > 0) hooks.onRefused?.(refused)
@@ -257,7 +257,7 @@ export class RevocationReplay {
     if ((await arbiters.table(epoch)).closure === undefined) return plan
     throw new RingsetError(
       'PLAN_UNCONFIRMED',
-      'more data was closed meanwhile: run `ringset recover`'
+      'more slots were closed to users in the meantime: run `ringset recover`'
     )
   }
 }
@@ -290,7 +290,7 @@ async function readClosedSlots(
   if (present !== undefined) return present
   throw new RingsetError(
     'SET_UNAVAILABLE',
-    'a group has no leader, or slots are moving: see `ringset status`'
+    'a Raft group has no leader, or slots are moving: see `ringset status`'
   )
 }
 

@@ -53,8 +53,7 @@ export async function readRunning(
 ): Promise<HistoryWithRows> {
   const sample = await control.sample({ isFresh: true })
   const { table } = sample
-  if (table === undefined)
-    throw new RingsetError('NO_TABLE', 'no node responds with a routing table')
+  if (table === undefined) throw new RingsetError('NO_TABLE', 'no node returned a routing table')
   const status = clusterStatus(sample)
   const leaders = listedSets(status).map(({ id, router }) => [id, router.leader] as const)
   // Before the upgrade is finalized, a node may not know the call, and has no records either.

@@ -201,7 +201,7 @@ export interface Incident {
   readonly atMs: number
   readonly fault: Fault
   readonly node: string
-  /** Empty unless the order has failed. */
+  /** Empty unless the command has failed. */
   readonly error: string
   /** The groups that the node led. `afterMs`: null while there is no new leader. */
   readonly elections: readonly {

@@ -10,7 +10,7 @@ import { LabFiles } from './lab-files.ts'
 const ownFaultDelayMs = 200
 
 const faults = {
-  kill: ['Kill %', 'Ends the process with SIGKILL.'],
+  kill: ['Kill %', 'Kills the process with SIGKILL.'],
   pause: ['Pause %', 'Suspends the process with SIGSTOP, for at most ten minutes.'],
   cut: ['Cut off %', 'Drops its traffic with other nodes and clients, for at most ten minutes.'],
   restore: ['Restore %', 'Starts, resumes or reconnects the node.']
@@ -52,7 +52,7 @@ export async function prepareLabCommand(
     )
     return voters.some(voter => voter.node === node) && 2 * rest.length <= voters.length
   })
-  const warning = 'A group loses its majority, and stops until you restore a node.'
+  const warning = 'A Raft group loses its majority, and stops until you restore a node.'
   return {
     title: title.replace('%', node),
     effects: [effect, ...(stopped && command.do !== 'restore' ? [warning] : [])],

@@ -30,7 +30,7 @@ export const idleLab: LabState = {
 }
 
 const commandsMax = 32
-/** An order that no process has taken within this time is dropped. */
+/** A command that no process has taken within this time is dropped. */
 const commandLifetimeMs = 30_000
 
 /**
@@ -63,7 +63,7 @@ export class LabFiles {
   submit(command: LabCommand, delayMs: number): void {
     mkdirSync(this.#commands, { recursive: true, mode: 0o700 })
     if (this.#waiting().length >= commandsMax) {
-      throw new RingsetError('OVERLOADED', 'the lab has not taken the earlier orders')
+      throw new RingsetError('OVERLOADED', 'the lab has not processed the previous commands yet')
     }
     const name = `${Date.now() + delayMs}-${randomBytes(4).toString('hex')}`
     this.#write(join(this.#commands, name), command)
@@ -85,7 +85,7 @@ export class LabFiles {
     return tryLock(this.#lock) || tryLock(this.#lock)
   }
 
-  /** Returns whether an order has arrived that no process will take. */
+  /** Returns whether a command has arrived that no process will take. */
   unlock(): boolean {
     rmSync(this.#lock, { force: true })
     return this.#waiting().length > 0

@@ -23,7 +23,8 @@ export async function issue(scene: Scene, asked: Issue): Promise<Issued> {
     secret: `${page}#invitation=${code}`,
     note: mailed
       ? 'Sent by mail.'
-      : `${mailError ? `The mail has failed: ${mailError}. ` : ''}Pass this link on. It works once.`
+      : `${mailError ? `The e-mail could not be sent: ${mailError}. ` : ''}Share this link ` +
+        'with the user. It works once.'
   })
   switch (asked.do) {
     case 'invite': {
@@ -77,7 +78,7 @@ async function saveSink(
   if (isNew === (before !== undefined)) {
     throw new RingsetError(
       'BAD_REQUEST',
-      isNew ? 'a sink has this name' : 'the console has created no such sink'
+      isNew ? 'a sink with this name already exists' : 'no such sink was created in the console'
     )
   }
   const keepsAddress = before !== undefined && url === ''

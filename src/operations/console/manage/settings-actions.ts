@@ -20,7 +20,9 @@ export type Webhook = ClusterConfig['events']['webhooks'][number]
 const accessSettings = /^(console\.enabled|entry\.(administrators|publicUrl|requestsPer.*))$/
 
 export const pendingText = (pending: readonly string[]): string =>
-  pending.length === 0 ? 'All nodes have the change.' : `Not yet on ${pending.join(', ')}.`
+  pending.length === 0
+    ? 'All nodes have applied the change.'
+    : `Not yet applied on ${pending.join(', ')}.`
 
 export async function prepareSettingsAction(scene: Scene, action: SettingsAction): Preparation {
   const { name } = action
@@ -38,22 +40,22 @@ export async function prepareSettingsAction(scene: Scene, action: SettingsAction
           ? `Make ${name} a default group`
           : `Remove ${name} from the default groups`,
         effects: [
-          'New users join the default groups at their first sign-in, also closed ones. Present members stay.'
+          'New users join the default groups at their first sign-in, even closed ones. Existing members are not affected.'
         ],
         run: toggling('directory.defaultGroups', action.on)
       }
     case 'pause-sink':
       return {
         title: `${action.on ? 'Pause' : 'Resume'} the sink ${name}`,
-        effects: ['The events of a paused sink wait for `events.backlogMs`.'],
+        effects: ['The events of a paused sink are kept for `events.backlogMs`.'],
         run: toggling('events.paused', action.on)
       }
     case 'remove-sink':
       if (!webhookOf(scene, name))
-        throw new RingsetError('BAD_REQUEST', 'the console has created no such sink')
+        throw new RingsetError('BAD_REQUEST', 'no such sink was created in the console')
       return {
         title: `Remove the sink ${name}`,
-        effects: ['Deletes its address and its secret. Waiting events are not delivered.'],
+        effects: ['Deletes its address and its secret. Pending events are not delivered.'],
         run: async () => {
           const result = await replaceWebhook(scene, name, [])
           if (scene.place.parts.config.events.paused.includes(name))
@@ -115,7 +117,7 @@ async function changeSetting(scene: Scene, action: Of<'setting'>): Preparation {
   const { name, value, deletes } = action
   checkSettable(name)
   if (value?.includes('/…'))
-    throw new RingsetError('BAD_REQUEST', 'an address is shortened: enter all of it')
+    throw new RingsetError('BAD_REQUEST', 'an address is abbreviated: enter it in full')
   const json = value === undefined ? undefined : settingOfYaml(name, value).json
   const deletion = await deletionOf(scene, name, json)
   return {
@@ -124,11 +126,11 @@ async function changeSetting(scene: Scene, action: Of<'setting'>): Preparation {
     action: { ...action, deletes: deletion !== undefined },
     effects: [
       json === undefined
-        ? 'The value of the configuration file applies again.'
+        ? 'The value from the configuration file applies again.'
         : 'All nodes use the value, without a restart.',
       ...(deletion === undefined ? [] : [`Warning: ${deletion}.`]),
       ...(accessSettings.test(name)
-        ? ['Warning: a wrong value can end your access to the console.']
+        ? ['Warning: a wrong value can lock you out of the console.']
         : [])
     ],
     run: () =>

@@ -54,7 +54,10 @@ export class Lane {
   /** Starts a request now or later. Returns a function that withdraws it. Throws OVERLOADED. */
   add(key: string, start: Start): () => void {
     if (this.#waiting.size >= waitingMax) {
-      throw new RingsetError('OVERLOADED', `${waitingMax} calls wait for one set; use appendAll`)
+      throw new RingsetError(
+        'OVERLOADED',
+        `${waitingMax} calls are already queued for one set; use appendAll`
+      )
     }
     const queued = this.#waiting.add(key, start, 1)
     this.#startWaiting()

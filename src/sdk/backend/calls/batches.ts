@@ -46,7 +46,7 @@ export async function readBatch<Name extends string, T extends Readonly<Record<N
       const answers = await read(keyOf(asked[0]!), asked, slots.length > 1)
       const byName = new Map<string, T>(answers.map(answer => [answer[field], answer]))
       if (!asked.every(name => byName.has(name))) {
-        throw new RingsetError('BAD_PACKET', 'the answer is incomplete')
+        throw new RingsetError('BAD_PACKET', 'the response is incomplete')
       }
       for (const name of asked) results.set(name, byName.get(name)!)
     } catch (error) {

@@ -84,7 +84,7 @@ export class CallPath {
     const { signal } = options
     refuseIfAborted(signal)
     if (this.#calls >= maxCalls) {
-      throw new RingsetError('OVERLOADED', `${maxCalls} calls are in progress`)
+      throw new RingsetError('OVERLOADED', `${maxCalls} calls are already in progress`)
     }
     this.#calls++
     try {

@@ -73,7 +73,7 @@ export class TryAgain extends Error {
 
   /** @param afterMs the pause before the next attempt. It is clamped to 200 to 60,000. */
   constructor(afterMs = 1_000) {
-    super('the handler has done nothing')
+    super('the handler did not process the request')
     this.name = 'TryAgain'
     this.afterMs = Math.min(Math.max(Math.ceil(Number(afterMs)) || 0, 200), handlerLimits.timeoutMs)
   }

@@ -114,7 +114,7 @@ export class HandlerHost {
   /** Resolves when the gateways have accepted the instance. The client must have a table. */
   async start(timeoutMs: number): Promise<void> {
     const unknown = this.#sets?.find(id => this.#ports.env.table().set(id) === undefined)
-    if (unknown !== undefined) throw rules.invalid('serve.options.sets', 'ids of sets', unknown)
+    if (unknown !== undefined) throw rules.invalid('serve.options.sets', 'set ids', unknown)
     this.onTable()
     const states = () => [...this.#gateways.values()].map(({ state }) => state)
     const isAccepted = (): boolean => states().includes('serving')
@@ -128,7 +128,8 @@ export class HandlerHost {
       { timeoutMs: Math.min(gatewayWaitMs, endMs - performance.now()), intervalMs: pollMs }
     )
     if (this.#offer.isStopping) throw new RingsetError('CANCELLED', 'the client is closed')
-    if (!isAccepted()) throw refusal() ?? new RingsetError('UNREACHABLE', 'no gateway responds')
+    if (!isAccepted())
+      throw refusal() ?? new RingsetError('UNREACHABLE', 'no gateway is responding')
     this.#isStarted = true
   }
 

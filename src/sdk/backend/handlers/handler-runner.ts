@@ -44,7 +44,7 @@ export async function runHandler(
     const text = exactJson(await handler({ ...given, signal: deadline.signal }))
     const json = ownBytes(text)
     if (json.length > handlerLimits.resultBytes) {
-      throw new RangeError(`the result has more than ${handlerLimits.resultBytes} bytes`)
+      throw new RangeError(`the result exceeds ${handlerLimits.resultBytes} bytes`)
     }
     admitJson(text, resultShape)
     return { outcome: 'done', reason: '', data: json }

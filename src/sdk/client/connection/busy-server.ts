@@ -24,7 +24,7 @@ export function busyDelayMs(retries: number, retryAfterMs: number): number | und
  * long, because load balancers also respond with 503 while a gateway restarts.
  */
 export function refusedDial(address: string, status: number, retryAfter?: string): RingsetError {
-  const text = `cannot connect to ${address}: the response with status ${status} does not open a connection`
+  const text = `cannot connect to ${address}: unexpected response with status ${status}`
   const facts = { address, retryAfterMs: retryAfterMsOf(retryAfter) }
   return new RingsetError(status === 429 ? 'RATE_LIMITED' : 'UNREACHABLE', text, facts)
 }

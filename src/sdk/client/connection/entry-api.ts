@@ -130,7 +130,7 @@ export class EntryApi {
         return await this.#call(method, path, options, token)
       } catch (error) {
         const { code, facts } = error as RingsetError
-        // The body of an own sender may be readable only once.
+        // The body of a custom sender may be readable only once.
         if (!busyCodes.includes(code) || !isBusyStatus(facts.status) || options.send) throw error
         const delayMs = busyDelayMs(retries, Number(facts.retryAfterMs))
         if (delayMs === undefined) throw error
@@ -247,7 +247,7 @@ async function fetchText(
 }
 
 function noAnswer(url: string, cause: unknown): RingsetError {
-  const text = `no answer from ${url}: ${reasonOf(cause)}`
+  const text = `no response from ${url}: ${reasonOf(cause)}`
   return new RingsetError('NO_ENTRY_POINT', text, { url }, cause)
 }
 
@@ -288,10 +288,6 @@ function refusal(url: string, status: number, answer: unknown, headerMs: number)
     return new RingsetError(code as ErrorCode, typeof message === 'string' ? message : '', facts)
   }
   const proxyCode = proxyCodes[status] ?? 'NO_ENTRY_POINT'
-  const hint = status === 407 ? ': it needs another user name or password' : ''
-  return new RingsetError(
-    proxyCode,
-    `a proxy at ${url} answered with status ${status}${hint}`,
-    facts
-  )
+  const hint = status === 407 ? ': it requires a valid user name and password' : ''
+  return new RingsetError(proxyCode, `a proxy at ${url} returned status ${status}${hint}`, facts)
 }

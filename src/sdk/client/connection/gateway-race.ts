@@ -37,7 +37,7 @@ export function connectFirst(
         },
         giveUp: () => {
           watch!.stop()
-          events.onClose(new RingsetError('IDLE_TIMEOUT', 'the gateway does not respond'))
+          events.onClose(new RingsetError('IDLE_TIMEOUT', 'the gateway is not responding'))
           close()
         }
       })

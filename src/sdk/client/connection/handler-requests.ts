@@ -58,7 +58,7 @@ function encoded(data: unknown): Buffer {
   }
   const bytes = rules.body(json, 'request.data')
   if (bytes.length > handlerLimits.dataBytes) {
-    const text = `the data has more than ${handlerLimits.dataBytes} bytes`
+    const text = `the data exceeds ${handlerLimits.dataBytes} bytes`
     throw new RingsetError('BODY_TOO_LARGE', text)
   }
   admitJson(json, dataShape)
@@ -74,7 +74,12 @@ function decoded({ reason, data }: PayloadOf<'REQUEST_OK'>): unknown {
   try {
     return exactValue(data, resultShape)
   } catch (cause) {
-    throw new RingsetError('HANDLER_FAILED', 'the result would not arrive unchanged', {}, cause)
+    throw new RingsetError(
+      'HANDLER_FAILED',
+      'the result cannot be serialized without loss',
+      {},
+      cause
+    )
   }
 }
 
@@ -175,7 +180,7 @@ export class AttemptWindow {
 
   #turn(places: number, timeoutMs: number, signal: AbortSignal | undefined): Promise<void> {
     const overload = (): RingsetError =>
-      new RingsetError('OVERLOADED', 'too many earlier requests have no result yet', {
+      new RingsetError('OVERLOADED', 'too many earlier requests are still pending', {
         retryAfterMs: timeoutMs
       })
     return new Promise((resolve, reject) => {

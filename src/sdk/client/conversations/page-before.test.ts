@@ -75,7 +75,7 @@ describe('the newest messages of a session', () => {
     expect((await pageFrom(read, 50, 2, isContent)).messages).toEqual([gap, text(91)])
   })
 
-  it('end before a given message, also if that is a break', async () => {
+  it('end before a given message, even if that is a break', async () => {
     const timeline = [...texts(1, 4), breakMessage(1, 4, 1), text(eraMessages + 1)]
     expect(await newest(session(timeline), 2, 4)).toEqual([2, 3])
     expect(await newest(session(timeline), 2, 1)).toEqual([])
@@ -145,7 +145,7 @@ describe('the newest messages of a session', () => {
   })
 })
 
-it('a time leads to its first message, also after imported events and across a break', async () => {
+it('a time leads to its first message, even after imported events and across a break', async () => {
   const event = {
     ...text(1),
     atMs: 9_000,

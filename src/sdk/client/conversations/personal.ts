@@ -49,9 +49,9 @@ export class Personal {
   }
 
   /**
-   * Adds the preview of a link to an own message that was sent or edited in the last 10 minutes.
-   * Members get it as an update. Resolves with undefined if the page has none, the cluster does not
-   * fetch it, or the text lacks the link or has it in `<…>`.
+   * Adds the preview of a link to the user's own message that was sent or edited in the last 10
+   * minutes. Members get it as an update. Resolves with undefined if the page has none, the cluster
+   * does not fetch it, or the text lacks the link or has it in `<…>`.
    * @param link as it is written in the text.
    */
   async addPreview(

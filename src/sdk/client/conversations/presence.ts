@@ -68,7 +68,10 @@ export class Presence {
         return
       }
     }
-    throw new RingsetError('TIMEOUT', 'other devices of the user have changed it each time')
+    throw new RingsetError(
+      'TIMEOUT',
+      "every attempt conflicted with a change from another of the user's devices"
+    )
   }
 
   /** The gateway of a new connection does not know the list. */

@@ -25,7 +25,7 @@ const rangeFields = rules.fields({
   after: rules.optional(rules.text(440), '')
 })
 
-/** The own conversations are searched also if the homes of open groups do not answer. */
+/** The user's own conversations are searched even if the homes of open groups do not answer. */
 const openTimeoutMs = 5_000
 const openGroupsMax = 1_000
 const groupNames = rules.optional(rules.list(rules.text(256), 0, openGroupsMax), [])

@@ -120,7 +120,7 @@ export class Directory {
     return { profiles: profiles.map(profile => this.#learn(profile)), next, isPartial }
   }
 
-  /** The user with this handle, also if `search` would not find it. Rejects with USER_UNKNOWN. */
+  /** The user with this handle, even if `search` would not find it. Rejects with USER_UNKNOWN. */
   async resolve(handle: string, options?: CallOptions): Promise<Profile> {
     const [found] = (await this.#post<People>('find-profiles', { handle }, options)).profiles
     if (found) return this.#learn(found)

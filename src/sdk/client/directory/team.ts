@@ -19,7 +19,7 @@ export interface PersonalLink {
   readonly mailed?: boolean
 }
 
-/** A user who sees only the own groups and their members. */
+/** A user who sees only their own groups and their members. */
 export interface Guest {
   readonly uid: string
   readonly name: string
@@ -133,7 +133,7 @@ export class Team {
   }
 
   /**
-   * Replaces the expiry, also after it has passed, or adds the guest to further groups. Rejects
+   * Replaces the expiry, even after it has passed, or adds the guest to further groups. Rejects
    * with ACCOUNT_NOT_FOUND, NOT_MEMBER and NOT_ADMIN.
    */
   updateGuest(uid: string, change: Partial<GuestAccess>): Promise<unknown> {

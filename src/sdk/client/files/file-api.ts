@@ -21,7 +21,7 @@ export interface UploadOptions extends MediaDetails, CallOptions {
 }
 
 export interface AddressOptions extends CallOptions {
-  /** Browsers save the file under its name, also if they could show it. */
+  /** Browsers save the file under its name, even if they could show it. */
   readonly download?: boolean | undefined
 }
 

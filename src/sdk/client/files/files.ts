@@ -64,7 +64,7 @@ interface Part {
 }
 
 /**
- * Uploads and downloads the files of messages: see docs/build/features.md. The client needs an
+ * Uploads and downloads the attachments: see docs/build/features.md. The client needs an
  * entry point. Calls reject with the codes that begin with FILE, and with NO_ENTRY_POINT, CANCELLED
  * and TIMEOUT.
  */
@@ -120,7 +120,7 @@ export class Files {
     return attachment({ ...file, thumbnail }, 'upload')
   }
 
-  /** Deletes an own upload that was not sent, and frees its quota. */
+  /** Deletes the user's own upload that was not sent, and frees its quota. */
   async discard(to: ConversationId, file: Attachment, options: CallOptions = {}): Promise<void> {
     const session = sessionOf(this.#client.uid, to, 'discard.to')
     const checked = callOptions(options, 'discard.options')
@@ -252,7 +252,7 @@ export class Files {
   }
 }
 
-const malformedAnswer = () => new RingsetError('NO_ENTRY_POINT', 'the answer is malformed')
+const malformedAnswer = () => new RingsetError('NO_ENTRY_POINT', 'the response is malformed')
 
 async function fetchFile(
   url: string,

@@ -44,7 +44,7 @@ function putInBrowser(http: BrowserRequest, request: BlobRequest): Promise<TextA
     http.onloadend = () => {
       signal.removeEventListener('abort', abort)
       const retryAfter = http.getResponseHeader('retry-after')
-      if (http.status === 0) reject(new Error('the connection has failed'))
+      if (http.status === 0) reject(new Error('the connection failed'))
       else resolve({ status: http.status, text: http.responseText, retryAfter })
     }
     signal.addEventListener('abort', abort)

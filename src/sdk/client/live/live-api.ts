@@ -291,7 +291,7 @@ export interface ConversationCalls {
   group(name: string): Group
 
   /**
-   * Replaces the content of an own message, within the time limit of the cluster.
+   * Replaces the content of the user's own message, within the edit window of the cluster.
    * @throws MESSAGE_NOT_FOUND, NOT_AUTHOR, MESSAGE_RECALLED, EDIT_WINDOW_OVER, TOO_MANY_EDITS,
    * MESSAGE_REFUSED
    * @example
@@ -303,8 +303,8 @@ export interface ConversationCalls {
   edit(to: ConversationId, msgid: number, body: Body, options?: CallOptions): Promise<void>
 
   /**
-   * Erases an own message for all members, within the time limit of the cluster. Admins of a group
-   * may recall any message at any time.
+   * Erases the user's own message for all members, within the edit window of the cluster. Admins of
+   * a group may recall any message at any time.
    * @throws MESSAGE_NOT_FOUND, NOT_AUTHOR, EDIT_WINDOW_OVER
    */
   recall(to: ConversationId, msgid: number, options?: CallOptions): Promise<void>
@@ -368,7 +368,7 @@ export interface ConversationCalls {
   notifyLevel(options?: CallOptions): Promise<NotifyLevel>
 
   /**
-   * Changes it on all devices. With `mentions`, conversations of two still have the level `all`.
+   * Changes it on all devices. With `mentions`, direct conversations still have the level `all`.
    */
   setNotifyLevel(level: NotifyLevel, options?: CallOptions): Promise<void>
 

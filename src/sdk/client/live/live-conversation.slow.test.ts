@@ -107,7 +107,7 @@ describe('a live conversation', () => {
     expect(client.unsentCounts).toEqual({ waiting: 0, failed: 0 })
   })
 
-  it('shows an own message at once, and keeps its key', async () => {
+  it("shows the user's own message at once, and keeps its key", async () => {
     await start(1)
     await finish(chat.open())
     void chat.send('hello')

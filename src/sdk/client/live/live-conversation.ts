@@ -125,7 +125,7 @@ class Live implements LiveConversation {
   readonly #env: LiveEnv
   readonly #events: Emitter<{ change: ConversationSnapshot }>
   readonly #items = new Items()
-  /** Stores the read cursor of a thread, also after `close`. */
+  /** Stores the read cursor of a thread, even after `close`. */
   readonly #marking = new RepeatedRead(this.ended.signal, () => {})
   #markedTo = 0
   /** Undefined after a change. */

@@ -141,7 +141,7 @@ export class Timeline {
   }
 
   /**
-   * Applies a message that the client has received; a repetition has no effect. Returns true if
+   * Applies a message that the client has received; a duplicate has no effect. Returns true if
    * messages are missing between it and a range that was complete.
    * @param mayDrop whether a full range drops its oldest item. Otherwise it stops growing.
    */

@@ -11,10 +11,10 @@ const answerMs = 1_000
 const nameBytesMax = 68
 
 /**
- * Locks a file until the process ends or `release` is called.
+ * Locks a file until the process exits or `release` is called.
  *
  * The lock is a Unix socket beside the file, `FILE.lock-N`, on which the holder listens. The system
- * closes it when the process ends, also after SIGKILL. A connection attempt shows, from every
+ * closes it when the process exits, even after SIGKILL. A connection attempt shows, from every
  * container on the machine, whether the holder is alive; neither process ids nor timeouts are
  * needed. The highest N is valid. A closed socket is not removed but followed by N + 1, so that
  * only one process can take over: `link` fails when the name exists.
@@ -121,8 +121,8 @@ function holderOf(socketPath: string): Promise<string | undefined> {
 function lockedError(path: string, holder: string): RingsetError {
   const [, pid, host] = /^\{"pid":(\d+),"host":"([^"]*)"\}$/.exec(holder) ?? []
   const own = Number(pid) === process.pid && host === hostname()
-  const other = pid === undefined ? 'a process that does not respond' : `process ${pid} on ${host}`
-  const text = `${path} is in use by ${own ? 'another client of this process' : other}`
+  const other = pid === undefined ? 'an unresponsive process' : `process ${pid} on ${host}`
+  const text = `${path} is in use by ${own ? 'another client in this process' : other}`
   return new RingsetError('DATA_LOCKED', text, { path, pid: pid && Number(pid), host })
 }
 

@@ -41,7 +41,7 @@ export class FileStore implements ClientStore {
    */
   async load(): Promise<StoredValues> {
     if (this.#loaded) {
-      const message = `${this.#path} is in use by another client of this process`
+      const message = `${this.#path} is in use by another client in this process`
       throw new RingsetError('DATA_LOCKED', message, { path: this.#path })
     }
     this.#loaded = true
@@ -157,7 +157,7 @@ function parse(content: string, path: string): Map<string, string> {
     if (!(error instanceof SyntaxError)) throw error
     if (wasStore(content)) return salvage(content)
   }
-  throw new RingsetError('STORE_DAMAGED', `${path} is not the store of a client`, { path })
+  throw new RingsetError('STORE_DAMAGED', `${path} is not a client store`, { path })
 }
 
 /** Tells a damaged store from the file of another program, which must not be overwritten. */

@@ -49,7 +49,7 @@ export class Outbound {
       agent !== false &&
       !(agent instanceof Object && 'addRequest' in agent)
     )
-      throw invalid('options.agent', 'an Agent of node:http, or false', agent)
+      throw invalid('options.agent', 'a node:http Agent, or false', agent)
     this.ca = ca
     this.agent = (agent || undefined) as Agent | undefined
     this.#readsEnvironment = agent === undefined

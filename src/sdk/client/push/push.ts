@@ -74,7 +74,10 @@ export class Push {
 
 function deviceField(deviceId: string): { deviceId: string } {
   if (deviceId !== '') return { deviceId }
-  throw new RingsetError('INVALID_ARGUMENT', 'a client knows its device only after `connect`')
+  throw new RingsetError(
+    'INVALID_ARGUMENT',
+    'the device id is not available until `connect` completes'
+  )
 }
 
 /** Decodes the content of a notification. @param payload such as `event.data.json()`. */

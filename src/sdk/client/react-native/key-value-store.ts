@@ -119,7 +119,7 @@ export class KeyValueStore implements ClientStore {
   #lock(): void {
     const names = locks.get(this.#storage) ?? new Set()
     if (!this.#isLocked && names.has(this.#name))
-      throw new RingsetError('DATA_LOCKED', 'another client uses this store; close it first')
+      throw new RingsetError('DATA_LOCKED', 'another client is using this store; close it first')
     locks.set(this.#storage, names.add(this.#name))
     this.#isLocked = true
   }

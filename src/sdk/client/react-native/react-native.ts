@@ -14,7 +14,7 @@ import { type KeyValueStorage, KeyValueStore } from './key-value-store.ts'
 export * from '../sdk.ts'
 
 export interface NativeSettings {
-  /** Such as `AsyncStorage`. Required unless `store` is false or an own store. */
+  /** Such as `AsyncStorage`. Required unless `store` is false or a custom store. */
   readonly storage?: KeyValueStorage | undefined
   /** `AppState` of React Native. */
   readonly appState: {

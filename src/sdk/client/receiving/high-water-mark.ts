@@ -22,8 +22,8 @@ export function markOf(text = ''): StoredMark | undefined {
 
 /**
  * The furthest place in the log of its set from which a device may have messages. The device
- * presents it when it connects. If the log does not contain it, the set was started from older
- * copies of its folders, and the device's cursors may name other messages now (ADR 246).
+ * presents it when it connects. If the log does not contain it, the set was started from stale
+ * data directories, and the device's cursors may name other messages now (ADR 246).
  */
 export class HighWaterMark {
   #position: LogPosition | undefined

@@ -19,7 +19,7 @@ export interface RoomMessage {
 /** The state of a room for this client. It never changes: each change creates a new one. */
 export interface RoomSnapshot {
   /**
-   * `joining`: the client is not in the room, and tries to join it, also after an interruption.
+   * `joining`: the client is not in the room, and tries to join it, even after an interruption.
    * `left`: before `join`, after `leave`, and after a final error such as ROOM_BANNED.
    */
   readonly state: 'left' | 'joining' | 'joined'
@@ -73,7 +73,7 @@ export interface Room {
 
   /**
    * Resolves when the client is in the room, and has the messages that the room keeps. Until
-   * `leave` the client joins again after each interruption, also if this call ends with TIMEOUT or
+   * `leave` the client joins again after each interruption, even if this call ends with TIMEOUT or
    * CANCELLED. Rejects with ROOM_BANNED or TOO_MANY_ROOMS.
    */
   join(options?: RoomCallOptions): Promise<void>
@@ -83,7 +83,7 @@ export interface Room {
 
   /**
    * Resolves when the cluster has accepted the message. The body has at most 4,096 bytes. Messages
-   * are sent one at a time, in the order of the calls, also without `join`. Rejects with ROOM_BUSY,
+   * are sent one at a time, in the order of the calls, even without `join`. Rejects with ROOM_BUSY,
    * ROOM_READ_ONLY, ROOM_BANNED, BODY_TOO_LARGE, RATE_LIMITED …
    */
   send(body: string | Uint8Array, options?: RoomSendOptions): Promise<RoomSent>

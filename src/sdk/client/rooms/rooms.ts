@@ -147,7 +147,8 @@ class ClientRoom implements Room {
       }
       const check = ({ state, error }: RoomSnapshot): void => {
         if (state === 'joined') end()
-        else if (state === 'left') end(error ?? new RingsetError('CANCELLED', 'the room was left'))
+        else if (state === 'left')
+          end(error ?? new RingsetError('CANCELLED', 'the client has left the room'))
       }
       const abort = (): void => end(aborted(signal!))
       const timer = setTimeout(() => {

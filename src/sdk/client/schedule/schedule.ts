@@ -26,7 +26,7 @@ export interface Reminder {
 }
 
 /**
- * Reminders and scheduled messages. The cluster sends each one once, also while all devices are
+ * Reminders and scheduled messages. The cluster sends each one once, even while all devices are
  * off. The client needs an entry point. Calls reject as
  * `client.request` does.
  */

@@ -424,7 +424,7 @@ export class Outbox {
   #shedIfTooLate(item: Outgoing, nowMs: number): boolean {
     if (!this.#throttle.isTooLate(item.session, item.deadlineAtMs, nowMs)) return false
     if (item.inDoubt > 0 || this.#queued + this.unacked === 1) return false
-    this.#finish(item, new RingsetError('OVERLOADED', 'the set cannot answer before the deadline'))
+    this.#finish(item, new RingsetError('OVERLOADED', 'the set cannot respond before the deadline'))
     return true
   }
 

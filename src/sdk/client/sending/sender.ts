@@ -319,7 +319,7 @@ class UnsentView extends DecodedBody implements OutgoingMessage {
 }
 
 function keptForNextRun(cause: RingsetError): RingsetError {
-  const text = `the message remains in the store, and the next run sends it: ${cause.message}`
+  const text = `the message remains in the store and will be sent on the next run: ${cause.message}`
   const reason = cause.facts.reason ?? cause.code
   return new RingsetError('CANCELLED', text, { reason, kept: true }, cause)
 }

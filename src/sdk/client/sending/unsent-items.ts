@@ -24,7 +24,7 @@ export class OwnMessage extends Outgoing {
   item: UnsentItem | undefined
 }
 
-/** An own message that the range of its conversation does not contain. */
+/** The user's own message that the range of its conversation does not contain. */
 export interface UnsentItem {
   readonly key: string
   readonly outgoing: OwnMessage
@@ -32,7 +32,9 @@ export interface UnsentItem {
   readonly result: SendResult | undefined
 }
 
-/** The own messages that conversations show after their stored ones: waiting, failed or sent. */
+/**
+ * The user's own messages that conversations show after their stored ones: waiting, failed or sent.
+ */
 export class UnsentItems {
   readonly #sessions = new Map<string, LinkedSet<OwnMessage>>()
   readonly #failed = new Set<OwnMessage>()
@@ -79,7 +81,7 @@ export class UnsentItems {
     if (this.#failed.size > failedMax) this.remove(this.#failed.values().next().value!)
   }
 
-  /** Removes the item of an own stored message, and returns its key. */
+  /** Removes the item of the user's own stored message, and returns its key. */
   claim(session: string, { deviceId, clientMsgId }: Message, ownId: string): string | undefined {
     if (deviceId !== ownId) return undefined
     const outgoing = this.#sessions.get(session)?.find(own => own.clientMsgId === clientMsgId)

@@ -94,5 +94,8 @@ export function deviceState(values: StoredValues): DeviceState {
 function count(values: StoredValues, key: string, fallback: number): number {
   const value = values.get(key)
   if (value === undefined || isCountText(value)) return Number(value ?? fallback)
-  throw new RingsetError('STORE_DAMAGED', `the store has no number at ${key.slice(0, 100)}`)
+  throw new RingsetError(
+    'STORE_DAMAGED',
+    `the stored value at ${key.slice(0, 100)} is not a number`
+  )
 }

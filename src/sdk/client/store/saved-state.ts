@@ -152,7 +152,7 @@ export class SavedState {
     return this.#options.isOptional ? written.catch(() => {}) : written
   }
 
-  /** Resolves when no later run can load the value. Rejects also if the store is optional. */
+  /** Resolves when no later run can load the value. Rejects even if the store is optional. */
   remove(key: string): Promise<void> {
     this.#changes.set(key, undefined)
     if (!this.#loaded) return Promise.resolve()
@@ -279,7 +279,7 @@ function callWithTimeout(call: () => Promise<void>): Promise<void> {
 }
 
 function storeTimeoutError(): RingsetError {
-  return new RingsetError('STORE_FAILED', 'the store does not respond')
+  return new RingsetError('STORE_FAILED', 'the store is not responding')
 }
 
 async function callStore<T>(call: () => T | Promise<T>): Promise<T> {

@@ -2,8 +2,8 @@
 export type StoredValues = ReadonlyMap<string, string>
 
 /**
- * Keeps the state of one device across restarts. An own store needs no knowledge of its content. It
- * must not be used by two clients at the same time.
+ * Keeps the state of one device across restarts. A custom store needs no knowledge of its content.
+ * It must not be used by two clients at the same time.
  */
 export interface ClientStore {
   /** All values. */

@@ -343,7 +343,7 @@ void main() => runTests({
     await fails(open(), ErrorCode.storeDamaged);
     await fails(FfiSqlite.open('${folder.path}/missing/a.db'), ErrorCode.storeFailed);
   },
-  'each migration runs once, also after a failure of the next one': (_) async {
+  'each migration runs once, even after a failure of the next one': (_) async {
     final store = MemoryStore();
     Future<Map<String, String?>> count(Store store) async => {
       'n/${(await store.read('n/')).length}': '',

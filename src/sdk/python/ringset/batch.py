@@ -70,7 +70,7 @@ async def read_batch(
         try:
             found = read(await routing.call(keys[names[0]], kind, texts(names), deadline, spans))
             if set(names) - found.keys():
-                raise RingsetError("BAD_PACKET", "the answer is incomplete")
+                raise RingsetError("BAD_PACKET", "the response is incomplete")
             results.update((name, found[name]) for name in names)
         except RingsetError as error:
             if error.code in ("CLIENT_CLOSED", "FORBIDDEN") or routing.final_refusal():

@@ -176,7 +176,7 @@ class Calls:
     ) -> Batch[T]:
         keys = {name: key_of(name) for name in names}
         if len(keys) > _LIST_ITEMS:
-            raise RingsetError("INVALID_ARGUMENT", f"a list has at most {_LIST_ITEMS} items")
+            raise RingsetError("INVALID_ARGUMENT", f"a list can have at most {_LIST_ITEMS} items")
         return await read_batch(self._routing, kind, keys, read, self._deadline(timeout_s))
 
     @asynccontextmanager
@@ -187,7 +187,7 @@ class Calls:
             async with self._routing.turn(queue, routing_key(session), deadline) as renewed:
                 yield renewed
         except TimeoutError:
-            raise RingsetError("OVERLOADED", "earlier messages of the session are open") from None
+            raise RingsetError("OVERLOADED", "earlier messages are still pending") from None
 
     def _deadline(self, timeout_s: float | None) -> Deadline:
         now = asyncio.get_running_loop().time()

@@ -38,7 +38,7 @@ class _Client:
             split_address(address)
         path = credential_file if key is None else ca_file
         if path is None or (credential_file is None) == (ca_file is None):
-            raise RingsetError("INVALID_ARGUMENT", "give credential_file, or key and ca_file")
+            raise RingsetError("INVALID_ARGUMENT", "pass credential_file, or key and ca_file")
         credential = Credential(os.path.abspath(path), None if key is None else checked(key, 1024))
         self._settings = Settings(tuple(addresses), credential, checked(name, 120), timeout_s)
         self._threads: dict[tuple[int, int], IoThread] = {}
@@ -263,5 +263,5 @@ class BlockingLogicClient(_Client):
 def _listed(names: Iterable[str]) -> list[str]:
     """Runs in the caller's thread, because an iterable such as a query set may depend on it."""
     if isinstance(names, str):
-        raise RingsetError("INVALID_ARGUMENT", "give a list, not a single text")
+        raise RingsetError("INVALID_ARGUMENT", "pass a list, not a single string")
     return list(names)

@@ -17,8 +17,8 @@ _CLOSING_S = 1.0
 _NEXT_ADDRESS_S = 0.25
 """The delay before a further address of a name is tried (RFC 8305, section 5)."""
 _LOOKUP_S = 0.3
-"""The time limit of a lookup when an older result is known."""
-_CREDENTIAL_ADVICE = "give the file that `ringset deploy pki issue backend NAME` has written"
+"""The timeout of a lookup when an older result is known."""
+_CREDENTIAL_ADVICE = "pass the file that `ringset deploy pki issue backend NAME` wrote"
 
 Streams = tuple[asyncio.StreamReader, asyncio.StreamWriter]
 _Address = tuple[socket.AddressFamily, Any]
@@ -49,7 +49,7 @@ class Credential:
         try:
             self._read()
         except OSError as error:
-            advice = _CREDENTIAL_ADVICE if key is None else "give the file pki/ca.pem"
+            advice = _CREDENTIAL_ADVICE if key is None else "pass the file pki/ca.pem"
             raise RingsetError("BAD_CREDENTIAL", f"{path}: {error}; {advice}") from error
 
     def context(self, for_detour: bool = False) -> ssl.SSLContext:

@@ -56,7 +56,7 @@ class HandlerError(Exception):
 
     def __init__(self, reason: str, text: str = "") -> None:
         if not _REASON.fullmatch(reason):
-            problem = "a reason has 1 to 64 letters, digits, _, - and ."
+            problem = "a reason must be 1 to 64 letters, digits, _, - and ."
             raise RingsetError("INVALID_ARGUMENT", problem)
         super().__init__(reason, text)
         self.reason = reason
@@ -87,7 +87,7 @@ class Handlers:
         self, handlers: Mapping[str, Handler], loop: asyncio.AbstractEventLoop | None
     ) -> None:
         if not isinstance(handlers, Mapping) or not 0 < len(handlers) <= _NAMES:
-            raise RingsetError("INVALID_ARGUMENT", f"give a dict with 1 to {_NAMES} handlers")
+            raise RingsetError("INVALID_ARGUMENT", f"pass a dict with 1 to {_NAMES} handlers")
         for name, handler in handlers.items():
             is_name = isinstance(name, str) and len(name) <= 64 and _NAME.fullmatch(name)
             if not is_name or name in _HTTP_METHODS or not callable(handler):
@@ -108,7 +108,7 @@ class Handlers:
                 value = await asyncio.wrap_future(future)
             data = values.encode(value)
             if len(data) > _RESULT_BYTES:
-                raise ValueError(f"the result has more than {_RESULT_BYTES} bytes")
+                raise ValueError(f"the result exceeds {_RESULT_BYTES} bytes")
             return Result(Outcome.DONE, data=data)
         except TryAgain as error:
             return Result(Outcome.BUSY, cause=Cause.LATER, retry_after_ms=int(error.after_s * 1000))
@@ -117,7 +117,7 @@ class Handlers:
             # The cut may have split a character.
             return Result(Outcome.REFUSED, error.reason, text.decode(errors="ignore").encode())
         except (Exception, asyncio.CancelledError):
-            log.exception("the handler %s has failed for %s", request.name, request.uid)
+            log.exception("the handler %s failed for %s", request.name, request.uid)
             return Result(Outcome.FAILED)
 
 
@@ -128,7 +128,7 @@ async def _contained(handler: Awaitable[Any]) -> Any:
     except (Exception, asyncio.CancelledError):
         raise
     except BaseException as error:
-        raise RuntimeError(f"the handler has raised {type(error).__name__}") from error
+        raise RuntimeError(f"the handler raised {type(error).__name__}") from error
 
 
 async def _in_thread(handler: Handler, request: HandlerRequest) -> Any:
@@ -147,5 +147,5 @@ async def _in_thread(handler: Handler, request: HandlerRequest) -> Any:
     native("_thread", "start_new_thread")(run, ())
     await woken
     if not results:
-        raise errors[0] if errors else RuntimeError("the handler has ended its thread")
+        raise errors[0] if errors else RuntimeError("the handler terminated its thread")
     return results[0]

@@ -165,7 +165,7 @@ class IoThread:
             loop = new_event_loop()
             native("_thread", "start_new_thread")(self._main, (loop,))
         except (OSError, RuntimeError) as error:
-            raise RingsetError("OVERLOADED", f"no thread for the client: {error}") from error
+            raise RingsetError("OVERLOADED", f"cannot start a thread: {error}") from error
         self._loop = loop
         _running.add(self)
 

@@ -86,7 +86,7 @@ class Link:
         except ssl.SSLCertVerificationError as error:
             self.error = RingsetError("UNAUTHENTICATED", f"{self.address}: {error.verify_message}")
         except ssl.SSLError as error:
-            advice = "" if error.reason != "WRONG_VERSION_NUMBER" else "; give the peer port of a node"
+            advice = "" if error.reason != "WRONG_VERSION_NUMBER" else "; use the peer port of a node"
             self.error = RingsetError("UNREACHABLE", f"{self.address}: {error!r}{advice}")
         except (OSError, EOFError, UnicodeError, RuntimeError) as error:
             self.error = RingsetError("UNREACHABLE", f"{self.address}: {error!r}")
@@ -144,5 +144,5 @@ def _node_of(certificate: Any) -> str:
     roles = [value for key, value in subject if key == "organizationalUnitName"]
     names = [value for key, value in subject if key == "commonName"]
     if roles != ["node"] or len(names) != 1:
-        raise RingsetError("UNAUTHENTICATED", "the certificate is not that of a node")
+        raise RingsetError("UNAUTHENTICATED", "the certificate does not belong to a node")
     return str(names[0])

@@ -19,7 +19,7 @@ def checked(value: str, most_bytes: int, code: str = "INVALID_ARGUMENT") -> str:
             return value
     except UnicodeEncodeError:
         pass
-    raise RingsetError(code, f"{value!r:.80} is not a text of 1 to {most_bytes} bytes")
+    raise RingsetError(code, f"{value!r:.80} is not a string of 1 to {most_bytes} bytes")
 
 
 def checked_uid(uid: str, code: str = "BAD_UID") -> str:

@@ -138,7 +138,7 @@ class _TableReader(Reader):
         number = self.uint()
         if number == 0:
             self._pool.append(self.text())
-        _require(number <= len(self._pool), "names an unknown text")
+        _require(number <= len(self._pool), "refers to an unknown string")
         return self._pool[number - 1]
 
     def pooled_list(self) -> list[str]:
@@ -158,7 +158,7 @@ class _TableReader(Reader):
         owners: list[Owner] = []
         for _run in range(self.uint()):
             count, owner = self.uint(), Owner(self.pooled(), self.uint())
-            _require(count <= slots - len(owners) and owner.set_id in sets, "has a wrong run")
+            _require(count <= slots - len(owners) and owner.set_id in sets, "has a bad slot run")
             owners += [owner] * count
         _require(len(owners) == slots, "has slots without an owner")
         return owners

@@ -39,7 +39,7 @@ def _check(value: Any, values_left: float) -> None:
         for each in level:
             if isinstance(each, dict):
                 if not all(isinstance(key, str) for key in each):
-                    raise ValueError("a key of a dict is not a str")
+                    raise ValueError("a dict key is not a str")
                 below += each.values()
                 is_nested = True
             elif isinstance(each, (list, tuple)):
@@ -77,7 +77,7 @@ def _digits(number: str) -> str:
 def _object(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
     value = dict(pairs)
     if len(value) < len(pairs):
-        raise ValueError("an object has a key twice")
+        raise ValueError("an object has a duplicate key")
     return value
 
 

@@ -55,7 +55,7 @@ class Reader:
 
     def take(self, count: int) -> bytes:
         if self._at + count > len(self._data):
-            raise RingsetError("BAD_PACKET", "a field ends after the packet")
+            raise RingsetError("BAD_PACKET", "a field is truncated")
         self._at += count
         return self._data[self._at - count : self._at]
 
@@ -85,7 +85,7 @@ class Reader:
         try:
             return self.take(self.uint()).decode()
         except UnicodeDecodeError:
-            raise RingsetError("BAD_PACKET", "a text is not UTF-8") from None
+            raise RingsetError("BAD_PACKET", "a string is not valid UTF-8") from None
 
     def record(self) -> "Reader":
         return Reader(self.take(self.uint()))

@@ -55,16 +55,17 @@ export function judgeBackups({ place, history }: BackupFacts): Judgement[] {
   const last = history?.lastMs ? `; the last is from ${new Date(history.lastMs).toISOString()}` : ''
   if (place === 'none') {
     // An operator may call `backup create` from a scheduler of their own.
-    if (history && isRecent(history.lastMs, history)) return [kept(`you make the backups${last}`)]
+    if (history && isRecent(history.lastMs, history))
+      return [kept(`backups are managed externally${last}`)]
     return [lacking(`no backups are scheduled${last}`, placeRemedy, strength)]
   }
   if (place === 'machine') {
-    const text = `the daily backups stay on the machines, and are lost with them${last}`
+    const text = `the daily backups are stored on the cluster's machines and would be lost with them${last}`
     return [lacking(text, placeRemedy, strength)]
   }
   const where =
     place === 'folder'
-      ? 'in a folder, which is off the machines only if it is mounted'
+      ? 'in a directory that survives the machines only if it is a network mount'
       : 'off the machines'
   return [kept(`the daily backups are kept ${where}${last}`, strength)]
 }
@@ -77,16 +78,16 @@ function historyFault(history: BackupHistory, place: BackupPlace): Judgement | u
   const { lastMs, sinceMs, stored, hasFailed, isProduction } = history
   const { backupLog, ringset } = advice(history.supervisor)
   const run = `run \`${ringset} backup run\``
-  if (hasFailed) return broken('the last backup has failed', `read ${backupLog}, or ${run}`)
+  if (hasFailed) return broken('the last backup failed', `read ${backupLog}, or ${run}`)
   if (place === 'none') return undefined
   if (!isProduction) {
-    return lacking('only a cluster in production makes backups', 'see docs/operate/backup.md')
+    return lacking('only a production cluster takes backups', 'see docs/operate/backup.md')
   }
   if (!isRecent(lastMs || sinceMs, history)) {
     return broken('there is no backup from the last 26 hours', `read ${backupLog}, or ${run}`)
   }
-  if (lastMs === 0) return lacking('there is no backup yet', `wait for the daily one, or ${run}`)
+  if (lastMs === 0) return lacking('there is no backup yet', `wait for the daily backup, or ${run}`)
   if (stored === undefined || isRecent(stored.atMs, history)) return undefined
-  const reason = stored.fault || 'the newest in the repository is over 26 hours old'
+  const reason = stored.fault || 'the newest backup in the repository is over 26 hours old'
   return broken(`no recent backup can be restored: ${reason}`, `check the repository, and ${run}`)
 }

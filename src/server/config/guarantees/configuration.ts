@@ -32,22 +32,24 @@ export interface ConfigurationFacts {
 export function judgeConfiguration(facts: ConfigurationFacts): Judgement[] {
   const { unusable, config, foundation, changed, supervisor } = facts
   if (unusable !== undefined) {
-    const text = `the configuration file cannot be used for the next start: ${unusable}`
+    const text = `the configuration file would prevent the next start: ${unusable}`
     return [broken(text, 'correct it; `ringset config check` lists all problems')]
   }
   const fixed = foundation === undefined ? [] : fixedDifferences(config, foundation)
   const faults = [
-    ...fixed.map(one => broken(differenceText(one), `put the former \`${one.field}\` back`)),
+    ...fixed.map(one =>
+      broken(differenceText(one), `restore the previous value of \`${one.field}\``)
+    ),
     ...idleSettings(config, foundation)
       .filter(({ isSerious }) => isSerious)
       .map(({ field, text }) => broken(text, `remove it, or run \`ringset config unset ${field}\``))
   ]
   const waiting = changed.filter(name => !fixed.some(({ field }) => field === name))
   if (waiting.length > 0) {
-    const text = `changes wait for a restart: ${waiting.join(', ')}`
+    const text = `changes require a restart: ${waiting.join(', ')}`
     faults.push(broken(text, advice(supervisor).restart))
   }
-  return faults.length > 0 ? faults : [kept('the configuration in the files is in force')]
+  return faults.length > 0 ? faults : [kept('the running configuration matches the files')]
 }
 
 /**
@@ -102,7 +104,7 @@ export function fixedDifferences(config: ClusterConfig, foundation: Foundation):
 }
 
 export function differenceText({ field, configured, inForce }: Difference): string {
-  return `\`${field}\` was fixed at the first start: ${inForce} stays in force, and ${configured} has no effect`
+  return `\`${field}\` cannot change after the first start: ${inForce} still applies, and ${configured} has no effect`
 }
 
 /** A setting that needs something else. */
@@ -199,7 +201,7 @@ const dependencies: readonly Dependency[] = [
   {
     field: 'files.',
     missing: config =>
-      config.files.enabled && missingFileStore(config) && 'the machines share no store for files'
+      config.files.enabled && missingFileStore(config) && 'the machines have no shared file store'
   }
 ]
 

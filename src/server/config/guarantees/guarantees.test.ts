@@ -56,7 +56,9 @@ describe('files in SeaweedFS', () => {
     expect(verdictOf(three, { a1: one, b1: one, c1: { downParts: ['filer'] } })).toMatch(
       /^fail: .* c1/
     )
-    expect(verdictOf(three, { a1: one, b1: {}, c1: {} })).toMatch(/^fail: .* 1 volume in one place/)
+    expect(verdictOf(three, { a1: one, b1: {}, c1: {} })).toMatch(
+      /^fail: .* only one copy of 1 volume/
+    )
     expect(verdictOf(three, { a1: one, a2: {}, b1: one })).toMatch(/^fail: .* loss of a,/)
   })
 
@@ -85,7 +87,7 @@ describe('backups', () => {
 
   it.each<[Partial<BackupHistory>, RegExp]>([
     [{ stored: { atMs: nowMs, fault: '' } }, /^ok/],
-    [{ hasFailed: true }, /^fail: the last backup has failed/],
+    [{ hasFailed: true }, /^fail: the last backup failed/],
     [{ lastMs: oldMs }, /^fail: .* 26 hours/],
     [{ lastMs: 0 }, /^fail: .* 26 hours/],
     [{ lastMs: 0, sinceMs: nowMs }, /^warn: there is no backup yet/],
@@ -113,7 +115,7 @@ it('a plan is weaker with fewer machines, or with backups nearer to them', () =>
     config => plannedVerdicts(config)
   )
   expect(weakenings(usual!, bucket!)).toEqual([])
-  expect(weakenings(bucket!, usual!)).toEqual([expect.stringContaining('stay on the machines')])
+  expect(weakenings(bucket!, usual!)).toEqual([expect.stringContaining('would be lost with them')])
   expect(weakenings(usual!, two!)).toEqual([expect.stringContaining('afterwards messages do not')])
 })
 
@@ -129,7 +131,7 @@ it.each(['/mnt/backups', 'https://b:9000/x', 'https://c.test:9000/x'])(
   }
 )
 
-it('SeaweedFS promises nothing for the files in a folder', () => {
+it('SeaweedFS guarantees nothing for the files in a folder', () => {
   const config = configOf(text => `${text}files: { folder: /mnt/files }\n`)
   expect(plannedVerdicts(config, ['a', 'b', 'c'])[1]!.text).toContain('/mnt/files')
 })

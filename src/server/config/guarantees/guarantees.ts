@@ -13,12 +13,12 @@ import {
 } from './losses.ts'
 
 /*
- * What a deployment promises. `deploy init` and the plans of changes judge this list by a
+ * What a deployment guarantees. `deploy init` and the plans of changes judge this list by a
  * configuration. Each node judges it by what it observes, and reports the verdicts to `status`,
  * `doctor`, the console and Prometheus.
  */
 
-/** What is known about each promise. A promise without facts is not judged. */
+/** What is known about each guarantee. A guarantee without facts is not judged. */
 export interface Facts {
   readonly 'message-copies'?: MessageFacts | undefined
   readonly 'file-copies'?: FileFacts | undefined
@@ -43,8 +43,8 @@ export interface Verdict extends Judgement {
 }
 
 /**
- * Returns at least one verdict for each promise with facts. A promise with an `ok` verdict has no
- * other verdict.
+ * Returns at least one verdict for each guarantee with facts. A guarantee with an `ok` verdict has
+ * no other verdict.
  */
 export function judge(facts: Facts): Verdict[] {
   return guaranteeNames.flatMap(promise => {
@@ -59,7 +59,7 @@ export function isDeployment({ entry, tls }: ClusterConfig): boolean {
 }
 
 /**
- * What a deployment with this configuration promises while all its parts run.
+ * What a deployment with this configuration guarantees while all its parts run.
  * @param storeHosts the machines with SeaweedFS.
  */
 export function plannedVerdicts(config: ClusterConfig, storeHosts?: readonly string[]): Verdict[] {
@@ -71,7 +71,7 @@ export function plannedVerdicts(config: ClusterConfig, storeHosts?: readonly str
   })
 }
 
-/** A sentence for each promise that is weaker after a change. */
+/** A sentence for each guarantee that is weaker after a change. */
 export function weakenings(before: readonly Verdict[], after: readonly Verdict[]): string[] {
   return guaranteeNames.flatMap(name => {
     const [old, next] = [before, after].map(all => all.find(({ promise }) => promise === name))

@@ -1,7 +1,7 @@
-/** The state of a promise. */
+/** The state of a guarantee. */
 export interface Judgement {
   /**
-   * The severity. `warn`: the deployment has never made the promise. `fail`: it has, and does not
+   * The severity. `warn`: the deployment has never met the guarantee. `fail`: it has, and does not
    * keep it.
    */
   readonly level: 'ok' | 'warn' | 'fail'
@@ -9,7 +9,7 @@ export interface Judgement {
   readonly text: string
   /** What the operator should do. Empty when there is nothing to do. */
   readonly remedy: string
-  /** Orders the states of one promise: more is safer. Undefined if ringset cannot know it. */
+  /** Orders the states of one guarantee: more is safer. Undefined if ringset cannot know it. */
   readonly strength?: number | undefined
 }
 

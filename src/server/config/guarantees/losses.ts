@@ -43,7 +43,7 @@ export interface FileFacts {
     | { readonly kind: 'bundled'; readonly members: readonly StoreMember[] }
 }
 
-/** The largest loss that data survives. These are the strengths of both promises. */
+/** The largest loss that data survives. These are the strengths of both guarantees. */
 const survives = { nothing: 0, machine: 1, site: 2 }
 
 export const groupName = (setId: string | undefined): string =>
@@ -113,11 +113,11 @@ function survival(subject: string, machines: readonly Machine[]): Judgement {
     return kept(`${subject} survive the loss of any one site`, strength)
   if (strength === survives.nothing) {
     return kept(
-      `${subject} do not survive the loss of a machine, which needs three machines`,
+      `${subject} do not survive the loss of a machine; that requires three machines`,
       strength
     )
   }
-  const limit = sitesIn(machines) === 2 ? ', but not that of a site, which needs three sites' : ''
+  const limit = sitesIn(machines) === 2 ? ', but not that of a site; that requires three sites' : ''
   return kept(`${subject} survive the loss of any one machine${limit}`, strength)
 }
 
@@ -154,11 +154,11 @@ export function judgeMessages({ machines, groups }: MessageFacts): Judgement[] {
 export function judgeFiles({ machines, store }: FileFacts): Judgement[] {
   switch (store.kind) {
     case 'off':
-      return [kept('uploads are off, so there are no files')]
+      return [kept('uploads are disabled, so there are no files')]
     case 'missing':
       return [lacking(store.reason, 'see docs/operate/files.md', -1)]
     case 'external':
-      return [kept(`files survive the losses that their store at ${store.place} survives`)]
+      return [kept(`files are as durable as their store at ${store.place}`)]
     case 'data-folder':
       return possibleOn(machines) === survives.nothing
         ? [survival('files', machines)]
@@ -183,8 +183,8 @@ function judgeBundledStore(
     .filter(({ downParts }) => downParts.length > 0)
     .map(({ host, downParts }) =>
       broken(
-        `files do not survive a further loss: SeaweedFS on ${host} does not respond (${downParts.join(', ')})`,
-        `run \`ringset deploy install\`, which starts it, and read \`journalctl -t ringset-store\` there; if the machine is lost, run \`ringset deploy machine replace\``,
+        `files do not survive another failure: SeaweedFS on ${host} is not responding (${downParts.join(', ')})`,
+        'run `ringset deploy install` to start it, and check `journalctl -t ringset-store` there; if the machine is lost, run `ringset deploy machine replace`',
         survives.nothing
       )
     )
@@ -196,13 +196,13 @@ function judgeBundledStore(
   }
   const single = [...places.values()].filter(({ size }) => size < 2).length
   if (single > 0) {
-    const text = `files do not survive a loss: SeaweedFS has ${counted(single, 'volume')} in one place only`
-    return [broken(text, 'run `ringset deploy install`, which makes the copies', survives.nothing)]
+    const text = `files do not survive a failure: SeaweedFS has only one copy of ${counted(single, 'volume')}`
+    return [broken(text, 'run `ringset deploy install` to replicate them', survives.nothing)]
   }
   const sites = hosts.map(host => siteOf(machines, host))
   const shared = sites.find((site, i) => sites.indexOf(site) < i)
   if (shared === undefined || possibleOn(machines) < survives.site)
     return [survival('files', machines)]
-  const text = `files do not survive the loss of ${shared}, which has the majority of the machines with SeaweedFS`
+  const text = `files do not survive the loss of ${shared}, which hosts a majority of the SeaweedFS machines`
   return [broken(text, spreadRemedy, survives.machine)]
 }

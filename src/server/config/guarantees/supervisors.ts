@@ -37,13 +37,14 @@ const ofContainers: Readonly<Record<string, Advice>> = {
   },
   kubernetes: {
     ringset: 'kubectl exec POD -c backup -- ringset',
-    startNode: 'see why its pod does not run with `kubectl describe pod`',
+    startNode: 'run `kubectl describe pod` to see why its pod is not running',
     restart: 'run `kubectl rollout restart statefulset`, or wait for the running upgrade',
-    install: 'wait until Kubernetes has updated the files of all pods',
+    install: 'wait until Kubernetes has updated the files in all pods',
     addProcesses:
-      'restore a backup into a new release with more `cores`, because a release keeps its layout',
+      'restore a backup into a new release with more `cores`, because the layout of an ' +
+      'existing release cannot change',
     backupLog: '`kubectl logs POD -c backup`',
-    proxyState: '`kubectl logs` of the pods of the proxy'
+    proxyState: '`kubectl logs` for the proxy pods'
   }
 }
 

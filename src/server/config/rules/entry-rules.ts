@@ -23,7 +23,7 @@ export const entryRules: Readonly<Record<string, Rule>> = {
   },
   'demo-without-proxy': ({ entry }, report) => {
     if (entry.signIn !== 'demo' || entry.trustedProxies.length === 0) return
-    const text = 'let others reach the entry points, where anyone could sign in as any user'
+    const text = 'expose the entry points, where anyone could sign in as any user'
     report(['entry', 'trustedProxies'], `${text}: \`entry.signIn\` must not be \`demo\``)
   },
   'jwt-has-one-key': ({ entry: { signIn, jwt } }, report) => {
@@ -49,7 +49,8 @@ export const entryRules: Readonly<Record<string, Rule>> = {
     for (const field of ['issuer', 'clientId'] as const) {
       if (oidc[field] === undefined) report(['entry', 'oidc'], `must have ${field}`)
     }
-    if (publicUrl === undefined) report(['entry'], 'must have publicUrl, to which users return')
+    if (publicUrl === undefined)
+      report(['entry'], 'must have publicUrl, where users are redirected after sign-in')
     if (!oidc.scopes.split(' ').includes('openid')) {
       report(['entry', 'oidc', 'scopes'], 'must contain openid')
     }
@@ -69,7 +70,7 @@ export const entryRules: Readonly<Record<string, Rule>> = {
     // The tenant of a rule may have been added later, so only a running node can check it.
     for (const [i, { pool }] of config.entry.rules.entries()) {
       if (pools.includes(pool)) continue
-      const text = `is ${pool}, but there is only: ${[...new Set(pools)].join(', ') || 'none'}`
+      const text = `is ${pool}, but the valid values are: ${[...new Set(pools)].join(', ') || 'none'}`
       report(['entry', 'rules', i, 'pool'], text)
     }
   },

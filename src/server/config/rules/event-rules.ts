@@ -30,7 +30,7 @@ export const eventRules: Readonly<Record<string, Rule>> = {
     for (const [i, { type, url, urlFile, record }] of sinksOf(config).entries()) {
       const { path } = places[i]!
       const schemes = sinkTypes().find(({ name }) => name === type)?.schemes
-      if (schemes === undefined) report(path, `has the type ${type}, which this program lacks`)
+      if (schemes === undefined) report(path, `has type ${type}, which this build does not support`)
       else if (record === undefined && (url === undefined) === (urlFile === undefined)) {
         report(path, 'must have either url or urlFile')
       } else if (url !== undefined && !schemes.some(one => url.startsWith(`${one}://`))) {
@@ -42,11 +42,11 @@ export const eventRules: Readonly<Record<string, Rule>> = {
     for (const [i, sink] of config.events.sinks.entries()) {
       if (sink.type !== 'postgres') continue
       const path = ['events', 'sinks', i]
-      if (sink !== archiveOf(config)) report(path, 'is a second archive')
+      if (sink !== archiveOf(config)) report(path, 'is a second archive, but only one is allowed')
       if (config.retention.archiveRemoved)
         report(path, 'is an archive, but `retention.archiveRemoved` is on')
       if (sink.types.length + sink.prefixes.length > 0) {
-        report(path, 'is the archive, which gets all messages: it must have no filter')
+        report(path, 'is the archive, which receives all messages and cannot have a filter')
       }
     }
   },
@@ -54,7 +54,7 @@ export const eventRules: Readonly<Record<string, Rule>> = {
     for (const { types, path } of allSinks(config)) {
       for (const [j, pattern] of types.entries()) {
         if (allTypes.some(type => matchesType(pattern, type))) continue
-        const text = `is ${pattern}, but the types are ${allTypes.join(', ')}`
+        const text = `is ${pattern}, but the valid types are ${allTypes.join(', ')}`
         report([...path, 'types', j], text)
       }
     }

@@ -23,7 +23,7 @@ export const fileRules: Readonly<Record<string, Rule>> = {
 }
 
 /**
- * Why the cluster has no store for files; undefined if it has one. It is not an error, because all
+ * Why the cluster has no file store; undefined if it has one. It is not an error, because all
  * other features work without a store.
  */
 export function missingFileStore({

@@ -16,7 +16,7 @@ export const relayRules: Readonly<Record<string, Rule>> = {
       const ports = [tcpPort, wsPort, linkPort, monitorPort].filter(port => port !== undefined)
       if ((tcpPort ?? wsPort ?? linkPort) === undefined) {
         report(at(i), 'needs `tcpPort`, `wsPort` or `linkPort`')
-      } else if (new Set(ports).size < ports.length) report(at(i), 'uses one port twice')
+      } else if (new Set(ports).size < ports.length) report(at(i), 'uses the same port twice')
     }
   },
   'relay-reaches-gateways': (config, report) => {

@@ -33,7 +33,8 @@ const rules: Readonly<Record<string, Rule>> = {
       if (other === undefined) continue
       report(
         ['cluster', 'tenants', i, 'prefix'],
-        `begins with "${other.prefix}" of tenant ${other.id}: a user would have two tenants`
+        `overlaps the prefix "${other.prefix}" of tenant ${other.id}: a user would belong to ` +
+          'two tenants'
       )
     }
   },
@@ -96,7 +97,7 @@ const rules: Readonly<Record<string, Rule>> = {
     for (const kind of ['router', 'transfer', 'logic'] as const) {
       for (const { role, path } of rolesOf(config, kind)) {
         if (known.includes(role.set)) continue
-        report([...path, 'set'], `names the set ${role.set}, but the sets are ${known.join(', ')}`)
+        report([...path, 'set'], `refers to set ${role.set}, but the sets are ${known.join(', ')}`)
       }
     }
   },
@@ -104,7 +105,7 @@ const rules: Readonly<Record<string, Rule>> = {
     config.sets.forEach((set, i) => {
       for (const kind of ['router', 'transfer', 'logic'] as const) {
         const found = rolesOf(config, kind).some(({ role }) => role.set === set.id)
-        if (!found) report(['sets', i], `no node has a ${kind} of set ${set.id}`)
+        if (!found) report(['sets', i], `no node runs a ${kind} for set ${set.id}`)
       }
     })
   },
@@ -127,7 +128,7 @@ const rules: Readonly<Record<string, Rule>> = {
     if (open.length === 0) return
     config.sets.forEach((set, i) => {
       if (open.some(({ role }) => role.set === set.id)) return
-      const text = `no gateway of set ${set.id} has a \`wsPort\`, unlike those of other sets: browsers could not connect its users`
+      const text = `no gateway of set ${set.id} has a \`wsPort\`, unlike those of other sets: its users could not connect from browsers`
       report(['sets', i], text)
     })
   },
@@ -144,7 +145,7 @@ const rules: Readonly<Record<string, Rule>> = {
       const field = scheme === 'wss' ? 'wsAddress' : 'tcpAddress'
       config.sets.forEach(({ id }, i) => {
         if (offering.has(id)) return
-        const text = `no gateway of set ${id} has a ${scheme} address, unlike those of other sets: clients could not connect its users; set \`${field}\``
+        const text = `no gateway of set ${id} has a ${scheme} address, unlike those of other sets: its users could not connect; set \`${field}\``
         report(['sets', i], text)
       })
     }

@@ -31,7 +31,7 @@ export function hasSites(config: ClusterConfig): boolean {
 export function twoSitesWarning(config: ClusterConfig): string | undefined {
   const zones = zonesIn(config)
   if (zones.length !== 2 || !hasSites(config)) return undefined
-  return `with two sites, the loss of ${zones[0]} or of ${zones[1]} stops the groups that have their majority there. A third vote needs a machine in a third site, with the disk for a copy of all messages: see docs/operate/sites.md`
+  return `with two sites, the loss of ${zones[0]} or of ${zones[1]} stops the groups that have their majority there. A third vote needs a machine in a third site, with enough disk space for a copy of all messages: see docs/operate/sites.md`
 }
 
 /**
@@ -55,7 +55,7 @@ export function zoneWarnings(config: ClusterConfig): Violation[] {
     )
     if (decisive === undefined) return []
     const there = replicas.filter(({ zone }) => zone === decisive)
-    const text = `is ${decisive} for ${there.length} of ${name}, ${replicas.length} in all: they lose their majority with that zone; spread them over ${zones.join(', ')}`
+    const text = `is ${decisive} for ${there.length} of ${name}, ${replicas.length} in all: they lose their majority if that zone fails; spread them over ${zones.join(', ')}`
     return [{ path: ['nodes', there.at(-1)!.node, 'zone'], rule: 'replicas-over-zones', text }]
   })
 }

@@ -18,7 +18,7 @@ const phrase = (initial: string, { about, tradeOff }: FieldNote) =>
   z.string().min(1).max(1_000).default(initial).meta({ description: about, unit: 'text', tradeOff })
 const claim = (about: string) =>
   phrase('groups', {
-    about: `${about} It has one value or a list. A path such as \`realm_access.roles\` names a nested claim.`,
+    about: `${about} It may hold a single value or a list. A path such as \`realm_access.roles\` selects a nested claim.`,
     tradeOff: 'Users must not be able to change it. `email` counts only if it is verified.'
   })
 
@@ -26,21 +26,21 @@ const claim = (about: string) =>
 export const accounts = z.strictObject({
   passwordMinLength: count({
     range: { initial: 12, min: 8, max: 64 },
-    about: 'Least number of characters of a new password.',
-    tradeOff: 'More resists guessing better. Existing passwords stay valid.'
+    about: 'Minimum length of a new password.',
+    tradeOff: 'Longer passwords are harder to guess. Existing passwords stay valid.'
   }),
   secondFactor: word(['optional', 'administrators', 'all'], 'optional', {
     about: 'Who needs a passkey or an authenticator app. `administrators` includes viewers.',
-    tradeOff: 'Users who have none are signed out, and add one at their next sign-in.'
+    tradeOff: 'Users without one are signed out and must add one at their next sign-in.'
   }),
   linkMs: milliseconds({
     range: { initial: 7 * dayMs, min: 60_000, max: 90 * dayMs },
-    about: 'Default lifetime of the links of `ringset user invite`.',
-    tradeOff: 'Anyone who has an unused link can take the account.'
+    about: 'Default lifetime of links created by `ringset user invite`.',
+    tradeOff: 'Anyone who has an unused link can claim the account.'
   }),
   resetLinkMs: milliseconds({
     range: { initial: 4 * 3_600_000, min: 60_000, max: 3 * dayMs },
-    about: 'Default lifetime of the links of `ringset user reset`.',
+    about: 'Default lifetime of links created by `ringset user reset`.',
     tradeOff: 'Without a second factor, anyone who has an unused link can read the messages.'
   })
 })
@@ -49,28 +49,29 @@ export const accounts = z.strictObject({
 export const oidc = z.strictObject({
   issuer: webAddress({
     about: 'Issuer of your OpenID Connect provider, without `/.well-known/openid-configuration`.',
-    tradeOff: 'It is part of the identity of users: with another issuer, all get new uids.'
+    tradeOff: "The issuer is part of each user's identity: changing it gives all users new uids."
   }),
   clientId: line(1_000, {
     about:
-      'Id of ringset at the provider. Its redirect URI is `entry.publicUrl` + `/v1/oidc/callback`.',
-    tradeOff: 'With some providers, the subjects of users depend on it.'
+      'Client id registered with the provider. The redirect URI is `entry.publicUrl` + ' +
+      '`/v1/oidc/callback`.',
+    tradeOff: "Some providers derive the user's subject from it."
   }),
   clientSecretFile: file({
     about: 'File with the client secret.',
     tradeOff: 'Without it, ringset must be a public client at the provider.'
   }),
   name: line(64, {
-    about: 'Name of the provider on the button of the chat page.',
-    tradeOff: 'Without it, the button has a general text.'
+    about: "Provider name shown on the chat page's sign-in button.",
+    tradeOff: 'Without it, the button shows a generic label.'
   }),
   scopes: phrase('openid profile email', {
     about: 'Scopes to request, separated by spaces.',
-    tradeOff: 'Many providers send the claim `groups` only with a scope of that name.'
+    tradeOff: 'Many providers send the `groups` claim only if the `groups` scope is requested.'
   }),
   uidPrefix: text('u-', 32, {
-    about: 'Begin of the uids, which continue with a hash of issuer and subject.',
-    tradeOff: 'It can place the users in a tenant. After a change, all users get new uids.'
+    about: 'Prefix of generated uids; the rest is a hash of the issuer and subject.',
+    tradeOff: 'Use it to place users in a tenant. Changing it gives all users new uids.'
   }),
   admission: z
     .strictObject({
@@ -83,15 +84,15 @@ export const oidc = z.strictObject({
     .prefault({}),
   roles: z
     .strictObject({
-      claim: claim('The claim that gives roles.'),
+      claim: claim('The claim that assigns roles.'),
       administrator: listOf(claimValue(), 256, {
-        about: 'A value that gives the role administrator.',
-        tradeOff: 'A device keeps its role until its sign-in ends.'
+        about: 'A claim value that grants the administrator role.',
+        tradeOff: 'A device keeps its role until its sign-in expires or is revoked.'
       }),
       guest: listOf(claimValue(), 256, {
         about: 'A value that makes the user a guest.',
         tradeOff:
-          'A member with it loses all groups and their history. Only an administrator ends the role.'
+          'An existing member with this value loses access to all groups and their history. Only an administrator can remove the guest role.'
       }),
       member: listOf(claimValue().meta({ initial: everyone }), 256, {
         about:
@@ -101,8 +102,8 @@ export const oidc = z.strictObject({
         .unwrap()
         .default([everyone]),
       viewer: listOf(claimValue(), 256, {
-        about: 'A value that gives the role viewer.',
-        tradeOff: 'A device keeps its role until its sign-in ends.'
+        about: 'A claim value that grants the viewer role.',
+        tradeOff: 'A device keeps its role until its sign-in expires or is revoked.'
       })
     })
     .prefault({})

@@ -22,7 +22,7 @@ export const api = z.strictObject({
   callsPerSecond: count({
     range: { initial: 1_000, min: 1, max: 1_000_000 },
     about:
-      'Rate limit: calls per second that an API key may make at each API server, unless it has a rate of its own. Each message of a batch counts.',
-    tradeOff: 'With a high rate, one back end can take the capacity of a set from its users.'
+      'Rate limit: calls per second that an API key may make at each API server, unless it has its own limit. Each message in a batch counts as one call.',
+    tradeOff: "A high limit lets one back end use up a set's capacity and starve its users."
   })
 })

@@ -5,14 +5,16 @@ import { count, file, line, listOf, text, yesOrNo } from './fields.ts'
 const kept = (initial: number, period: string) =>
   count({
     range: { initial, min: 0, max: 1_000 },
-    about: `Also keep the newest backup of this many ${period} that have one, in UTC.`,
-    tradeOff: 'Deleted messages and erased users remain in backups for as long.'
+    about:
+      `Number of ${period} (UTC) for which the newest backup is also kept. Periods without a ` +
+      'backup do not count.',
+    tradeOff: 'Deleted messages and erased users remain in backups for the same period.'
   })
 
 const recipient = z
   .string()
   .refine(key => /^age1\w{58}$/.test(key) && bech32.decodeUnsafe(key) !== undefined, {
-    error: 'must be a public key of age, without a typing error'
+    error: 'must be a valid age public key; check for typos'
   })
 
 /** For `ringset backup run`. */
@@ -20,29 +22,32 @@ export const backup = z.strictObject({
   to: line(1_000, {
     about:
       'The repository of [scheduled backups](../operate/backup.md#scheduled-backups): the absolute path of a folder, or the address of an S3 bucket, such as `https://s3.example.com/bucket/prefix`.',
-    tradeOff: 'A repository on the machines of the cluster is lost with them.'
+    tradeOff: "A repository on the cluster's own machines is lost with them."
   }),
   isOffMachine: yesOrNo(false, {
     about:
-      'States that the repository survives the loss of all machines, where ringset [cannot see that](../operate/guarantees.md#backups): on a separate volume, or because you copy it elsewhere.',
-    tradeOff: '`ringset doctor` no longer warns, and cannot check your statement.'
+      'Declares that the repository survives the loss of all machines, when ringset [cannot detect this](../operate/guarantees.md#backups): because it is on a separate volume, or because you copy it elsewhere.',
+    tradeOff: '`ringset doctor` no longer warns, but cannot verify the claim.'
   }),
   region: text('us-east-1', 64, {
     about: 'Region of the bucket.',
-    tradeOff: 'Most stores other than that of Amazon accept the default.'
+    tradeOff: 'Most stores other than Amazon S3 accept the default.'
   }),
   credentialsFile: file({
-    about: 'For a bucket: file with two lines, the id of the access key and its secret.',
-    tradeOff: 'The key must list, read, write and delete objects.'
+    about:
+      'For a bucket: a file with the access key id on the first line and the secret key on the ' +
+      'second.',
+    tradeOff: 'The key needs permission to list, read, write and delete objects.'
   }),
   recipients: listOf(recipient, 16, {
-    about: 'A public key for which backups are encrypted. `ringset backup keygen` makes one.',
+    about: 'A public key used to encrypt backups. `ringset backup keygen` generates one.',
     tradeOff: 'Without one of the private keys, no backup can be restored.'
   }),
   keepLast: count({
     range: { initial: 3, min: 1, max: 1_000 },
-    about: 'Number of the newest backups that are kept.',
-    tradeOff: 'Each has all messages. The files of messages are stored once for all.'
+    about: 'Number of recent backups to keep.',
+    tradeOff:
+      'Each backup contains all messages. Attachments are stored once and shared between backups.'
   }),
   keepDaily: kept(7, 'days'),
   keepWeekly: kept(4, 'weeks'),

@@ -8,24 +8,24 @@ export const directory = z.strictObject({
   }),
   search: yesOrNo(true, {
     about:
-      'Whether users can find each other by the beginning of a name or handle, and browse the open groups.',
-    tradeOff: 'Any user can list the people of the own tenant. An exact handle always works.'
+      'Whether users can find each other by name or handle prefix, and browse the open groups.',
+    tradeOff: 'Any user can list everyone in their tenant. An exact handle always works.'
   }),
   presence: word(['auto', 'contacts', 'team'], 'auto', {
     about:
-      'Whose presence a user sees: that of users who have written to this user, or of all users of the own tenant. `auto` acts as `contacts`, and becomes `team` when the team gets its first name on the chat page.',
+      'Whose presence a user can see: only people who have messaged them, or everyone in their tenant. `auto` acts as `contacts`, and becomes `team` when the team is first named on the chat page.',
     tradeOff:
       'With `team`, any user can observe when the others are online, unless they hide it or block that user. A change applies when a client next connects or changes its list.'
   }),
   defaultGroups: listOf(z.string().min(1).max(64), 50, {
-    about: 'A group to which the users of its tenant are added at their first sign-in.',
+    about: 'A group that users in the same tenant join automatically at their first sign-in.',
     tradeOff: 'They are added even if the group is closed. Existing users are not added.'
   }),
   unknownUsers: word(['auto', 'refuse', 'allow'], 'auto', {
     about:
-      'Whether users may write to a uid without a [profile](../use/directory.md), or add it to a group. `auto` refuses with OpenID Connect and built-in accounts, and allows with the other sign-in methods.',
+      'Whether users may message a uid without a [profile](../use/directory.md), or add it to a group. `auto` refuses with OpenID Connect and built-in accounts, and allows with the other sign-in methods.',
     tradeOff:
-      'With `allow`, a message to a misspelled uid is stored and never read. With `refuse`, bots and users who have never signed in need a profile from you.'
+      'With `allow`, a message to a misspelled uid is stored and never read. With `refuse`, you must create profiles for bots and for users who have never signed in.'
   })
 })
 

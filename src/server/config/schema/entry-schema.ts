@@ -25,17 +25,17 @@ const jwt = z.strictObject({
     tradeOff: 'Keys can change without a restart. Needs `issuer` and `audience`.'
   }),
   publicKeyFile: file({
-    about: 'PEM file with the public key that JWTs are signed with.',
-    tradeOff: 'A new key needs a restart of the entry points.'
+    about: 'PEM file with the public key used to verify JWTs.',
+    tradeOff: 'Changing the key requires restarting the entry points.'
   }),
   secretFile: file({
     about:
-      'File with the secret that JWTs are signed with (HS256, HS384, HS512): at least 32 bytes, without surrounding blanks.',
+      'File with the secret that JWTs are signed with (HS256, HS384, HS512): at least 32 bytes, without surrounding whitespace.',
     tradeOff: 'Anyone with read access to this file can sign in as any user. Prefer a public key.'
   }),
   issuer: line(1_000, {
     about: 'Required value of the claim `iss`.',
-    tradeOff: 'Without it, JWTs of all issuers with this key are accepted.'
+    tradeOff: 'Without it, JWTs from any issuer that uses this key are accepted.'
   }),
   audience: line(1_000, {
     about: 'Required value of the claim `aud`.',
@@ -51,32 +51,32 @@ const jwt = z.strictObject({
 const webhook = z.strictObject({
   url: webAddress({
     about: 'Address of your own service that verifies credentials. See docs/build/entry-point.md.',
-    tradeOff: 'Sign-ins fail while it does not respond. It must be https, except on loopback.'
+    tradeOff: 'Sign-ins fail while the service is down. The URL must use https, except on loopback.'
   }),
   secretFile: file({
     about:
-      'File with a secret that is sent to the service, which should refuse requests without it: at least 32 bytes, without surrounding blanks.',
+      'File with a secret that is sent to the service, which should refuse requests without it: at least 32 bytes, without surrounding whitespace.',
     tradeOff: 'Without such a check, anyone who reaches the service can test passwords there.'
   }),
   timeoutMs: milliseconds({
     range: { initial: 5_000, min: 100, max: 30_000 },
-    about: 'Timeout of a request to the service.',
-    tradeOff: 'Longer tolerates a slow service, but its users wait longer for an error.'
+    about: 'Timeout for requests to the service.',
+    tradeOff: 'A longer timeout tolerates a slow service, but users wait longer for an error.'
   })
 })
 
 const network = z.strictObject({
   cidr: networkText.meta({
-    description: 'A network of clients, such as 10.1.0.0/16. The smallest matching one counts.',
+    description: 'A client network, such as 10.1.0.0/16. The most specific match wins.',
     unit: 'text',
     tradeOff: 'Clients outside all networks have no preferred zone.'
   }),
   zone: text('default', 64, {
-    about: 'Clients of the network prefer the gateways on nodes of this zone.',
+    about: 'Clients in this network prefer gateways in this zone.',
     tradeOff: 'The gateways of a zone with many clients need more capacity.'
   }),
   relays: relayIds(
-    'Id of a [relay](../operate/relays.md) for the clients of the network, best first.',
+    'Id of a [relay](../operate/relays.md) for clients in this network, in order of preference.',
     'Clients try the first two, and then connect directly.'
   )
 })
@@ -86,16 +86,17 @@ const country = z.strictObject({
     z.string().regex(/^[A-Z]{2}$/, { error: 'must be two capital letters, such as DE' }),
     250,
     {
-      about: 'A country of clients, by ISO 3166-1. The first matching item counts.',
-      tradeOff: 'A matching item of `networks` has priority.'
+      about: 'A client country, as an ISO 3166-1 code. The first match wins.',
+      tradeOff: 'A match in `networks` takes precedence.'
     }
   ),
   zone: text('default', 64, {
-    about: 'Clients in these countries prefer the gateways on nodes of this zone.',
+    about: 'Clients in these countries prefer gateways in this zone.',
     tradeOff: 'Other clients prefer the zone of their set.'
   }),
   relays: relayIds(
-    'Id of a [relay](../operate/relays.md) for the clients in these countries, best first.',
+    'Id of a [relay](../operate/relays.md) for the clients in these countries, in order of ' +
+      'preference.',
     'Clients try the first two, and then connect directly.'
   )
 })
@@ -104,25 +105,27 @@ const version = (about: string) =>
   z
     .string()
     .max(32)
-    .regex(/^\d+(\.\d+)*$/, { error: 'must be numbers with dots, such as 1.12.0' })
+    .regex(/^\d+(\.\d+)*$/, { error: 'must be a dotted version number, such as 1.12.0' })
     .optional()
     .meta({
       description: about,
       unit: 'text',
       optional: true,
-      tradeOff: 'Versions are compared by their numbers. A client without one counts as oldest.'
+      tradeOff:
+        'Versions are compared numerically. A client that reports no version is treated as the ' +
+        'oldest.'
     })
 
 const rule = z.strictObject({
   id: id({
     about: 'Name of the rule, which `ringset route gateways` shows.',
-    tradeOff: 'The first rule whose conditions are all true decides.'
+    tradeOff: 'The first rule whose conditions all match is used.'
   }),
   tenant: label(63, {
     about: 'Condition: the user belongs to this tenant.',
     tradeOff: 'None; `ringset tenant list` must show it.'
   }),
-  sdkFrom: version('Condition: the SDK has this version or a newer one.'),
+  sdkFrom: version('Condition: the SDK is this version or newer.'),
   sdkBelow: version('Condition: the SDK is older than this version.'),
   environment: label(32, {
     about: 'Condition: the client sends this environment label, such as `beta`.',
@@ -133,8 +136,8 @@ const rule = z.strictObject({
     tradeOff: 'None; a gateway must have this `pool`.'
   }),
   relays: relayIds(
-    'Id of a [relay](../operate/relays.md) for these users, best first.',
-    'Without any, the network of the client decides.'
+    'Id of a [relay](../operate/relays.md) for these users, in order of preference.',
+    "If empty, relays are chosen by the client's network."
   )
 })
 
@@ -142,7 +145,7 @@ const rule = z.strictObject({
 export const entry = z.strictObject({
   signIn: word(['none', 'demo', 'accounts', 'oidc', 'jwt', 'webhook'], 'none', {
     about:
-      'How users prove who they are. `demo`: every name is accepted without a password. `accounts`: with the password of a built-in account. `oidc`: at your OpenID Connect provider. `jwt`: with a JWT of your identity provider. `webhook`: your own service decides. `none`: only your own service issues connect tokens.',
+      'How users authenticate. `demo`: every name is accepted without a password. `accounts`: with the password of a built-in account. `oidc`: at your OpenID Connect provider. `jwt`: with a JWT from your identity provider. `webhook`: your own service decides. `none`: only your own service issues connect tokens.',
     tradeOff: '`demo` is possible only if the entry points listen on loopback.'
   }),
   publicUrl: webAddress({
@@ -157,73 +160,74 @@ export const entry = z.strictObject({
   webhook: webhook.prefault({}),
   administrators: listOf(z.string().min(1).max(256), 256, {
     about: 'Uid of a user who may see and change the cluster in the console.',
-    tradeOff: 'In addition to the roles that the sign-in method gives.',
+    tradeOff: 'Applies in addition to the roles granted by the sign-in method.',
     isSettable: true
   }),
   viewers: listOf(z.string().min(1).max(256), 256, {
     about: 'Uid of a user who may see the cluster in the console, but not change it.',
-    tradeOff: 'In addition to the roles that the sign-in method gives.',
+    tradeOff: 'Applies in addition to the roles granted by the sign-in method.',
     isSettable: true
   }),
   tokenMs: milliseconds({
     range: { initial: 60 * minuteMs, min: minuteMs, max: 7 * dayMs },
     about: 'Lifetime of the connect tokens that entry points issue.',
-    tradeOff: 'Shorter limits the use of a stolen token, but clients renew it more often.',
+    tradeOff:
+      'A shorter lifetime limits the use of a stolen token, but clients renew it more often.',
     isSettable: true
   }),
   signInMaxMs: milliseconds({
     range: { initial: 90 * dayMs, min: minuteMs, max: 365 * dayMs },
-    about: 'A sign-in ends after this time, also if it is in use.',
-    tradeOff: 'Shorter limits the use of a stolen device, but asks users more often.'
+    about: 'A sign-in expires after this time, even if it is in use.',
+    tradeOff:
+      'A shorter lifetime limits the use of a stolen device, but users must sign in more often.'
   }),
   hstsMs: milliseconds({
     range: { initial: 365 * dayMs, min: 0, max: 730 * dayMs },
     about:
-      'If `publicUrl` has HTTPS, browsers refuse plain HTTP to its host for this time (HSTS). 0 sends no header.',
-    tradeOff:
-      'It applies to all ports of the host, and users cannot skip a warning about its certificate.'
+      'If `publicUrl` uses HTTPS, browsers refuse plain HTTP to its host for this time (HSTS). 0 sends no header.',
+    tradeOff: 'It applies to all ports of the host, and users cannot bypass certificate warnings.'
   }),
   renewalMs: milliseconds({
     range: { initial: 7 * dayMs, min: minuteMs, max: 365 * dayMs },
     about:
-      'Time after a sign-in in which a client gets new connect tokens without new credentials. It ends earlier if the JWT of the user expires. For built-in accounts it begins again with each use.',
+      "How long after sign-in a client can renew its connect token without presenting credentials. The period ends early if the user's JWT expires. For built-in accounts, it restarts with each use.",
     tradeOff:
-      'Longer asks users less often. A user whom your service has removed can connect for this time, unless you ban the uid.',
+      'With a longer period, users sign in less often. A user removed from your service can still connect for this long, unless you ban the uid.',
     isSettable: true
   }),
   requestsPerMinutePerAddress: count({
     range: { initial: 600, min: 1, max: 1_000_000 },
     about:
-      'Limit of requests without a user from one client address, after which they fail with RATE_LIMITED. An IPv6 network of 64 bits counts as one address.',
+      'Rate limit for unauthenticated requests per client address. Excess requests fail with RATE_LIMITED. An IPv6 /64 network counts as one address.',
     tradeOff: 'Many users can share one address, and all of them renew their tokens.',
     isSettable: true
   }),
   requestsPerMinutePerUser: count({
     range: { initial: 1_200, min: 1, max: 1_000_000 },
     about:
-      'Limit of requests of one signed-in user at one entry point, after which they fail with RATE_LIMITED.',
-    tradeOff: 'All devices of the user share it.',
+      'Rate limit for requests per signed-in user at each entry point. Excess requests fail with RATE_LIMITED.',
+    tradeOff: "The limit is shared by all of the user's devices.",
     isSettable: true
   }),
   failuresPerMinutePerAddress: count({
     range: { initial: 20, min: 1, max: 1_000_000 },
-    about: 'Limit of refused sign-ins of one client address.',
-    tradeOff: 'Less slows the guessing of passwords, but also users who share the address.',
+    about: 'Rate limit for failed sign-ins per client address.',
+    tradeOff: 'A lower limit slows password guessing, but also delays users who share the address.',
     isSettable: true
   }),
   failuresPerMinutePerUser: count({
     range: { initial: 10, min: 1, max: 1_000_000 },
     about:
-      'Limit of refused sign-ins for one user name: from each known device or network, and from all others together.',
+      'Rate limit for failed sign-ins per user name. Each known device or network has its own limit, and all other sources share one.',
     tradeOff:
-      'Less slows the guessing of passwords from many addresses. But a new device of a user under attack then waits longer for its turn.',
+      'A lower limit slows distributed password guessing, but a user under attack waits longer to sign in on a new device.',
     isSettable: true
   }),
   networks: settable(z.array(network).max(256).default([])),
   countryDatabaseFile: file({
     about:
-      "A database of countries in MaxMind's format, for `countries`: see [sites](../operate/sites.md#gateways-by-country).",
-    tradeOff: 'Each entry point keeps it in memory. A changed file is used within a minute.'
+      'A country database in MaxMind format, for `countries`: see [sites](../operate/sites.md#gateways-by-country).',
+    tradeOff: 'Each entry point keeps it in memory. A changed file is reloaded within a minute.'
   }),
   countries: settable(z.array(country).max(256).default([])),
   rules: settable(z.array(rule).max(256).default([])),

@@ -33,7 +33,7 @@ const defaultType = 'webhook'
 const sink = z.strictObject({
   id: id({
     about: 'Name of the sink, unique in the cluster.',
-    tradeOff: 'A renamed sink is a new sink. It begins with the oldest event of the journal.'
+    tradeOff: 'A renamed sink is a new sink. It starts from the oldest event in the journal.'
   }),
   url: line(1_000, {
     about: 'Address of the receiver. Its form depends on `type`.',
@@ -41,41 +41,42 @@ const sink = z.strictObject({
   }),
   urlFile: file({
     about: 'File on each node that contains the address, instead of `url`.',
-    tradeOff: 'Only the user of the node should be able to read it.'
+    tradeOff: "Only the node's system user should be able to read it."
   }),
   secretFile: file({
     about:
       'File on each node with the credentials for the receiver. Its content depends on `type`.',
-    tradeOff: 'Only the user of the node should be able to read it.'
+    tradeOff: "Only the node's system user should be able to read it."
   }),
   schema: text('ringset', 63, {
-    about: 'For PostgreSQL: the schema of the tables. It is created if it does not exist.',
+    about: 'For PostgreSQL: the schema that holds the tables. It is created if it does not exist.',
     tradeOff: 'Each cluster needs its own.'
   }),
   types: listOf(z.string().max(64), 32, {
-    about: 'Filter: a [type of events](../build/events.md#types), or a family such as `message.*`.',
+    about: 'Filter: an [event type](../build/events.md#types), or a family such as `message.*`.',
     tradeOff:
-      'Without any, the sink gets all types except those of the [request log](../build/events.md#request-log). An archive has no filter.'
+      'If empty, the sink receives all types except those of the [request log](../build/events.md#request-log). An archive has no filter.'
   }),
   prefixes: listOf(z.string().min(1).max(64), 100, {
     about:
-      'Filter: the sink gets an event only if its user, a member of its conversation of two, or its group begins with one of these texts, such as the prefix of a tenant.',
-    tradeOff: 'Without any, the sink gets the events of all users.'
+      'Filter: the sink receives an event only if its user, its group or a member of its direct conversation matches one of these prefixes, such as a tenant prefix.',
+    tradeOff: 'If empty, the sink receives events for all users.'
   }),
   batchEvents: count({
     range: { initial: 1_000, min: 1, max: 5_000 },
     about: 'Maximum number of events in one request to the receiver.',
-    tradeOff: 'Larger batches are faster, and more events are repeated after a failure.'
+    tradeOff: 'Larger batches are faster, but more events are redelivered after a failure.'
   }),
   concurrency: count({
     range: { initial: 2, min: 1, max: 16 },
-    about: 'Requests to the receiver that each set has in progress at most.',
-    tradeOff: 'More help if the receiver is slow to answer. The order is the same.'
+    about: 'Maximum number of concurrent requests from each set to the receiver.',
+    tradeOff: 'Higher values help with a slow receiver. Ordering is not affected.'
   }),
   timeoutMs: milliseconds({
     range: { initial: 15_000, min: 100, max: 120_000 },
-    about: 'Timeout of one request to the receiver.',
-    tradeOff: 'Shorter notices a failure earlier, but a slow receiver gets events repeatedly.'
+    about: 'Timeout for each request to the receiver.',
+    tradeOff:
+      'A shorter timeout detects failures sooner, but a slow receiver gets duplicate events.'
   })
 })
 /** `record`: set for one of `events.webhooks`. */
@@ -87,7 +88,7 @@ export const sinksMax = 16
 
 const webhook = sink.pick({ id: true, types: true, prefixes: true }).extend({
   record: id({
-    about: 'Key of the record with the address and the secret of this webhook.',
+    about: "Key of the record that holds this webhook's URL and secret.",
     tradeOff:
       'Only the [console](../operate/console.md#keys-sinks-and-settings) creates such records.'
   })
@@ -104,13 +105,13 @@ const journal = z.strictObject({
   backlogMs: milliseconds({
     range: { initial: 7 * dayMs, min: 1_000, max: 365 * dayMs },
     about:
-      'How long the journal keeps an event that a sink lacks, if that is longer than `keepMs`. The sink then gets `journal.gap` instead.',
+      'How long the journal keeps an event that has not been delivered to a sink, if that is longer than `keepMs`. After that, the sink receives `journal.gap` instead.',
     tradeOff:
-      'Longer survives longer outages of a receiver, and takes more disk space: retention keeps the messages of these events.',
+      'A higher value tolerates longer receiver outages, but uses more disk space: retention keeps the messages of these events.',
     isSettable: true
   }),
   paused: listOf(z.string().max(63), 16, {
-    about: 'A sink that gets no events for now. `ringset app events pause` and `resume` set it.',
+    about: 'A paused sink. `ringset app events pause` and `resume` set it.',
     tradeOff: 'Its events wait in the journal for `backlogMs`.',
     isSettable: true
   })

@@ -44,7 +44,7 @@ export const withUnits = (units: Units, schema: z.ZodNumber, scale = 1) =>
     if (typeof written !== 'string') return written
     const value = parseQuantity(written, units)
     if (value !== undefined) return value / scale
-    const message = `must be a number, which may have one of the units ${Object.keys(units).join(', ')}`
+    const message = `must be a number, optionally with one of the units ${Object.keys(units).join(', ')}`
     context.issues.push({ code: 'custom', message, input: written })
     return z.NEVER
   }, schema)
@@ -87,7 +87,7 @@ export const optionalPort = (note: FieldNote) =>
 export const clientAddress = (pattern: RegExp, note: FieldNote) =>
   z
     .string()
-    .regex(pattern, { error: 'must be an address for clients' })
+    .regex(pattern, { error: 'must be an address that clients can connect to' })
     .optional()
     .meta(optionalMeta(note))
 
@@ -119,7 +119,7 @@ export const label = (limit: number, note: FieldNote) =>
   z
     .string()
     .max(limit)
-    .regex(labelPattern, { error: 'must be letters, digits and . _ : + -' })
+    .regex(labelPattern, { error: 'may contain only letters, digits and . _ : + -' })
     .optional()
     .meta(optionalMeta(note))
 
@@ -190,6 +190,6 @@ export const text = (initial: string, limit: number, note: FieldNote) =>
   z
     .string()
     .max(limit)
-    .regex(/^[A-Za-z0-9._:-]+$/, { error: 'must be letters, digits and . _ : -' })
+    .regex(/^[A-Za-z0-9._:-]+$/, { error: 'may contain only letters, digits and . _ : -' })
     .default(initial)
     .meta(meta('text', note))

@@ -16,7 +16,9 @@ import {
 const handlerName = z
   .string()
   .max(64)
-  .regex(/^[\w-]+(\.[\w-]+)*$/, { error: 'must be words of letters, digits, _ and -, with dots' })
+  .regex(/^[\w-]+(\.[\w-]+)*$/, {
+    error: 'must be dot-separated words made of letters, digits, _ and -'
+  })
 
 const endpoint = z.strictObject({
   id: id({
@@ -24,22 +26,24 @@ const endpoint = z.strictObject({
     tradeOff: 'None.'
   }),
   url: webAddress({
-    about: 'Address that gets each request as a signed POST.',
+    about: 'URL that receives each request as a signed POST.',
     tradeOff:
-      'As a setting, it needs a host of an endpoint in the file, a public HTTPS address, or `outbound.allowedNetworks`.'
+      'When set at runtime, it must use the host of an endpoint in the configuration file, a public HTTPS address, or an address in `outbound.allowedNetworks`.'
   }),
   healthPath: line(200, {
     about:
       'Path at the host of `url`, such as `/healthz`, that answers GET with 2xx while the service is healthy.',
-    tradeOff: 'Without it, the health check notices only a service that does not respond.'
+    tradeOff: 'Without it, the health check detects only an unresponsive service.'
   }),
   secretFile: file({
-    about: 'File on each node with one `whsec_` secret per line. Each signs the requests to `url`.',
-    tradeOff: 'A changed file is used within two seconds.'
+    about:
+      'File on each node with one `whsec_` secret per line. Requests to `url` are signed with ' +
+      'each secret.',
+    tradeOff: 'A changed file is reloaded within two seconds.'
   }),
   names: listOf(handlerName, 256, {
     about: 'The name of a handler that the endpoint serves.',
-    tradeOff: 'Several endpoints with one name share its requests.'
+    tradeOff: 'Requests are distributed across all endpoints that serve the same name.'
   }),
   version: text('0', 32, {
     about: 'Version of the handlers, for canary releases with `ringset app canary`.',
@@ -51,12 +55,14 @@ const endpoint = z.strictObject({
   }),
   concurrency: count({
     range: { initial: 100, min: 1, max: 2_000 },
-    about: 'Requests that each gateway has in progress at the endpoint.',
-    tradeOff: 'Each needs a connection. Further requests go to another endpoint, or are refused.'
+    about: 'Maximum number of concurrent requests from each gateway to the endpoint.',
+    tradeOff:
+      'Each request needs a connection. Further requests go to another endpoint, or are refused.'
   }),
   affinity: yesOrNo(true, {
-    about: 'Whether a user stays at one endpoint.',
-    tradeOff: 'Without it, the load is more even, but one user reaches all endpoints.'
+    about: "Whether a user's requests stick to one endpoint.",
+    tradeOff:
+      "When disabled, load is spread more evenly, but a user's requests can reach any endpoint."
   })
 })
 export type HandlerEndpoint = z.output<typeof endpoint>
@@ -64,18 +70,18 @@ export type HandlerEndpoint = z.output<typeof endpoint>
 const service = z
   .strictObject({
     name: text('', 64, {
-      about: 'The first word of the names of its handlers, such as `orders`. Required.',
+      about: "The first word of the service's handler names, such as `orders`. Required.",
       tradeOff: 'None.'
     }),
     tenant: label(63, {
-      about: 'The tenant of its instances.',
-      tradeOff: 'Without it, the instances for all users count.'
+      about: "The tenant that the service's instances serve.",
+      tradeOff: 'If unset, the instances that serve all users are counted.'
     }),
     instances: count({
       range: { initial: 1, min: 0, max: 256 },
       about:
         'The [desired number](../build/handlers.md#monitoring) of healthy instances at each gateway.',
-      tradeOff: 'Fewer raise an alert. For a service that scales automatically, state its minimum.'
+      tradeOff: 'An alert fires below this number. For an autoscaled service, use its minimum size.'
     })
   })
   .refine(({ name }) => /^[\w-]+$/.test(name), {
@@ -87,15 +93,17 @@ const service = z
 export const handlers = z.strictObject({
   silenceMs: milliseconds({
     range: { initial: 5_000, min: 2_000, max: 120_000 },
-    about: 'An instance of [handlers](../build/handlers.md) that is silent for this time is lost.',
+    about:
+      'A [handler](../build/handlers.md) instance that is silent for this long is considered lost.',
     tradeOff:
-      'Longer tolerates handlers that block their process, but the requests at a frozen instance wait this long.',
+      'A higher value tolerates handlers that block their process, but requests to a frozen instance wait this long.',
     isSettable: true
   }),
   retries: count({
     range: { initial: 1, min: 0, max: 5 },
-    about: 'How often a request with a key may run again after the loss of its instance.',
-    tradeOff: 'A request that crashes its handler ends one instance more than this number.',
+    about:
+      'How many times a request with an idempotency key is retried after its instance is lost.',
+    tradeOff: 'A request that crashes its handler takes down one more instance than this number.',
     isSettable: true
   }),
   services: settable(z.array(service).max(64).default([])),

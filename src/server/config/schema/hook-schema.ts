@@ -4,51 +4,52 @@ import { count, file, listOf, milliseconds, webAddress, word, yesOrNo } from './
 export const hook = z.strictObject({
   url: webAddress({
     about:
-      'Address that is asked before a message of a user is stored. It allows, rewrites or refuses the message. See [hooks](../build/hooks.md).',
-    tradeOff: 'Each message waits for it.'
+      "URL that is called before a user's message is stored. It can allow, rewrite or reject the message. See [hooks](../build/hooks.md).",
+    tradeOff: 'The call adds latency to every message.'
   }),
   secretFile: file({
-    about: 'File on each node with one `whsec_` secret per line. Each signs the requests to `url`.',
-    tradeOff: 'A changed file is used within two seconds.'
+    about:
+      'File on each node with one `whsec_` secret per line. Requests to `url` are signed with ' +
+      'each secret.',
+    tradeOff: 'A changed file is reloaded within two seconds.'
   }),
   module: file({
-    about: 'JavaScript module on each node whose function `beforeSend` is asked, instead of `url`.',
-    tradeOff: 'It has the permissions of the node. A change needs a restart of the node.'
+    about: 'JavaScript module on each node whose `beforeSend` function is called instead of `url`.',
+    tradeOff: "The module runs with the node's permissions. Changing it requires a node restart."
   }),
   rooms: yesOrNo(true, {
-    about: 'Whether the hook also sees the messages of rooms.',
+    about: 'Whether the hook also sees room messages.',
     tradeOff: 'A busy room makes many calls.',
     isSettable: true
   }),
   fields: yesOrNo(true, {
-    about:
-      'Whether the hook also sees titles and descriptions of groups, profiles, and file names.',
-    tradeOff: 'Without it, users can show any text to others there.',
+    about: 'Whether the hook also sees group titles and descriptions, profiles, and file names.',
+    tradeOff: 'When disabled, these fields are not moderated.',
     isSettable: true
   }),
   exemptBots: listOf(z.string().max(64).endsWith(':bot'), 1_000, {
-    about: 'The uid of a bot or a webhook whose texts the hook does not see.',
-    tradeOff: 'Only such a bot shows the pieces of a streamed message before its end.',
+    about: 'The uid of a bot or a webhook whose messages bypass the hook.',
+    tradeOff: 'Only these bots can display a streamed message before it is complete.',
     isSettable: true
   }),
   timeoutMs: milliseconds({
     range: { initial: 1_000, min: 10, max: 1_500 },
-    about: 'Time for the answer of the hook.',
-    tradeOff: 'While the hook does not respond, each message waits this long.',
+    about: 'Timeout for each hook call.',
+    tradeOff: 'While the hook is unresponsive, each message waits this long.',
     isSettable: true
   }),
   onFailure: word(['refuse', 'allow'], 'refuse', {
-    about: 'What happens to a message if the hook fails or does not answer in time.',
+    about: 'What happens to a message if the hook fails or times out.',
     tradeOff:
-      '`refuse`: users cannot send while the hook is down. `allow`: their messages are not examined then.',
+      '`refuse`: users cannot send while the hook is down. `allow`: their messages are delivered unchecked.',
     isSettable: true
   }),
   concurrency: count({
     range: { initial: 256, min: 4, max: 4_096 },
     about:
-      'Limit of the calls of the hook that one logic has in progress. One user may have a quarter of them.',
+      'Maximum number of concurrent hook calls per logic. A single user may use up to a quarter of them.',
     tradeOff:
-      'Divided by the time of a call, it limits the throughput of messages. Further messages are delayed.',
+      "Throughput is limited to this value divided by the hook's latency. Excess messages are delayed.",
     isSettable: true
   })
 })

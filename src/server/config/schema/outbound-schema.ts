@@ -5,12 +5,12 @@ import { file, line, listOf, networkText, yesOrNo } from './fields.ts'
 export const outbound = z.strictObject({
   allowedNetworks: listOf(networkText, 64, {
     about:
-      'An IP address or network that addresses supplied by users may reach although it is not public, also without TLS. For example, that of your own UnifiedPush server.',
-    tradeOff: 'Each user can make the nodes send requests to every port of these addresses.'
+      'A private IP address or network that user-supplied URLs may reach, even without TLS, such as your own UnifiedPush server.',
+    tradeOff: 'Any user can make the nodes send requests to any port on these addresses.'
   }),
   proxyResolves: yesOrNo(false, {
     about:
-      'With [`HTTPS_PROXY`](../operate/company-networks.md): pass the names in addresses supplied by users to the proxy. By default the node looks a name up, checks the result, and passes that.',
+      'With [`HTTPS_PROXY`](../operate/company-networks.md): pass the hostnames of user-supplied URLs to the proxy. By default the node resolves the hostname, checks the address, and passes the address instead.',
     tradeOff:
       'Needed without public DNS, or if the proxy filters by name. The proxy must then refuse private addresses.'
   })
@@ -20,12 +20,12 @@ export const outbound = z.strictObject({
 export const mail = z.strictObject({
   url: line(1_000, {
     about:
-      'Address of the [mail server](../operate/company-networks.md#mail): `smtps://HOST`, or `smtp://HOST` for STARTTLS. It may have a port, and `USER:PASSWORD@`.',
+      'Address of the [mail server](../operate/company-networks.md#mail): `smtps://HOST`, or `smtp://HOST` for STARTTLS. It may include a port and `USER:PASSWORD@`.',
     tradeOff: 'Use `urlFile` for an address with a password.'
   }),
   urlFile: file({
     about: 'File on each node that contains the address, instead of `url`.',
-    tradeOff: 'Only the user of the node should be able to read it.'
+    tradeOff: "Only the node's system user should be able to read it."
   }),
   from: line(256, {
     about: 'The sender, such as `Team chat <chat@example.com>`.',

@@ -3,7 +3,7 @@ import { z } from 'zod'
 /** The beginning of telephone numbers in the international format. */
 export const numberPrefix = z
   .string()
-  .regex(/^\+\d{0,15}$/, { error: 'must be + and digits, in quotes' })
+  .regex(/^\+\d{0,15}$/, { error: 'must be + followed by digits, in quotes' })
 
 interface NumberRules {
   readonly allowedPrefixes: readonly string[]

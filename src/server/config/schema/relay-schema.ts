@@ -15,39 +15,41 @@ export const relay = z.strictObject({
     tradeOff: 'Its public certificate must be valid for it.'
   }),
   listenHost: text('0.0.0.0', 64, {
-    about: 'Address that the relay listens on; `::` for IPv4 and IPv6.',
-    tradeOff: 'With 0.0.0.0, the ports are open in all IPv4 networks of the machine.'
+    about: 'Address that the relay listens on; use `::` for IPv4 and IPv6.',
+    tradeOff: 'With 0.0.0.0, the ports are open on all IPv4 interfaces.'
   }),
   tcpPort: optionalPort({
-    about: 'Port for client connections over TCP, for programs.',
-    tradeOff: 'Without it, programs use `wsPort`, which takes one more round trip to the relay.'
+    about: 'Port for TCP connections from non-browser clients.',
+    tradeOff:
+      'Without it, these clients use `wsPort`, which takes one more round trip to the relay.'
   }),
   wsPort: optionalPort({
     about: 'Port for client connections over WebSocket.',
     tradeOff: 'Browsers need it.'
   }),
   tcpAddress: clientAddress(/^(tcp|tls):\/\/[^/\s]{1,230}:\d{1,5}$/, {
-    about: 'Address of `tcpPort` that clients receive. Default: from `host`.',
+    about: 'Address of `tcpPort` advertised to clients. Default: derived from `host`.',
     tradeOff: 'Needed if the port is forwarded.'
   }),
   wsAddress: clientAddress(/^wss?:\/\/[^\s;,]{1,240}$/, {
-    about: 'Address of `wsPort` that clients receive. Default: from `host`.',
+    about: 'Address of `wsPort` advertised to clients. Default: derived from `host`.',
     tradeOff: 'Needed if the port is forwarded.'
   }),
   plaintext: yesOrNo(false, {
-    about: 'The ports for clients have no TLS. The links to the gateways are always encrypted.',
-    tradeOff: 'Anyone between client and relay can read messages and tokens. Use it for tests.'
+    about: 'Disables TLS on the client ports. The links to the gateways are always encrypted.',
+    tradeOff:
+      'Anyone between client and relay can read messages and tokens. Use it only for testing.'
   }),
   linkPort: optionalPort({
-    about: 'Port for the links of other relays, which name this one in `via`.',
+    about: 'Port for links from other relays that list this one in `via`.',
     tradeOff: 'This relay can read and change the traffic of their clients.'
   }),
   via: relayIds(
     'Id of a relay through which this one reaches the gateways. The first one that works is used.',
-    'Without it, the relay has links to all gateways.'
+    'Without it, the relay connects directly to all gateways.'
   ),
   monitorPort: optionalPort({
-    about: 'Port for `/metrics`, `/healthz` and `/readyz` of the relay.',
+    about: "Port for the relay's `/metrics`, `/healthz` and `/readyz` endpoints.",
     tradeOff: 'Without it, only `ringset status` and the log show its state.'
   }),
   monitorHost: text('127.0.0.1', 240, {

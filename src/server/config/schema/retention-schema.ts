@@ -7,20 +7,22 @@ const policy = {
   maxAgeMs: milliseconds({
     range: { initial: 0, min: 0, max: 36_500 * dayMs },
     about:
-      'Messages leave the routers at this age. Without an archive they are then lost. 0 keeps them.',
-    tradeOff: 'Shorter needs less disk space, but a device that is offline for longer misses them.'
+      'Messages are removed from the routers at this age. Without an archive they are then lost. 0 keeps them forever.',
+    tradeOff:
+      'A shorter period uses less disk space, but devices that stay offline for longer miss ' +
+      'messages.'
   }),
   maxCount: count({
     range: { initial: 0, min: 0, max: 1_000_000_000 },
     about:
       'The routers keep this many of the newest messages of each conversation, and up to a quarter more. 0 keeps all.',
-    tradeOff: 'Fewer need less disk space, but in a busy conversation they cover little time.'
+    tradeOff: 'A lower value uses less disk space, but keeps little history in busy conversations.'
   })
 }
 
 const tenant = z.strictObject({
   tenant: id({
-    about: 'A tenant whose conversations have this policy instead of that of the cluster.',
+    about: "A tenant whose conversations use this policy instead of the cluster's.",
     tradeOff: 'A conversation belongs to the tenant of its home slot.'
   }),
   ...policy
@@ -29,11 +31,12 @@ const tenant = z.strictObject({
 const quota = z.strictObject({
   tenant: id({
     about: 'A tenant with a [storage quota](../operate/retention.md#the-quota-of-a-tenant).',
-    tradeOff: 'Other tenants have none.'
+    tradeOff: 'Other tenants have no quota.'
   }),
   storedBytes: bytes({
     range: { initial: 2 ** 30, min: 1, max: 2 ** 50 },
-    about: 'Approximate size of the messages, files and records of the tenant, without replicas.',
+    about:
+      "Approximate total size of the tenant's messages, files and records, before replication.",
     tradeOff: 'At the quota, its users and keys can read and delete, but cannot send or upload.'
   })
 })
@@ -44,26 +47,26 @@ export const retention = z.strictObject({
   quotas: z.array(quota).max(256).default([]),
   archiveRemoved: yesOrNo(false, {
     about:
-      'Confirms that the sink of the archive was removed on purpose. Until then nothing expires by these policies, and reads of archived messages fail.',
+      'Confirms that the archive sink was removed on purpose. Until then nothing expires under these policies, and reads of archived messages fail.',
     tradeOff:
       'Users lose the archived messages, and the policies delete messages instead of moving them.'
   }),
   usersMaySet: yesOrNo(true, {
     about:
-      'Whether both members of a conversation of two, and the admins of a group, may make its messages disappear. Back ends always may.',
+      'Whether members of direct conversations and group admins can enable disappearing messages. Back ends always can.',
     tradeOff:
       'Such messages are deleted from the archive too. Turn it off if you must keep records.'
   }),
   graceMs: milliseconds({
     range: { initial: 3_600_000, min: 0, max: 30 * dayMs },
     about:
-      'A change of the settings or the file that deletes messages or events takes effect after this time. Deletion also waits this long after a jump of the clock.',
-    tradeOff: 'Longer leaves more time to undo a mistake, but frees disk space later.'
+      'Delay before a configuration change that deletes messages or events takes effect. Deletion is also postponed by this long after a clock jump.',
+    tradeOff: 'A higher value leaves more time to undo a mistake, but frees disk space later.'
   }),
   deduplicationMs: milliseconds({
     range: { initial: 7 * dayMs, min: 60_000, max: 365 * dayMs },
     about:
-      'The message ids of a sender are remembered for at least this time after all its messages in a conversation have expired.',
+      "How long a sender's message ids are remembered, at a minimum, after all of the sender's messages in a conversation have expired.",
     tradeOff: 'A retry that comes later is stored as a new message.'
   })
 })

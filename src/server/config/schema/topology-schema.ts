@@ -19,27 +19,27 @@ import {
 } from './fields.ts'
 import { relay } from './relay-schema.ts'
 
-/** Encryption of the ports for clients: those of gateways, entry points and API servers. */
+/** Encryption of the client ports: those of gateways, entry points and API servers. */
 export const tls = z.strictObject({
   certificate: absolutePath({
     about:
-      'PEM file on each node with the certificate of the ports for clients, followed by those of intermediate authorities. With it, gateways accept `tls://` and `wss://`, and entry points `https://`, instead of the unencrypted forms.',
-    tradeOff: 'A changed file is used within two seconds. Existing connections stay.'
+      'PEM file on each node with the certificate for the client ports, followed by any intermediate certificates. With it, gateways accept `tls://` and `wss://`, and entry points `https://`, instead of the unencrypted forms.',
+    tradeOff: 'A changed file is reloaded within two seconds. Existing connections stay open.'
   }),
   key: absolutePath({
     about: 'PEM file on each node with the private key of the certificate.',
-    tradeOff: 'Only the user of the node should be able to read it.'
+    tradeOff: "Only the node's system user should be able to read it."
   }),
   useNodeCertificate: yesOrNo(false, {
     about:
-      'Encrypts the ports for clients with the certificate of the node, instead of `certificate`. For a proxy that trusts `pki/ca.pem` and expects the name `node.ringset.internal`.',
+      "Encrypts the client ports with the node's certificate instead of `certificate`. Use it with a proxy that trusts `pki/ca.pem` and expects the name `node.ringset.internal`.",
     tradeOff: 'Browsers do not trust that certificate, so all users must come through the proxy.'
   }),
   allowPlaintext: yesOrNo(false, {
     about:
-      'Allows unencrypted ports for clients at addresses other than loopback. Without it, they need a certificate.',
+      'Allows unencrypted client ports at addresses other than loopback. Without it, they need a certificate.',
     tradeOff:
-      'Anyone on the way can read messages and tokens. Use it if a proxy in the same private network encrypts the connections.'
+      'Anyone on the network path can read messages and tokens. Use it if a proxy in the same private network encrypts the connections.'
   })
 })
 
@@ -47,35 +47,34 @@ const tenant = z.strictObject({
   id: id({
     about:
       'Name of the tenant for `ringset set pin` and `ringset app canary`, unique in the cluster.',
-    tradeOff: 'Fixed at the first start, like all settings of a tenant.'
+    tradeOff: 'Like all tenant settings, it cannot change after the first start.'
   }),
   prefix: prefix(32, {
     about:
-      'Users whose uid has this prefix, and no others, use the slots of the tenant. 1 to 32 bytes; no prefix may begin with another one.',
+      "Only users whose uid has this prefix use the tenant's slots. It must be 1 to 32 bytes and must not overlap another prefix.",
     tradeOff:
-      'Fixed at the first start. Users can move together as a tenant only if their uids share a prefix.'
+      'Cannot change after the first start. Users can move together as a tenant only if their uids share a prefix.'
   }),
   slots: z.int().min(1).max(1_024).meta({
     description:
       'Number of slots that only these users use. At least one slot must remain for all other users.',
     unit: 'count',
     tradeOff:
-      'More slots spread a tenant that is not pinned over more sets, and leave fewer slots for all other users.'
+      'More slots spread an unpinned tenant over more sets, but leave fewer slots for all other users.'
   })
 })
 
 const origin = z
   .string()
   .regex(/^[a-z][a-z0-9+.-]{0,31}:\/\/[^/\s]{1,255}$/, {
-    error: 'must be like https://chat.example.com'
+    error: 'must be an origin such as https://chat.example.com'
   })
   .meta({
     description:
-      'Origins of your web pages, such as `https://chat.example.com`. They may use the gateways, the entry points and the server API. The chat page of an entry point is always allowed, and with demo users all pages from loopback. Without any, gateways also accept pages from loopback, from the `host` of an entry point, and from the host name of the gateway in the request.',
-    unit: 'list of texts',
+      'Origins of your web pages, such as `https://chat.example.com`. They may use the gateways, the entry points and the server API. The chat page of an entry point is always allowed, as are all loopback pages in demo mode. If empty, gateways also accept pages from loopback, from the `host` of an entry point, and from the host name of the gateway in the request.',
+    unit: 'list of strings',
     optional: true,
-    tradeOff:
-      'Scripts of these sites can sign users in. Programs that are not browsers are not affected.'
+    tradeOff: 'Scripts on these sites can sign users in. Non-browser clients are not affected.'
   })
 
 export const cluster = z.strictObject({
@@ -94,7 +93,7 @@ export const cluster = z.strictObject({
   isolateTenants: yesOrNo(false, {
     about:
       'Whether users can reach only the users, groups and rooms of [their own tenant](../operate/sign-in.md#tenants). Users without a tenant count as one more tenant.',
-    tradeOff: 'The names of groups and rooms must then begin with the prefix of the tenant.',
+    tradeOff: "Group and room names must then start with the tenant's prefix.",
     isSettable: true
   }),
   carry: word(['stamp', 'always'], 'stamp', {
@@ -106,13 +105,13 @@ export const cluster = z.strictObject({
   origins: settable(z.array(origin).max(64).default([])),
   proxies: listOf(networkText, 100, {
     about:
-      'Address or network of a proxy or load balancer in front of the gateways. The limits per address do not apply to it, but to the client that it names in `X-Forwarded-For`.',
+      'Address or network of a proxy or load balancer in front of the gateways. Per-address limits then apply to the client address in `X-Forwarded-For`.',
     tradeOff:
       'Without that header, one client behind it can use all connections of a gateway. For TCP, prefer `proxyProtocolFrom`.'
   }),
   proxyProtocolFrom: listOf(networkText, 100, {
     about:
-      'Address or network of a [load balancer](../operate/load-balancers.md) that sends the PROXY protocol to the gateways. The limits per address then apply to its clients.',
+      'Address or network of a [load balancer](../operate/load-balancers.md) that sends the PROXY protocol to the gateways. Per-address limits then apply to its clients.',
     tradeOff:
       'Gateways refuse its connections without a header. It can claim any address for a client.',
     isSettable: true
@@ -120,7 +119,7 @@ export const cluster = z.strictObject({
   relays: settable(z.array(relay).max(64).default([])),
   faultControl: yesOrNo(false, {
     about:
-      'Allows clients of the control interface to inject faults into the processes, links, disks and clocks of the nodes, for `ringset chaos`.',
+      "Allows clients of the control interface to inject faults into the nodes' processes, links, disks and clocks, for `ringset chaos`.",
     tradeOff: 'In production, enable it only for a drill: one call can disconnect or stop a node.'
   })
 })
@@ -132,8 +131,8 @@ export const set = z.strictObject({
   }),
   zone: text('default', 64, {
     about:
-      'The [site](../operate/sites.md) of the set. If nodes have this zone, its leader returns there, and its users prefer the gateways there.',
-    tradeOff: 'Users in other sites need a further round trip for each message.'
+      'The [site](../operate/sites.md) of the set. The set prefers a leader in this zone, and its users prefer gateways in it.',
+    tradeOff: 'Users in other sites need an extra round trip for each message.'
   }),
   weight: count({
     range: { initial: 1, min: 1, max: 100 },
@@ -153,7 +152,7 @@ const routerRole = z
     set: setOfRole,
     replica: replicaNumber({
       about:
-        'Number of this replica in the router group of its set, 1 to 255. Do not reuse it for a replica with a new disk.',
+        "Number of this replica in its set's router group, 1 to 255. Do not reuse it for a replica with a new disk.",
       tradeOff:
         'Three replicas tolerate the loss of one, five the loss of two. Each replica stores and receives a full copy.'
     }),
@@ -164,7 +163,9 @@ const routerRole = z
         'Has no effect after the replica was added. Without it, an empty replica starts as a founding member of a new group.'
     })
   })
-  .meta({ description: 'A replica of the router group of a set: presence, sessions, messages.' })
+  .meta({
+    description: "A replica in a set's router group, which stores presence, sessions and messages."
+  })
 
 const transferRole = z
   .strictObject({
@@ -175,9 +176,9 @@ const transferRole = z
     }),
     set: setOfRole,
     tcpPort: optionalPort({
-      about:
-        'Port for client connections over TCP, for programs. A gateway needs this or `wsPort`.',
-      tradeOff: 'Omit it behind an HTTP proxy: clients in Node would be sent to this port.'
+      about: 'Port for TCP connections from non-browser clients. A gateway needs this or `wsPort`.',
+      tradeOff:
+        'Omit it behind an HTTP proxy; otherwise Node.js clients would be sent to this port.'
     }),
     wsPort: optionalPort({
       about: 'Port for client connections over WebSocket. Browsers need it.',
@@ -185,49 +186,51 @@ const transferRole = z
         'An idle connection costs 1 to 3 KiB more than over TCP. If one set has such a port, every set needs one.'
     }),
     mqttPort: optionalPort({
-      about: 'Port for clients of MQTT 3.1.1 and 5. It accepts the users of all sets.',
+      about: 'Port for MQTT 3.1.1 and 5 clients. It accepts users from any set.',
       tradeOff:
-        'A connection costs more memory than one of the SDK. If one set has such a port, every set needs one.'
+        'An MQTT connection uses more memory than an SDK connection. If one set has such a port, every set needs one.'
     }),
     tcpAddress: clientAddress(/^(tcp|tls):\/\/[^/\s]{1,230}:\d{1,5}$/, {
       about:
-        'Address of `tcpPort` that clients receive, such as `tls://gw1.example.com:7121`. Default: from the host of the node.',
+        "Address of `tcpPort` advertised to clients, such as `tls://gw1.example.com:7121`. Default: derived from the node's host.",
       tradeOff: 'Needed if clients know the node by another name, or if a proxy is in between.'
     }),
     wsAddress: clientAddress(/^wss?:\/\/[^\s]{1,240}$/, {
       about:
-        'Address of `wsPort` that clients receive, such as `wss://gw1.example.com/chat`. Default: from the host of the node.',
+        "Address of `wsPort` advertised to clients, such as `wss://gw1.example.com/chat`. Default: derived from the node's host.",
       tradeOff: 'Needed if clients know the node by another name, or if a proxy is in between.'
     }),
     mqttAddress: clientAddress(/^mqtts?:\/\/[^/\s]{1,230}:\d{1,5}$/, {
       about:
-        'Address of `mqttPort` that clients receive, such as `mqtts://chat.example.com:8883`. Default: from the host of the node.',
+        "Address of `mqttPort` advertised to clients, such as `mqtts://chat.example.com:8883`. Default: derived from the node's host.",
       tradeOff: 'Needed if clients know the node by another name, or if a proxy is in between.'
     }),
     relayPort: optionalPort({
       about:
-        'Port for the links of [relays](../operate/relays.md). It requires their certificates.',
+        'Port for links from [relays](../operate/relays.md). Relays must present a certificate.',
       tradeOff: 'Without it, clients of relays connect to this gateway directly.'
     }),
     relayAddress: clientAddress(/^[^/@\s]{1,230}:\d{1,5}$/, {
       about:
-        'Address of `relayPort` for relays, as `host:port`. Default: from the host of the node.',
-      tradeOff: 'Needed if the host of the node is in a private network.'
+        "Address of `relayPort` for relays, as `host:port`. Default: derived from the node's host.",
+      tradeOff: "Needed if the node's host is in a private network."
     }),
     pool: text('default', 64, {
       about:
-        'Name of a group of gateways, for `entry.rules`. Users without a rule prefer the gateways of the pool `default`.',
-      tradeOff: 'A preference only: when its own gateways are down, a client uses the others.'
+        "Name of the gateway's pool, for `entry.rules`. Users who match no rule prefer the `default` pool.",
+      tradeOff: "A preference only: when the pool's gateways are down, a client uses the others."
     }),
     weight: count({
       range: { initial: 1, min: 1, max: 100 },
-      about: 'Target share of the users of the set, relative to its other gateways.',
+      about: "Target share of the set's users, relative to its other gateways.",
       tradeOff: 'A gateway with twice the weight gets about twice the connections.'
     }),
     standby: yesOrNo(false, {
       about:
         'The gateway gets clients only when no other gateway of its set accepts them. See [load-balancers.md](../operate/load-balancers.md#a-standby-gateway).',
-      tradeOff: 'Its capacity is unused until then. Its clients stay when the others return.'
+      tradeOff:
+        'Its capacity is unused until then. Its clients stay connected when the other gateways ' +
+        'recover.'
     })
   })
   .meta({ description: 'A gateway: it holds the client connections.' })
@@ -250,7 +253,7 @@ const logicRole = z
   })
   .meta({
     description:
-      'A stateless service between gateways and routers that applies the rules of messaging.'
+      'A stateless service between gateways and routers that applies the messaging rules.'
   })
 
 const arbiterRole = z
@@ -279,7 +282,7 @@ const entryRole = z
       tradeOff: 'None.'
     }),
     httpPort: port({
-      about: 'Port for HTTP: sign-in, the choice of a gateway, and the chat page.',
+      about: 'Port for HTTP: sign-in, gateway selection, and the chat page.',
       tradeOff: 'None; it must be free on the host.'
     })
   })
@@ -296,18 +299,20 @@ const role = z.discriminatedUnion('role', [
 
 export const node = z.strictObject({
   id: id({
-    about: 'Name of the process, unique in the cluster, and of its folder in the data folder.',
+    about:
+      'Name of the process, unique in the cluster; also the name of its subdirectory in the ' +
+      'data directory.',
     tradeOff: 'A renamed node starts with an empty folder.'
   }),
   host: text('127.0.0.1', 240, {
     about: 'Address or host name that the node listens on and that other nodes connect to.',
     tradeOff:
-      'With an address other than loopback, the ports for clients need a setting of the section `tls`.'
+      'With a non-loopback address, the `tls` section must be configured for the client ports.'
   }),
   listenHost: label(64, {
     about:
-      'Address that the node listens on instead of `host`, such as 0.0.0.0. Needed if `host` is not an address of the machine, or if its name means loopback there.',
-    tradeOff: 'With 0.0.0.0, the ports are open in all networks of the machine.'
+      'Address that the node listens on instead of `host`, such as 0.0.0.0. Needed if `host` is not an address of the machine, or if it resolves to loopback there.',
+    tradeOff: 'With 0.0.0.0, the ports are open on all interfaces.'
   }),
   peerPort: port({
     about: 'Port for the links between nodes and for logic clients.',
@@ -325,7 +330,7 @@ export const node = z.strictObject({
   monitorHost: text('127.0.0.1', 240, {
     about: 'Address that `monitorPort` listens on; `0.0.0.0` for all IPv4 addresses.',
     tradeOff:
-      'The port has neither authentication nor encryption. It shows figures and the names of nodes and sets, but no users or messages.'
+      'The port has neither authentication nor encryption. It shows metrics and the names of nodes and sets, but no users or messages.'
   }),
   zone: text('default', 64, {
     about: 'Failure domain of the machine that the node runs on.',

@@ -17,7 +17,10 @@ export function archiveCalls(parts: NodeParts, routes: RouteHandler): ArchiveCal
     handler ??= new Handler(sink, parts, routes)
     return work(handler).catch(error => {
       if (error instanceof RingsetError) throw error
-      throw new RingsetError('ARCHIVE_UNAVAILABLE', `the archive fails: ${reasonOf(error)}`)
+      throw new RingsetError(
+        'ARCHIVE_UNAVAILABLE',
+        `the archive request failed: ${reasonOf(error)}`
+      )
     })
   }
   return {

@@ -92,7 +92,7 @@ export class ArchiveHandler {
     if (isProduction(this.#keeper.view().table)) return this.#archive.write(work)
     throw new RingsetError(
       'ARCHIVE_NOT_OWNED',
-      'only a cluster in production writes to the archive'
+      'only a production cluster can write to the archive'
     )
   }
 

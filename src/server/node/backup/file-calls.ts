@@ -17,13 +17,16 @@ const sample = { files: 4, pages: 256 }
 
 const hasEntry = ({ roles }: NodeConfig): boolean => roles.some(({ role }) => role === 'entry')
 
-/** The calls of the control interface for the files of messages. */
+/** The calls of the control interface for the attachments. */
 export function fileCalls(parts: NodeParts, routes: RouteHandler): FileCalls {
   const { config, node } = parts
   let opened: Promise<FileRecovery> | undefined
   const use = async <T>(work: (recovery: FileRecovery) => Promise<T>): Promise<T> => {
     if (!hasEntry(node) && config.nodes.some(hasEntry)) {
-      throw new RingsetError('UNSUPPORTED', 'the files need a running node with an entry point')
+      throw new RingsetError(
+        'UNSUPPORTED',
+        'file access requires a running node with an entry point'
+      )
     }
     opened ??= openRecovery(parts, routes)
     return await work(await opened).catch(throwWithCause)
@@ -73,5 +76,5 @@ async function openRecovery(parts: NodeParts, routes: RouteHandler): Promise<Fil
 /** The stores hide the reason from users, but operators need it. */
 function throwWithCause(error: RingsetError): never {
   if (error.code !== 'FILE_STORE_FAILED' || error.cause === undefined) throw error
-  throw new RingsetError(error.code, `the store for files has failed: ${reasonOf(error.cause)}`)
+  throw new RingsetError(error.code, `the file store failed: ${reasonOf(error.cause)}`)
 }

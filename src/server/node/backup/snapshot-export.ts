@@ -68,7 +68,7 @@ export class SnapshotExport {
    * sent something to another one since its own.
    */
   async confirm(): Promise<void> {
-    if (this.#endHold?.() === false) throw interrupted('the snapshots of the sets took too long')
+    if (this.#endHold?.() === false) throw interrupted('timed out taking snapshots of the sets')
     await this.#confirmLeadership()
   }
 
@@ -78,7 +78,7 @@ export class SnapshotExport {
     this.#idle.refresh()
     if (this.#newest?.number === number) return this.#newest.chunk
     if (source === undefined || this.#reading || number !== (this.#newest?.number ?? -1) + 1) {
-      throw new RingsetError('USAGE', 'chunks are read one at a time, in order')
+      throw new RingsetError('USAGE', 'chunks must be read one at a time, in order')
     }
     this.#reading = true
     const chunk = this.#wait<Chunk>(done =>

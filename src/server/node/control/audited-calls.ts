@@ -7,11 +7,11 @@ const capital = (text: string): string => text.charAt(0).toUpperCase() + text.sl
 
 /** The calls that change the cluster. */
 const titles: { readonly [Name in CallName]?: (request: RequestOf<Name>) => string } = {
-  fillArchive: () => 'Write messages of a backup to the archive',
+  fillArchive: () => 'Write messages from a backup to the archive',
   takeArchive: () => 'Take over the archive',
   acceptArchiveLoss: () => 'Accept the loss of archived messages',
   resolveRefusedEvents: ({ sink, discard }) =>
-    `${discard ? 'Discard' : 'Resend'} refused events of sink ${sink}`,
+    `${discard ? 'Discard' : 'Resend'} dead-lettered events of sink ${sink}`,
   replayEvents: ({ sink }) => `Replay the events of sink ${sink}`,
   openSnapshot: ({ set }) => `Read ${groupName(set)} for a backup`,
   takeOver: () => 'Put the cluster into production',
@@ -22,8 +22,8 @@ const titles: { readonly [Name in CallName]?: (request: RequestOf<Name>) => stri
   },
   readAccessRows: ({ set }) => `Read the revocations and accounts of ${groupName(set)}`,
   replayRevocations: () => 'Replay the revocations of an abandoned history',
-  takeFileStore: () => 'Take over the store for files',
-  setTrace: ({ uid, forMs }) => (forMs > 0 ? `Trace ${uid}` : `End the trace of ${uid}`),
+  takeFileStore: () => 'Take over the file store',
+  setTrace: ({ uid, forMs }) => (forMs > 0 ? `Trace ${uid}` : `Stop tracing ${uid}`),
   traceHops: ({ session }) => `Trace the hops of ${session}`,
   stop: ({ restart }) => (restart ? 'Restart the node' : 'Stop the node'),
   transferLeadership: ({ set }) => `Change the leader of ${groupName(set)}`,
@@ -34,20 +34,20 @@ const titles: { readonly [Name in CallName]?: (request: RequestOf<Name>) => stri
   resumeSets: ({ sets }) =>
     `Resume ${sets.map(set => `set ${set.setId} from replica ${set.replicaId}`).join(', ')}`,
   drainTransfer: ({ transfer }) => `Drain gateway ${transfer}`,
-  undrainTransfer: ({ transfer }) => `End the drain of ${transfer}`,
+  undrainTransfer: ({ transfer }) => `Undrain gateway ${transfer}`,
   drainZone: ({ zone }) => `Drain zone ${zone}`,
-  undrainZone: ({ zone }) => `End the drain of zone ${zone}`,
+  undrainZone: ({ zone }) => `Undrain zone ${zone}`,
   permitLevel: ({ level }) => `Finalize the upgrade to version ${clusterVersionOf(level)}`,
   moveSlots: ({ to }) => `Move slots to ${to}`,
-  abortMoves: () => 'Abort moves of slots',
+  abortMoves: () => 'Abort slot moves',
   changeSet: ({ set, change }) => `${capital(change)} set ${set}`,
   addPin: ({ uid, tenant, set }) => `Pin ${uid || tenant} to ${set}`,
   removePin: ({ uid, tenant }) => `Remove the pin of ${uid || tenant}`,
   changeTenant: ({ change, tenant, sets }) =>
     `${capital(change)} tenant ${tenant}${sets.length > 0 ? ` in ${sets.join(', ')}` : ''}`,
-  setGrey: ({ version }) => `Give version ${version} to some users`,
+  setGrey: ({ version }) => `Roll out version ${version} to some users`,
   setStableVersions: ({ versions: [first] }) =>
-    first?.version ? `Make ${first.version} the stable version of handlers` : 'Forget handlers',
+    first?.version ? `Make ${first.version} the stable handler version` : 'Forget handlers',
   undoGrey: ({ version }) => `End the canary release of ${version || 'all versions'}`,
   changeSettings: ({ set, unset, restoreVersion }) =>
     restoreVersion === undefined

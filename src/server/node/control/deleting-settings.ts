@@ -41,7 +41,10 @@ export function refuseDeletion(before: ClusterConfig, after: ClusterConfig): voi
     throw new RingsetError('DELETION_UNCONFIRMED', `this deletes ${texts.join(', and ')}`)
   }
   if (after.retention.graceMs < before.retention.graceMs) {
-    throw new RingsetError('DELETION_UNCONFIRMED', 'this shortens the wait of pending deletions')
+    throw new RingsetError(
+      'DELETION_UNCONFIRMED',
+      'this shortens the grace period of pending deletions'
+    )
   }
 }
 
@@ -52,7 +55,7 @@ export async function measureSettings(
 ): Promise<ResponseOf<'measureDeletion'>> {
   const role = routers.find(({ setId }) => setId === set)?.role
   if (role === undefined)
-    throw new RingsetError('UNSUPPORTED', 'this node has no router of that set', { set })
+    throw new RingsetError('UNSUPPORTED', 'this node has no router for that set', { set })
   const known = Object.entries(values).filter(([name]) => settableFields().includes(name))
   const config = withOverrides(
     settings.file,

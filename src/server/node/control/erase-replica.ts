@@ -19,7 +19,7 @@ export async function eraseReplica(
   const listed = set === '' ? table.arbiters : table.sets.find(({ id }) => id === set)?.routers
   const isConfigured = node.roles.some(role => 'replica' in role && (setOfRole(role) ?? '') === set)
   if (isConfigured || listed?.some(({ nodeId }) => nodeId === node.id)) {
-    throw new RingsetError('USAGE', `node ${node.id} still has that replica`)
+    throw new RingsetError('USAGE', `node ${node.id} still hosts that replica`)
   }
   await database.erase(set === '' ? arbiterGroup : routerGroup(set))
   log.info('replica_erased', { set })

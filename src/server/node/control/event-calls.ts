@@ -95,5 +95,5 @@ function refusedEvent(event: DeadLetter) {
 function positionOf(eventId: string): SlotPosition {
   const position = parseEventId(eventId)
   if (position !== undefined && position.position > 0) return position
-  throw new RingsetError('USAGE', `${eventId.slice(0, 50)} is not the id of an event`)
+  throw new RingsetError('USAGE', `${eventId.slice(0, 50)} is not a valid event id`)
 }

@@ -16,7 +16,7 @@ export async function explainGateways(
   checkUid(question.uid)
   const schemes = clientSchemes.filter(scheme => question.schemes.includes(scheme))
   if (schemes.length === 0 || schemes.length < question.schemes.length) {
-    throw new RingsetError('USAGE', `the schemes are ${clientSchemes.join(', ')}`)
+    throw new RingsetError('USAGE', `the valid schemes are ${clientSchemes.join(', ')}`)
   }
   await loads.refresh(question.uid)
   const inputs = { rules: new ChoiceRules(config), loads }

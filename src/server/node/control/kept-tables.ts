@@ -24,7 +24,7 @@ export class TableWaits {
     if (this.#waits.size >= waitsMax) {
       throw new RingsetError(
         'OVERLOADED',
-        `${waitsMax} calls already wait for a table of this node`
+        `${waitsMax} calls are already waiting for a routing table on this node`
       )
     }
     await new Promise<void>(resolve => {

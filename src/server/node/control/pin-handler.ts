@@ -15,14 +15,14 @@ import { tenantNamed, tenantRules, tenantUnknown } from '@ringset/core/protocol/
 import type { Pinned, RoutingCommand } from '@ringset/core/roles/arbiter'
 import type { RequestOf, ResponseOf } from '#services/control/control-source.ts'
 
-/** Executes an order. Throws its error, with the text of `textOf` if there is one. */
+/** Executes a command. Throws its error, with the text of `textOf` if there is one. */
 type Carry = (
   command: RoutingCommand,
   textOf: (refusal: ErrorCode) => string | undefined
 ) => Promise<void>
 
 /**
- * Executes an operator's changes of pins, tenants and grey releases at the arbiter of this node.
+ * Executes an operator's changes of pins, tenants and canary releases at the arbiter of this node.
  */
 export class PinHandler {
   readonly #view: () => TableView
@@ -96,7 +96,7 @@ export class PinHandler {
 }
 
 const { versionBytes, canaryNames, canaryRules } = tableLimits
-const ruleText = `a rule has a version of at most ${versionBytes} bytes, 0 to 100 percent, and at most ${canaryNames} users and prefixes`
+const ruleText = `a rule must have a version of at most ${versionBytes} bytes, 0 to 100 percent, and at most ${canaryNames} users and prefixes`
 
 /** The pin of a slot, for messages. */
 export function pinnedText(table: RoutingTable, slot: number, setId: string): string {
@@ -154,7 +154,7 @@ function pinnedOf({ uid, tenant }: RequestOf<'removePin'>): Pinned {
     checkUid(uid)
     return { match: 'uid', value: uid }
   }
-  if (uid !== '') throw new RingsetError('USAGE', 'a pin has a user or a tenant, not both')
+  if (uid !== '') throw new RingsetError('USAGE', 'a pin applies to a user or a tenant, not both')
   return { match: 'tenant', value: tenant }
 }
 

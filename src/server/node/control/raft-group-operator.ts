@@ -84,7 +84,7 @@ export class RaftGroupOperator {
       }
       if (!now.changing) return { changed: true, ...membersOf(now) }
       if (this.#ports.nowMs() > endMs) {
-        const text = `the change was not committed within ${changeMs} ms: no majority responds`
+        const text = `the change was not committed within ${changeMs} ms: a majority is not responding`
         throw new RingsetError('TIMEOUT', text)
       }
       await this.#ports.pause()

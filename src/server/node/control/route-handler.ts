@@ -143,7 +143,7 @@ export class RouteHandler extends RouteRole {
       return false
     }
     if (await waitUntil(isConfirmed, { timeoutMs: changeMs, intervalMs: epochPollMs })) return
-    throw new RingsetError('NO_TABLE', 'no arbiter has confirmed the routing table of this node')
+    throw new RingsetError('NO_TABLE', "no arbiter has confirmed this node's routing table")
   }
 
   /**

@@ -69,7 +69,7 @@ export class SettingsHandler {
   async change(request: RequestOf<'changeSettings'>): Promise<ResponseOf<'changeSettings'>> {
     const { comment, restoreVersion } = request
     if (Buffer.byteLength(comment) > commentBytes) {
-      throw new RingsetError('USAGE', `a comment has at most ${commentBytes} bytes`)
+      throw new RingsetError('USAGE', `a comment must be at most ${commentBytes} bytes`)
     }
     const { settings, history } = this.#store.read()
     const base = restoreVersion === undefined ? settings.values : valuesOf(restoreVersion, history)
@@ -79,7 +79,7 @@ export class SettingsHandler {
     }
     const version = settings.version + 1
     if (!validSettings({ version, values })) {
-      const text = `all settings together may have ${tableLimits.settingsBytes} bytes`
+      const text = `the settings must not exceed ${tableLimits.settingsBytes} bytes in total`
       throw new RingsetError('SETTING_INVALID', text)
     }
     // During an upgrade, a newer leader may have set fields that this one does not know.
@@ -132,7 +132,10 @@ function mustTakeEffect({ settings, keeper }: NodeParts, next: ClusterConfig): v
       proxyLimits.includes(name) &&
       Number(valueIn(next, name)) > Number(valueIn(file, name))
     ) {
-      faults.push(`the proxy keeps the lower \`${name}\` of the configuration file: raise it there`)
+      faults.push(
+        `the proxy still enforces the lower \`${name}\` from the configuration file: raise it ` +
+          'there'
+      )
     }
   }
   if (faults.length > 0) throw new RingsetError('SETTING_INVALID', faults.join('; '))

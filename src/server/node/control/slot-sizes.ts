@@ -19,7 +19,7 @@ export async function measureSlots(
 ): Promise<ResponseOf<'measureSlots'>> {
   const router = routers.find(({ setId }) => setId === set)
   if (router === undefined) {
-    throw new RingsetError('UNSUPPORTED', 'this node has no router of that set', { set })
+    throw new RingsetError('UNSUPPORTED', 'this node has no router for that set', { set })
   }
   const { table } = keeper.view()
   if (table === undefined) throw new RingsetError('NO_TABLE')

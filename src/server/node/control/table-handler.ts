@@ -36,7 +36,7 @@ type Done = (refusal: ErrorCode | undefined) => void
 export class TableHandler {
   readonly #parts: NodeParts
   readonly #arbiter: Arbiter | undefined
-  /** Changes of pins and of rules of grey releases. */
+  /** Changes of pins and of rules of canary releases. */
   readonly pins: PinHandler
   readonly settings: SettingsHandler
 
@@ -102,7 +102,7 @@ export class TableHandler {
       validStableVersion({ ...one, version: one.version || '0' })
     )
     if (!isValid || versions.length > stableChangesMax) {
-      const text = `give at most ${stableChangesMax} handlers, with valid names and versions`
+      const text = `specify at most ${stableChangesMax} handlers, with valid names and versions`
       throw new RingsetError('USAGE', text)
     }
     const wanted = versions.map(({ tenant, name, version }) => ({ tenant, name, to: version }))
@@ -119,7 +119,7 @@ export class TableHandler {
     const { id = '', description = '', process = '' } = holder ?? {}
     const texts = [id, description, process]
     if (id === '' || texts.some(text => Buffer.byteLength(text) > leaseTextBytesMax)) {
-      throw new RingsetError('USAGE', 'the holder of the lease is malformed')
+      throw new RingsetError('USAGE', 'the lease holder is malformed')
     }
     await this.#changed(
       { holder: { id, description, process }, isRelease },
@@ -213,7 +213,8 @@ export class TableHandler {
     await this.#changed(
       { step, drained: { zone, nodes: [...nodes] } },
       (change, done) => changes.changeZone(change, done),
-      refusal => (refusal === 'BAD_PACKET' ? 'a name is invalid, or there are too many' : undefined)
+      refusal =>
+        refusal === 'BAD_PACKET' ? 'a name is invalid, or there are too many names' : undefined
     )
     return this.#parts.keeper.view().epoch
   }
@@ -237,7 +238,7 @@ export class TableHandler {
   async addKey(key: ApiKey): Promise<number> {
     const { changes } = this.#leading()
     if (!validApiKey(key)) {
-      throw new RingsetError('USAGE', 'a name has up to 64 letters, digits and . _ : -')
+      throw new RingsetError('USAGE', 'a name can contain up to 64 letters, digits and . _ : -')
     }
     await this.#changed(
       key,
@@ -348,7 +349,7 @@ export class TableHandler {
     let timer: NodeJS.Timeout | undefined
     const late = new Promise<never>((_, reject) => {
       timer = setTimeout(() => {
-        const text = `the arbiters did not log the change within ${changeMs} ms`
+        const text = `the arbiters did not commit the change within ${changeMs} ms`
         reject(new RingsetError('TIMEOUT', text))
       }, changeMs)
     })
@@ -370,7 +371,7 @@ function accessCommandOf(request: RequestOf<'changeAccess'>): AccessCommand {
   if (type === 'close' && hasValidSets) return { type, sets: [...sets], sinceMs }
   if (type === 'open') return { type, epoch, voidsSignIns }
   if (type === 'signOut') return { type, tenant }
-  throw new RingsetError('USAGE', 'the change of access is malformed')
+  throw new RingsetError('USAGE', 'the access change is malformed')
 }
 
 /** Throws TENANT_UNKNOWN and NO_TABLE. */
@@ -397,7 +398,7 @@ function parseTable(json: string): RoutingTable {
 function placeText(refusal: ErrorCode, { setId, replicaId }: PlacedReplica): string | undefined {
   if (refusal === 'REPLICA_USED') {
     const group = setId === arbiterGroupId ? 'the arbiter group' : `set ${setId}`
-    return `${group} has or had replica ${replicaId} or one with a higher number`
+    return `${group} has already used replica number ${replicaId} or a higher one`
   }
   if (refusal === 'SET_UNKNOWN') return `there is no set ${setId}`
   if (refusal === 'SET_LOST') return `set ${setId} is lost: its replicas cannot be changed`
@@ -406,13 +407,13 @@ function placeText(refusal: ErrorCode, { setId, replicaId }: PlacedReplica): str
 
 function setText(refusal: ErrorCode, setId: string): string | undefined {
   if (refusal === 'SET_UNKNOWN') return `there is no set ${setId}`
-  if (refusal === 'SET_USED') return `another set has or had the name ${setId}`
+  if (refusal === 'SET_USED') return `the name ${setId} belongs to an existing or removed set`
   if (refusal === 'SET_LOST')
     return `the recovery of set ${setId} has already started with another replica`
   if (refusal === 'REPLICA_UNKNOWN') return `set ${setId} has no such replica`
   if (refusal === 'BAD_PACKET') return `the id, weight, zone or routers of set ${setId} are invalid`
   if (refusal === 'LAST_SET') return `${setId} is the last set that accepts slots`
-  if (refusal === 'SET_PINNED') return `users or tenants are held in set ${setId}`
+  if (refusal === 'SET_PINNED') return `users or tenants are pinned to set ${setId}`
   if (refusal === 'SET_NOT_EMPTY') return `set ${setId} is not empty`
   return undefined
 }

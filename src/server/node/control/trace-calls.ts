@@ -22,7 +22,7 @@ export function hopTraces(network: Pick<PeerNetwork, 'traces'>): ControlCalls['t
   return async ({ session, forMs }) => {
     parseSession(session)
     if (forMs > 0 && !open.has(session) && open.size >= hopTracesMax) {
-      throw new RingsetError('OVERLOADED', `${hopTracesMax} sessions are traced`)
+      throw new RingsetError('OVERLOADED', `${hopTracesMax} sessions are already being traced`)
     }
     return { hops: [...set(session, Math.min(forMs, hopTraceMaxMs)).hops] }
   }

@@ -133,7 +133,7 @@ describe('faults for deployments', () => {
     expect(faults.isolates('router/s1/2', 'logic/l1')).toBe(false)
   })
 
-  it('end a process only with permission, a supervisor and a time limit', () => {
+  it('end a process only with permission, a supervisor and a timeout', () => {
     const crashes: number[] = []
     const crash = (own: NodeFaults | undefined, supervised: boolean, forMs: number) => () =>
       new FaultHandler(own, silentLog).failProcess(

@@ -42,7 +42,7 @@ export class FaultHandler {
     )
     mustBe(
       Math.abs(clockOffsetMs) <= clockOffsetMaxMs,
-      `a clock offset is at most ${clockOffsetMaxMs} ms`
+      `a clock offset must be at most ${clockOffsetMaxMs} ms`
     )
     const ofLinks = links.map(checkedLink)
     const ofDisk = disk === undefined ? undefined : checkedDisk(disk)
@@ -52,7 +52,7 @@ export class FaultHandler {
     const told = JSON.stringify(facts)
     if (told === nothing) faults.stop()
     else {
-      mustBe(leaseMs >= 1 && leaseMs <= leaseMaxMs, `a lease lasts 1 to ${leaseMaxMs} ms`)
+      mustBe(leaseMs >= 1 && leaseMs <= leaseMaxMs, `a lease must last 1 to ${leaseMaxMs} ms`)
       faults.links.set(ofLinks)
       faults.isolate(isolatedGroups)
       faults.disk.set(ofDisk)
@@ -71,7 +71,10 @@ export class FaultHandler {
     host: { readonly supervised: boolean; crash(downMs: number): void }
   ): void {
     if (this.#faults === undefined) throw new RingsetError('FAULT_CONTROL_OFF')
-    mustBe(forMs >= 1 && forMs <= processFaultMaxMs, `a fault lasts 1 to ${processFaultMaxMs} ms`)
+    mustBe(
+      forMs >= 1 && forMs <= processFaultMaxMs,
+      `a fault must last 1 to ${processFaultMaxMs} ms`
+    )
     if (crash && !host.supervised) throw new RingsetError('NOT_SUPERVISED')
     this.#log.warn('node_disturbed', { crash, forMs })
     if (crash) host.crash(forMs)
@@ -87,9 +90,9 @@ function checkedLink(fault: RequestOf<'setFaults'>['links'][number]): LinkFault 
     peer !== '' && peer.length <= nameMax && address.length <= nameMax,
     'the peer is missing or too long'
   )
-  mustBe(Math.max(delayMs, jitterMs) <= delayMaxMs, `a delay is at most ${delayMaxMs} ms`)
-  mustBe(flapMs === 0 || flapMs >= flapMinMs, `the flap interval is at least ${flapMinMs} ms`)
-  mustBe(lossShare >= 0 && lossShare <= 1, 'the loss share is 0 to 1')
+  mustBe(Math.max(delayMs, jitterMs) <= delayMaxMs, `a delay must be at most ${delayMaxMs} ms`)
+  mustBe(flapMs === 0 || flapMs >= flapMinMs, `the flap interval must be at least ${flapMinMs} ms`)
+  mustBe(lossShare >= 0 && lossShare <= 1, 'the loss rate must be between 0 and 1')
   if (direction !== 'out' && direction !== 'in' && direction !== 'both') {
     throw new RingsetError('USAGE', 'the direction must be out, in or both')
   }
@@ -101,7 +104,7 @@ function checkedDisk({
   jitterMs,
   failure
 }: NonNullable<RequestOf<'setFaults'>['disk']>): DiskFault {
-  mustBe(Math.max(delayMs, jitterMs) <= delayMaxMs, `a delay is at most ${delayMaxMs} ms`)
+  mustBe(Math.max(delayMs, jitterMs) <= delayMaxMs, `a delay must be at most ${delayMaxMs} ms`)
   if (failure !== '' && failure !== 'full' && failure !== 'sync') {
     throw new RingsetError('USAGE', 'the failure must be full or sync')
   }
@@ -110,8 +113,8 @@ function checkedDisk({
 
 function checkedPressure({ stalledShare, heldBytes }: Pressure): Pressure {
   const share = stalledShare >= 0 && stalledShare <= stalledShareMax
-  mustBe(share, `the stalled share is at most ${stalledShareMax}`)
-  mustBe(heldBytes <= heldBytesMax, `the held memory is at most ${heldBytesMax} bytes`)
+  mustBe(share, `the stalled fraction must be at most ${stalledShareMax}`)
+  mustBe(heldBytes <= heldBytesMax, `the memory to allocate must be at most ${heldBytesMax} bytes`)
   return { stalledShare, heldBytes }
 }
 

@@ -121,7 +121,7 @@ function ownPart({ nodes }: ClusterConfig, nodeId: string): object | undefined {
   return node && { ...node, roles: node.roles.map(role => ({ ...role, join: false })) }
 }
 
-/** With systemd, the data folder has only links to the secrets. */
+/** With systemd, the data directory has only links to the secrets. */
 function environmentFile(secretsDirectory: string): string {
   return join(
     secretsDirectory === installed.data ? installed.secrets : secretsDirectory,

@@ -49,7 +49,7 @@ export const emptyReport: Report = {
 
 const checkMs = 15_000
 
-/** Collects the facts about the promises of a deployment on one node, and judges them. */
+/** Collects the facts about the deployment's guarantees on one node, and judges them. */
 export class GuaranteeWatch {
   readonly store: StoreWatch
   readonly #options: GuaranteeOptions

@@ -57,7 +57,7 @@ export class StoreWatch {
     if (this.#canWrite()) return
     await this.check()
     if (this.#canWrite()) return
-    throw new RingsetError('FILE_STORE_FAILED', 'too few machines of the store for files respond')
+    throw new RingsetError('FILE_STORE_FAILED', 'too few file store machines are responding')
   }
 
   /** A write needs a majority of the masters, and volume servers in two data centres. */

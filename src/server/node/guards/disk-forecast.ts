@@ -52,7 +52,7 @@ export interface Forecast {
    * machine restarts.
    */
   readonly diskId: number
-  /** The first of the nodes in this data folder that share it. */
+  /** The first of the nodes in this data directory that share it. */
   readonly diskName: string
   /** The daily growth of the data. Undefined while there are too few samples. */
   readonly growthBytesPerDay: number | undefined
@@ -99,7 +99,7 @@ export class DiskForecast {
     }
   }
 
-  /** `current` for the status of the node, without the figures that are unknown. */
+  /** `current` for the status of the node, without the metrics that are unknown. */
   metrics(): Record<string, number> {
     const { diskId, growthBytesPerDay, fullInMs } = this.current ?? {}
     return {
@@ -152,7 +152,7 @@ export class DiskForecast {
     await rename(`${path}.new`, path)
   }
 
-  /** The other nodes of the data folder that have used this disk within the last day. */
+  /** The other nodes of the data directory that have used this disk within the last day. */
   async #othersOn(diskId: number, atMs: number): Promise<(DiskHistory & { id: string })[]> {
     const { folder, nodeId } = this.#options
     const others = []

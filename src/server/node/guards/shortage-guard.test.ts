@@ -19,16 +19,16 @@ const processor = (shares: Partial<ResourceReading['processor']>) => ({
 it.each<[Partial<ResourceReading>, RegExp | undefined]>([
   [{}, undefined],
   [{ writes: { pendingMs: 0, recentMs: 1_200 } }, /slow disk: a synced write takes 1.2 s/],
-  [{ writes: { pendingMs: 12_000, recentMs: 4 } }, /disk that hangs: .* after 12.0 s/],
+  [{ writes: { pendingMs: 12_000, recentMs: 4 } }, /stalled disk: .* after 12.0 s/],
   [processor({ waiting: 0.9 }), /waits for a CPU 90 % of the time, .* 600 ms late/],
   [processor({ waiting: 0.9, throttled: 0.8 }), /throttled by its CPU quota in 80 %/],
-  [processor({ stolen: 0.6 }), /the host takes 60 %/],
+  [processor({ stolen: 0.6 }), /the hypervisor steals 60 %/],
   [processor({ running: 0.95 }), /is busy/],
   [{ ...processor({}), writes: { pendingMs: 0, recentMs: 900 } }, /stalls repeatedly/],
   [{ ...processor({ waiting: 0.9 }), uptimeMs: 5_000 }, undefined],
   [
     { congestions: new Map([['n2', { bytesPerSecond: 187_500, delayMs: 190 }]]) },
-    /slow link to n2: it carries 1.5 Mbit\/s, and packets wait 190 ms/
+    /slow link to n2: throughput is 1.5 Mbit\/s, and packets wait 190 ms/
   ]
 ])('names the one resource that is short: %#', (change, text) => {
   const texts = shortagesOf({ ...healthy, ...change }).map(shortage => shortage.text)

@@ -26,7 +26,7 @@ export const starvedLagMs = 250
  * time.
  */
 const starvedShare = 0.5
-/** The figures of a younger process include the time for loading its code. */
+/** The metrics of a younger process include the time for loading its code. */
 const startMs = 45_000
 /** A faster link delays packets only during a large transfer. */
 const slowBytesPerSecond = 2_500_000
@@ -42,7 +42,7 @@ function diskShortage({ writes, lagMs }: ResourceReading): Shortage[] {
   if (!isHung && writes.recentMs - 2 * lagMs < slowWriteMs) return []
   const figure = isHung ? writes.pendingMs : writes.recentMs
   const text = isHung
-    ? `has a disk that hangs: a write has not finished after ${duration(figure)}`
+    ? `has a stalled disk: a write has not finished after ${duration(figure)}`
     : `has a slow disk: a synced write takes ${duration(figure)}`
   return [{ resource: 'disk', peer: '', via: '', figure, text, isHung }]
 }
@@ -55,11 +55,11 @@ function cpuShortage({ processor, lagMs, uptimeMs }: ResourceReading): Shortage[
     throttled >= starvedShare / 2 &&
       `is throttled by its CPU quota in ${percent(throttled)} of the periods`,
     stolen >= starvedShare / 2 &&
-      `is starved: the host takes ${percent(stolen)} of the CPU time of its machine`,
+      `is starved: the hypervisor steals ${percent(stolen)} of its machine's CPU time`,
     waiting > running && `is starved: it waits for a CPU ${percent(waiting)} of the time`,
     running >= starvedShare && `is busy: it runs ${percent(running)} of the time`
   ].filter(text => text !== false)
-  const text = `${cause ?? 'stalls repeatedly'}, and reacts up to ${duration(lagMs)} late`
+  const text = `${cause ?? 'stalls repeatedly'}, and responds up to ${duration(lagMs)} late`
   return [{ resource: 'processor', peer: '', via: '', figure: lagMs, text, isHung: false }]
 }
 
@@ -67,7 +67,7 @@ function linkShortages({ congestions }: ResourceReading): Shortage[] {
   return [...congestions].flatMap(([peer, { bytesPerSecond, delayMs }]) => {
     if (bytesPerSecond >= slowBytesPerSecond) return []
     const rate = `${((8 * bytesPerSecond) / 1e6).toPrecision(2)} Mbit/s`
-    const text = `has a slow link to ${peer}: it carries ${rate}, and packets wait ${duration(delayMs)}`
+    const text = `has a slow link to ${peer}: throughput is ${rate}, and packets wait ${duration(delayMs)}`
     return [{ resource: 'link', peer, via: '', figure: bytesPerSecond, text, isHung: false }]
   })
 }

@@ -23,7 +23,7 @@ const counters = {
   apiCalls: 'api_calls_total'
 }
 
-/** The figures of this node in the last hour. `HistoryPoint` in control.proto lists them. */
+/** The metrics of this node in the last hour. `HistoryPoint` in control.proto lists them. */
 export class History {
   readonly #parts: NodeParts
   readonly #roles: NodeRoles

@@ -70,7 +70,7 @@ export async function openMonitorPort(options: MonitorPortOptions): Promise<Moni
     } catch (error) {
       // Monitoring must not stop the node.
       log.error('monitor_failed', { error })
-      send(response, 500, 'see the log of the node\n')
+      send(response, 500, 'see the node log\n')
     }
   })
   return { ...(await listenOn(http.server, at, log)), close: () => http.close(0) }

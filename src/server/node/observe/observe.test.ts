@@ -115,7 +115,7 @@ describe('metrics', () => {
 })
 
 describe('process meter', () => {
-  it('reads memory and processor time', () => {
+  it('reads memory and CPU time', () => {
     const meter = new ProcessMeter()
     const first = meter.read()
     let sum = 0

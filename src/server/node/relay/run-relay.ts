@@ -16,7 +16,7 @@ export async function runRelay(folder: string): Promise<{ stop(): Promise<void> 
   const { id, tcpPort, wsPort, linkPort, monitorHost: host, monitorPort: port } = relay.config
   const answers = {
     metrics: () => metricsText(relay, metrics),
-    unreadiness: () => (relay.status().gateways > 0 ? [] : ['the relay reaches no gateway'])
+    unreadiness: () => (relay.status().gateways > 0 ? [] : ['the relay cannot reach any gateway'])
   }
   const opening = port && openMonitorPort({ at: { host, port }, clock, log, ...answers })
   const monitor = await Promise.resolve(opening || undefined).catch(async error => {

@@ -60,7 +60,7 @@ export function apiFiles(
   }
 }
 
-/** The first files of messages that a scan finds. See `OwnerOptions`. */
+/** The first attachments that a scan finds. See `OwnerOptions`. */
 async function someFiles({ keeper }: NodeParts, routes: RouteHandler): Promise<string[]> {
   const { table } = keeper.view()
   if (table === undefined) throw new RingsetError('NO_TABLE')
@@ -71,7 +71,7 @@ async function someFiles({ keeper }: NodeParts, routes: RouteHandler): Promise<s
   return []
 }
 
-/** Scans a set until it has found `count` files of messages, or has read `pagesMax` pages. */
+/** Scans a set until it has found `count` attachments, or has read `pagesMax` pages. */
 export async function firstFiles(
   routes: RouteHandler,
   setId: string,

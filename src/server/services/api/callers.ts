@@ -327,7 +327,7 @@ export class KeyCallers {
   authenticate(authorization: string | undefined): KeyCaller {
     const secret = secretOf(authorization)
     if (secret === undefined) {
-      throw new RingsetError('API_KEY_INVALID', 'the header `Authorization: Bearer KEY` is missing')
+      throw new RingsetError('API_KEY_INVALID', 'the `Authorization: Bearer KEY` header is missing')
     }
     this.#refresh()
     // The time of this look-up depends only on a hash, which reveals nothing about a key.

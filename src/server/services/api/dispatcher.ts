@@ -76,7 +76,7 @@ export type Outcome =
   | { readonly pieces: readonly Buffer[]; readonly isReplayed: boolean }
   | { readonly problem: Plain<Problem> }
 
-const callerLeft = new RingsetError('BAD_REQUEST', 'the connection has ended')
+const callerLeft = new RingsetError('BAD_REQUEST', 'the connection was closed')
 
 export const hasEffects = ({ idempotency }: DescMethod): boolean =>
   idempotency === MethodOptions_IdempotencyLevel.IDEMPOTENCY_UNKNOWN
@@ -444,7 +444,7 @@ function idempotencyOf(
   const given = header?.replace(/^"(.*)"$/, '$1')
   if (given === undefined || !hasEffects(method)) return undefined
   if (!/^[ -~]{1,255}$/.test(given)) {
-    throw new RingsetError('BAD_REQUEST', 'an Idempotency-Key has 1 to 255 ASCII characters')
+    throw new RingsetError('BAD_REQUEST', 'an Idempotency-Key must be 1 to 255 ASCII characters')
   }
   const id = hashOf(['api', method.name, given])
   return { given, id, contentId: hashOf([id, jsonOf(method.input, request)]) }

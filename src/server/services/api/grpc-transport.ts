@@ -283,7 +283,7 @@ function firstMessage(stream: Stream): Promise<Buffer> {
     const end = (message?: Buffer): void => {
       clearTimeout(timer)
       stream.off('data', end).off('end', end).off('close', end).pause()
-      const text = 'the call has no message'
+      const text = 'the call has no request message'
       resolve(message ?? Promise.reject(new RingsetError('BAD_REQUEST', text)))
     }
     const timer = setTimeout(end, requestMs)

@@ -65,10 +65,10 @@ export function httpTransport(
     } else if (request.method === 'GET' && path === descriptionPath) {
       sendDescription(server(), response, description)
     } else if (method === undefined) {
-      const text = `no method has this path; GET ${descriptionPath} lists all`
+      const text = `no method has this path; GET ${descriptionPath} lists the methods`
       respond(response, { problem: problemOf(new RingsetError('METHOD_UNKNOWN', text)) })
     } else if (request.method !== 'POST') {
-      const problem = problemOf(new RingsetError('BAD_REQUEST', 'all methods use POST'))
+      const problem = problemOf(new RingsetError('BAD_REQUEST', 'all methods require POST'))
       respond(response.setHeader('allow', 'POST'), { problem: { ...problem, status: 405 } })
     } else {
       const outcome = await dispatcher.dispatch({

@@ -9,7 +9,7 @@ type AnyMethod = Method<object, object>
 const ownAccount = (): RingsetError =>
   new RingsetError('FORBIDDEN', 'only another administrator can do this to your account')
 
-/** Throws FORBIDDEN if an operator names the own account. */
+/** Throws FORBIDDEN if an operator names their own account. */
 export function refuseOwn({ uid }: Pick<Caller, 'uid'>, method: AnyMethod, request: object): void {
   if (method.locksOut && uid !== undefined && method.names(request).includes(uid))
     throw ownAccount()

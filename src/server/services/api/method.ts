@@ -11,7 +11,9 @@ import type { Caller } from './callers.ts'
 import type { SyncConnection, SyncDevices } from './sync/sync.ts'
 
 export interface ApiFiles {
-  /** A signed URL. Without `reader`, for any file of a message. Rejects with FILE_NOT_FOUND. */
+  /**
+   * A signed URL. Without `reader`, for any attachment of a message. Rejects with FILE_NOT_FOUND.
+   */
   address(
     reader: string | undefined,
     session: string,

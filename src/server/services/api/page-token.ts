@@ -41,5 +41,5 @@ export function pageCursorOf(
       // During a rotation, another secret may fit.
     }
   }
-  throw new RingsetError('BAD_REQUEST', 'pageToken is not from an earlier answer')
+  throw new RingsetError('BAD_REQUEST', 'pageToken must come from a previous response')
 }

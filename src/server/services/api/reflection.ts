@@ -55,7 +55,7 @@ function answerTo(reader: BinaryReader): Uint8Array {
       return field(answers.services, field(1, field(1, Buffer.from(ServerApi.typeName))))
     }
   }
-  return failure(status.NOT_FOUND, 'only services, files and symbols can be asked for')
+  return failure(status.NOT_FOUND, 'only services, files and symbols can be requested')
 }
 
 /** Answers one request. Throws for malformed bytes. */

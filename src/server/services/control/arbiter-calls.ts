@@ -140,7 +140,7 @@ export class ArbiterCalls<N> {
       if (isLast) {
         if (!silent) throw new RingsetError('NO_TABLE', `no node has the table of epoch ${epoch}`)
         const code = nodes[0]?.error ?? 'UNREACHABLE'
-        throw new RingsetError(code, 'no node of the cluster responds')
+        throw new RingsetError(code, 'no cluster node is responding')
       }
       return undefined
     }

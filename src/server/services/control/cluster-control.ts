@@ -157,7 +157,7 @@ export class ClusterControl {
       await Promise.any(asked).catch(({ errors }: AggregateError) => {
         const refusal = errors.find(({ code }) => code !== 'UNREACHABLE' && code !== 'TIMEOUT')
         if (refusal !== undefined || errors.length === 1) throw refusal ?? errors[0]
-        const text = `no node responds at ${firsts.map(({ address }) => address).join(', ')}`
+        const text = `no node is responding at ${firsts.map(({ address }) => address).join(', ')}`
         throw new RingsetError('UNREACHABLE', text, { peer: addresses })
       })
       const answers = await Promise.all(

@@ -114,9 +114,9 @@ describe('cluster status', () => {
       const problems = healthOf({ ...running, table: { ...table, sets } }).problems
       return problems.filter(text => text.includes('down in the routing table'))
     }
-    const logic = 'logic l on n2 runs, but is down in the routing table'
+    const logic = 'logic l on n2 is running, but is marked down in the routing table'
     expect(problemsWith('up')).toEqual([
-      'gateway s1-t on n2 runs, but is down in the routing table',
+      'gateway s1-t on n2 is running, but is marked down in the routing table',
       logic
     ])
     expect(problemsWith('draining')).toEqual([logic])
@@ -127,7 +127,7 @@ describe('cluster status', () => {
     expect(clusterStatus(sample(other)).nodes[0]?.state).toBe('WRONG_NODE')
   })
 
-  it('shows the zone of each known node, also without a response', () => {
+  it('shows the zone of each known node, even without a response', () => {
     const places = ['a', 'b'].map((zone, i) => ({
       id: `n${i + 1}`,
       controlAddress: '',

@@ -148,7 +148,7 @@ export interface ScrubView {
   readonly share: number
   /** End of the last full pass, in ms since 1970; 0: none yet. */
   readonly finishedAtMs: number
-  /** Number of damaged files since the data folder was created. */
+  /** Number of damaged files since the data directory was created. */
   readonly damagedFiles: number
   /** The last damaged file is not repaired yet. */
   readonly repairPending: boolean
@@ -179,7 +179,7 @@ export interface NodeView {
   readonly controlAddress: string
   /** Null for a node that does not respond or does not scrub. */
   readonly scrub: ScrubView | null
-  /** Used share of the disk of its data folder, 0 to 1, if it is known. */
+  /** Used share of the disk of its data directory, 0 to 1, if it is known. */
   readonly diskShare?: number | undefined
 }
 
@@ -212,7 +212,7 @@ export interface ClusterStatus {
   /** The instances that run handlers. Missing if there are none. */
   readonly handlers?: readonly HandlerView[]
   /**
-   * The figures of the handlers that are stored, run, or have had requests. Missing if there are
+   * The metrics of the handlers that are stored, run, or have had requests. Missing if there are
    * none.
    */
   readonly handlerFigures?: readonly HandlerStatsView[]

@@ -160,9 +160,9 @@ export class ControlClient {
   }
 
   /**
-   * Reports the state of the node immediately and then at an interval, until the node ends the call
-   * or `signal` aborts. Rejects when the connection breaks (CANCELLED) or the node rejects the call
-   * (USAGE, OVERLOADED).
+   * Reports the state of the node immediately and then at an interval, until the node closes the
+   * call or `signal` aborts. Rejects when the connection breaks (CANCELLED) or the node rejects the
+   * call (USAGE, OVERLOADED).
    */
   async watch(
     everyMs: number,
@@ -239,7 +239,7 @@ export class ControlClient {
     metadata.set(idempotencyHeader, idempotencyKey)
     return await this.#unary(wireOf(method), request, deadline, metadata).catch(error => {
       if (error.code !== 'UNSUPPORTED') throw error
-      const text = `${this.address} lacks ${method.name}: it runs an older version, or one without that feature`
+      const text = `${this.address} does not support ${method.name}: it runs an older version, or one without that feature`
       throw new RingsetError('UNSUPPORTED', text, error.facts, error)
     })
   }
@@ -300,7 +300,7 @@ export class ControlClient {
 
   #unreachable(): RingsetError {
     const { refusal } = this.#credentials
-    const text = `no node responds at ${this.address}`
+    const text = `no node is responding at ${this.address}`
     if (refusal === undefined) return new RingsetError('UNREACHABLE', text, { peer: this.address })
     const { code, message } = refusal
     return new RingsetError(code, `${this.address}: ${message}`, { peer: this.address }, refusal)

@@ -121,7 +121,8 @@ export async function startControlServer(options: ControlServerOptions): Promise
 
 /** Limits of requests. Each function throws USAGE. */
 const checks: { readonly [Name in CallName]?: (request: RequestOf<Name>) => void } = {
-  table: ({ waitMs }) => mustBe(waitMs <= maxWaitMs, `a wait is at most ${maxWaitMs} ms`),
+  table: ({ waitMs }) =>
+    mustBe(waitMs <= maxWaitMs, `the wait time must be at most ${maxWaitMs} ms`),
   changeReplica: mustBeReplica,
   placeReplica: mustBeReplica,
   recoverArbiters: ({ term, lastIndex }) =>
@@ -134,7 +135,7 @@ const checks: { readonly [Name in CallName]?: (request: RequestOf<Name>) => void
     mustBe(isValid, 'an id or an index is too high')
   },
   drainTransfer: ({ overMs = 0 }) => {
-    mustBe(overMs <= maxDrainMs, `a drain takes at most ${maxDrainMs} ms`)
+    mustBe(overMs <= maxDrainMs, `the drain duration must be at most ${maxDrainMs} ms`)
   },
   moveSlots: ({ slots }) => mustBeSlots(slots, 1),
   measureSlots: ({ slots }) => mustBeSlots(slots, 1),
@@ -210,12 +211,12 @@ function mustBe(valid: boolean, text: string): void {
 }
 
 function mustBeReplica({ replica }: { readonly replica: number }): void {
-  mustBe(replica >= 1 && replica <= 255, 'replica numbers are 1 to 255')
+  mustBe(replica >= 1 && replica <= 255, 'replica numbers must be from 1 to 255')
 }
 
 function mustBeSlots(slots: readonly number[], least: number): void {
   const valid = slots.length >= least && slots.length <= maxSlots
-  mustBe(valid, `a call takes ${least} to ${maxSlots} slots`)
+  mustBe(valid, `a call must specify ${least} to ${maxSlots} slots`)
 }
 
 function close(server: Server, listener: TlsListener): Promise<void> {

@@ -46,7 +46,7 @@ export type MemberChange = (typeof memberChanges)[number]
 export function changeOf<T extends string>(changes: readonly T[], given: string): T {
   const known = changes.find(change => change === given)
   if (known !== undefined) return known
-  throw new RingsetError('USAGE', `the changes are ${changes.join(', ')}`)
+  throw new RingsetError('USAGE', `the valid changes are ${changes.join(', ')}`)
 }
 
 /** Numbers of the replicas of a group. */

@@ -139,7 +139,9 @@ describe('control', () => {
     const change = { set: 's1', replica: 256, change: 'add' }
     expect(await codeOf(calls.changeReplica(change))).toBe('USAGE')
     expect(server.calls).toHaveLength(2)
-    expect(() => changeOf(memberChanges, 'erase')).toThrow('the changes are add, promote, remove')
+    expect(() => changeOf(memberChanges, 'erase')).toThrow(
+      'the valid changes are add, promote, remove'
+    )
   })
 
   it('rejects calls without the right credential before they reach the source', async () => {
@@ -295,7 +297,7 @@ describe('the nodes of a cluster', () => {
     const addresses = servers.map(({ port }) => `127.0.0.1:${port}`)
     for (const server of servers) await server.close()
     await expect(ClusterControl.discover(addresses.join(','), credential)).rejects.toThrow(
-      `no node responds at ${addresses.join(', ')}`
+      `no node is responding at ${addresses.join(', ')}`
     )
   })
 

@@ -74,7 +74,7 @@ interface Sums extends StableVersion {
 }
 
 /**
- * The figures of each version of each handler that is stored, runs or had requests, in alphabetical
+ * The metrics of each version of each handler that is stored, runs or had requests, in alphabetical
  * order.
  */
 export function handlerStatsViews(sample: Sample): HandlerStatsView[] {
@@ -118,7 +118,7 @@ export interface HandlerRoute {
   readonly instance: string
   /** The instances that would get the requests if they were healthy. */
   readonly avoided: readonly { readonly instance: string; readonly state: string }[]
-  /** The part of the grey rule that selects the user; empty if none does. */
+  /** The part of the canary rule that selects the user; empty if none does. */
   readonly rule: string
   /** How much longer a gateway refuses the user's requests after lost instances; otherwise 0. */
   readonly pausedForMs: number

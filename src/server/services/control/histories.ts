@@ -195,7 +195,7 @@ export function stoppedText(group: StoppedRaftGroup): string {
     if (fence !== undefined) return fenceText(set, fence)
     return `${name}: its log and the routing table are from different histories`
   }
-  if (heads.length < 2) return `${name}: a replica with another history does not respond`
+  if (heads.length < 2) return `${name}: a replica with a different history is not responding`
   const texts = heads.map(head => {
     const own = Math.max(...heads.map(other => messagesLacking(other, head)))
     const has =
@@ -216,5 +216,5 @@ function survivorText(head: Copy, copies: readonly Copy[]): string {
 /** Describes a set that a witness has fenced. */
 export function fenceText(set: string, { witness }: { readonly witness: string }): string {
   const knows = witness === '' ? 'the arbiters know' : `set ${witness} knows`
-  return `set ${set} is fenced: it runs on older copies of its folders, and ${knows} a later state`
+  return `set ${set} is fenced: it is running on stale data directories, and ${knows} a later state`
 }

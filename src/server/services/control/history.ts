@@ -1,6 +1,6 @@
 import type { ClusterControl, ClusterSample } from './cluster-control.ts'
 
-/** Each node keeps one point of figures for each such period. */
+/** Each node keeps one point of metrics for each such period. */
 export const historyStepMs = 5_000
 /** One hour. */
 export const historyPoints = 720
@@ -20,7 +20,7 @@ export interface ClusterPoint {
 const lateMs = 1_500
 
 /**
- * The figures of all nodes in the last hour. It fetches only new points, and keeps those of a node
+ * The metrics of all nodes in the last hour. It fetches only new points, and keeps those of a node
  * that has stopped.
  */
 export class ClusterHistory {
@@ -48,7 +48,7 @@ export class ClusterHistory {
       .map(([atMs, values]) => ({ atMs, values }))
   }
 
-  /** The newest figures of one node. */
+  /** The newest metrics of one node. */
   newestOf(nodeId: string): Figures {
     return this.#newest.get(nodeId)?.values ?? {}
   }

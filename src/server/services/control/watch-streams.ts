@@ -22,10 +22,10 @@ export class WatchStreams {
   open(call: ServerWritableStream<{ readonly everyMs: number }, NodeObservation>): void {
     const { everyMs } = call.request
     if (everyMs < leastEveryMs || everyMs > mostEveryMs) {
-      throw new RingsetError('USAGE', `the interval is ${leastEveryMs} to ${mostEveryMs} ms`)
+      throw new RingsetError('USAGE', `the interval must be ${leastEveryMs} to ${mostEveryMs} ms`)
     }
     if (this.#ends.size >= watchersMax) {
-      throw new RingsetError('OVERLOADED', `${watchersMax} clients already watch this node`)
+      throw new RingsetError('OVERLOADED', `${watchersMax} clients are already watching this node`)
     }
     const show = (): void => {
       if (!call.writableNeedDrain) call.write(this.#source.sight())

@@ -134,7 +134,11 @@ async function requireCondition(
     if (settings.accounts.secondFactor !== 'optional') throw error
     return true
   })
-  if (!isMet) throw new RingsetError('TOKEN_REVOKED', 'this sign-in has ended: sign in again')
+  if (!isMet)
+    throw new RingsetError(
+      'TOKEN_REVOKED',
+      'this sign-in has expired or was revoked: sign in again'
+    )
 }
 
 /** The group is created on request, so that a cluster without visitors remains empty. */

@@ -17,12 +17,14 @@ const client = {
     .string()
     .max(32)
     .default('')
-    .describe('Label that a rule of the operator can refer to, such as `beta`.'),
+    .describe('Label that a gateway selection rule can refer to, such as `beta`.'),
   room: z
     .string()
     .max(64)
     .optional()
-    .describe('A room that the client will listen to. Its listeners are placed on few gateways.')
+    .describe(
+      'A room that the client will listen to. Its listeners are concentrated on a few gateways.'
+    )
 }
 
 const login = z.object({
@@ -39,21 +41,24 @@ const login = z.object({
     .string()
     .max(8_192)
     .optional()
-    .describe('A JWT, or what else the service of the operator accepts.')
+    .describe("A JWT, or any other credential that the operator's service accepts.")
 })
 
 const renewal = z.object({
-  renewal: z.string().max(1_024).describe('`renewal` of the latest answer.'),
+  renewal: z.string().max(1_024).describe('The `renewal` value from the latest response.'),
   rotates: z
     .boolean()
     .optional()
-    .describe('The client stores the `renewal` of each answer. Earlier ones then end the sign-in.')
+    .describe(
+      'Whether the client stores the `renewal` from each response. If so, reusing an older one ' +
+        'revokes the sign-in.'
+    )
 })
 
 const choice = {
   gateways: z
     .array(z.string())
-    .describe("Addresses of the gateways of the user's set. Try them in this order."),
+    .describe("Addresses of the gateways in the user's set. Try them in this order."),
   fallbacks: z
     .array(z.string())
     .describe(
@@ -72,7 +77,7 @@ const signedIn = z.object({
   uid: z.string().describe('The uid of the user.'),
   token: z.string().describe('Connect token for the gateways.'),
   expiresInMs: z.int().describe('Remaining lifetime of `token`.'),
-  renewal: z.string().describe('Secret that gets further tokens from `POST /v1/token`.'),
+  renewal: z.string().describe('Secret used to obtain new tokens from `POST /v1/token`.'),
   renewableForMs: z.int().describe('Remaining lifetime of `renewal`.'),
   ...choice
 })
@@ -92,7 +97,7 @@ const signInMethod = z.object({
   passwordMinLength: z
     .int()
     .optional()
-    .describe('Only for built-in accounts: the least number of characters of a new password.')
+    .describe('Only for built-in accounts: the minimum length of a new password.')
 })
 
 export type LoginBody = z.output<typeof login> & ClientFacts
@@ -133,7 +138,7 @@ export const routeSchemas = {
     response: answers(z.object({ name: z.string().describe('Name of the group.') }))
   },
   gateways: {
-    summary: 'The gateways for the user of a connect token',
+    summary: "List the gateways for the token's user",
     querystring: jsonSchema(z.object(client)),
     security: [{ token: [] }],
     response: answers(z.object(choice))

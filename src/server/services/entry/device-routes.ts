@@ -34,7 +34,7 @@ export function addDeviceRoutes({ routes, callers, devices, signIns }: EntryCont
       path: '/devices/:id',
       access: 'guest',
       isRecovery: true,
-      summary: 'Sign a device out: end its renewal secret, its tokens and its connections',
+      summary: 'Sign a device out: revoke its renewal secret and tokens, and close its connections',
       params: z.object({
         id: z
           .string()
@@ -57,7 +57,7 @@ export function addDeviceRoutes({ routes, callers, devices, signIns }: EntryCont
       method: 'POST',
       path: '/logout',
       access: 'public',
-      summary: 'Sign this device out, also after its token has expired',
+      summary: 'Sign this device out, even after its token has expired',
       body: z.object({ renewal: z.string().max(1_024).describe('`renewal` of the sign-in.') }),
       answer: signedOut
     },

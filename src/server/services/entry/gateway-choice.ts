@@ -75,9 +75,10 @@ export interface ChoiceInputs {
 
 /**
  * The gateways for a client: first those that run and are not full, then those of the client's
- * pool, then those of its zone. Among equals, each user has an own order, which spreads the users
- * by weight × free connections (weighted rendezvous hashing), and is the same on all entry points
- * while the loads are similar. The listeners of a room share one order instead. Throws NO_TABLE.
+ * pool, then those of its zone. Among equals, each user has a different order, which spreads the
+ * users by weight × free connections (weighted rendezvous hashing), and is the same on all entry
+ * points while the loads are similar. The listeners of a room share one order instead. Throws
+ * NO_TABLE.
  */
 export function chooseGateways(
   view: TableView,

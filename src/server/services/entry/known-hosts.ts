@@ -27,7 +27,7 @@ export async function refuseForeignPages(
   const refused = new FailureLog(log, 'origin_refused')
   app.addHook('onRequest', async ({ headers, host }) => {
     const { origin } = headers
-    // The browser knows that the page is from here, also if a proxy has replaced the host.
+    // The browser knows that the page is from here, even if a proxy has replaced the host.
     if (origin === undefined || headers['sec-fetch-site'] === 'same-origin') return
     if (isAllowedPage(origin, host, pages)) return
     const error = originRefusal(origin)

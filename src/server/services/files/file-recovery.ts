@@ -95,9 +95,9 @@ export class FileRecovery {
 }
 
 const interrupted = (): RingsetError =>
-  new RingsetError('CANCELLED', 'the upload of a file was interrupted')
+  new RingsetError('CANCELLED', 'the file upload was interrupted')
 
 function checkedId(id: string): string {
   if (isFileId(id)) return id
-  throw new RingsetError('USAGE', 'this is not the id of a file')
+  throw new RingsetError('USAGE', 'invalid file id')
 }

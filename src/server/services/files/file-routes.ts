@@ -20,7 +20,7 @@ import { paced } from './paced-stream.ts'
 const session = z
   .string()
   .max(hardLimits.sessionBytes)
-  .refine(id => readSession(id) !== undefined, { error: 'is not the id of a conversation' })
+  .refine(id => readSession(id) !== undefined, { error: 'is not a valid conversation id' })
   .describe('The conversation, such as `p2p/ann/bob` or `group/team`.')
 const withId = z.object({ id: z.string().regex(fileIdPattern) })
 const ofFile = {
@@ -47,7 +47,7 @@ const newFile = z.object({
 })
 
 const limits = z.object({
-  enabled: z.boolean().describe('False if the cluster accepts no files.'),
+  enabled: z.boolean().describe('False if uploads are disabled.'),
   maxBytes: z.int(),
   types: z.array(z.string()).describe('Accepted types or families; empty for all.'),
   usedBytes: z.int(),
@@ -57,7 +57,7 @@ const limits = z.object({
 const address = z.object({
   url: z
     .string()
-    .describe('A signed URL. If it begins with a slash, it follows that of the entry point.'),
+    .describe('A signed URL. If it begins with a slash, it is relative to the entry point.'),
   expiresInMs: z.int()
 })
 
@@ -105,7 +105,7 @@ function addUploads({ routes }: EntryContext, files: Files, examine?: ExamineFie
       method: 'POST',
       path: '/files',
       access,
-      summary: 'Begin an upload',
+      summary: 'Start an upload',
       body: newFile,
       answer: withId
     },
@@ -115,8 +115,8 @@ function addUploads({ routes }: EntryContext, files: Files, examine?: ExamineFie
     {
       ...ofFile,
       method: 'DELETE',
-      statuses: { 204: 'It is deleted.' },
-      summary: 'Delete an own upload that no message has'
+      statuses: { 204: 'The upload was deleted.' },
+      summary: "Delete one of the user's uploads that is not attached to a message"
     },
     async ({ caller, params, query, reply }) => {
       await files.discard(caller.uid, { ...params, ...query })
@@ -130,7 +130,7 @@ function addUploads({ routes }: EntryContext, files: Files, examine?: ExamineFie
       access,
       params: withId,
       answer: withId,
-      summary: 'Make an upload to another conversation from a file that the user may read',
+      summary: 'Copy a file that the user can read into an upload for another conversation',
       body: z.object({ session, to: session })
     },
     async ({ caller, params, body }) => ({
@@ -174,11 +174,11 @@ function addContents(
       ...put,
       path: '/files/:id/content',
       access: 'custom',
-      summary: 'Send the content of an upload that the server API has begun',
+      summary: 'Send the content of an upload started through the server API',
       query: z.object({
         session,
         uid: z.string().max(64),
-        key: z.string().max(64).optional().describe('The hash of the key that has begun it.'),
+        key: z.string().max(64).optional().describe('The hash of the key that started the upload.'),
         signature: z.string().regex(/^[0-9a-f]{64}$/)
       })
     },
@@ -217,13 +217,13 @@ function addDownloads(context: EntryContext, files: Files): void {
     {
       ...ofFile,
       method: 'GET',
-      summary: 'The address of a file whose message the user may read',
+      summary: 'Get the URL of an attachment that the user can read',
       query: z.object({
         session,
         download: z.enum(['true', 'false']).optional(),
         name: fileName
           .optional()
-          .describe('The name under which browsers save it. Default: that of the upload.')
+          .describe('The name under which browsers save it. Default: the uploaded name.')
       }),
       answer: address
     },
@@ -241,7 +241,7 @@ function addDownloads(context: EntryContext, files: Files): void {
       statuses: { 200: 'The bytes of the file.', 206: 'The requested range.' },
       access: 'custom',
       params: withId,
-      summary: 'The content of a file, at a signed address',
+      summary: 'Download a file from a signed URL',
       query: z.object({
         type: text,
         disposition: text,

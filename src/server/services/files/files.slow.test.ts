@@ -205,7 +205,7 @@ it('an address expires', async () => {
   const { url } = await world.files.address(world.users.ann, ref, false)
   const query = Object.fromEntries(new URL(url, 'http://a').searchParams) as never
   world.files.folder!.verify(ref.id, query)
-  expect(() => world.files.folder!.verify('0'.repeat(32), query)).toThrow('not valid')
+  expect(() => world.files.folder!.verify('0'.repeat(32), query)).toThrow('is invalid')
   world.pass(2_000)
   expect(() => world.files.folder!.verify(ref.id, query)).toThrow('expired')
 })
@@ -240,7 +240,7 @@ it('a transfer ends when it is too slow for one window', async () => {
   expect(content.errored).toMatchObject({ code: 'TRANSFER_TOO_SLOW' })
 })
 
-it('an upload outlives the time limit of other requests, and gets a code at its own', async () => {
+it('an upload outlives the timeout of other requests, and gets a code at its own', async () => {
   const world = new FileWorld({ uploadMs: 1_000 })
   const { ann, session } = world.users
   const harness = new EntryHarness()

@@ -63,7 +63,7 @@ const reservationMs = 120_000
 const uploadMarginMs = 120_000
 
 /**
- * The files of messages: see docs/reference/rules.md. Calls also reject with errors of routers.
+ * The attachments: see docs/reference/rules.md. Calls also reject with errors of routers.
  */
 export class Files {
   readonly catalog: FileCatalog
@@ -129,7 +129,7 @@ export class Files {
     if (!enabled) throw new RingsetError('FILE_UPLOADS_OFF')
     const store = this.requireStore()
     if (sizeBytes > maxBytes) {
-      throw new RingsetError('FILE_TOO_LARGE', `a file may have at most ${maxBytes} bytes`)
+      throw new RingsetError('FILE_TOO_LARGE', `a file must not exceed ${maxBytes} bytes`)
     }
     checkType(types, essenceOf(type))
     await this.#options.mustAcceptUploads?.()
@@ -156,7 +156,7 @@ export class Files {
     await this.#fill(uid, ref, async file => {
       if (sizeBytes !== file.sizeBytes) {
         const code = sizeBytes > file.sizeBytes ? 'FILE_TOO_LARGE' : 'BAD_REQUEST'
-        throw new RingsetError(code, `the upload was declared with ${file.sizeBytes} bytes`)
+        throw new RingsetError(code, `the upload was declared as ${file.sizeBytes} bytes`)
       }
       const source = paced(upload.content, { totalMs, onProgress })
       try {
@@ -182,7 +182,9 @@ export class Files {
     return id
   }
 
-  /** Deletes an own file that no message has. Throws FILE_NOT_FOUND and FILE_ALREADY_USED. */
+  /**
+   * Deletes the user's own file that no message has. Throws FILE_NOT_FOUND and FILE_ALREADY_USED.
+   */
   discard(uid: string, ref: FileRef): Promise<void> {
     return this.catalog.delete(ref, file => {
       if (file.uid !== uid) throw new RingsetError('FILE_NOT_FOUND')

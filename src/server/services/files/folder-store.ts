@@ -60,7 +60,7 @@ export class FolderStore implements RawStore {
     const { bavail, bsize } = await statfs(this.directory).catch(throwFailure)
     const leftBytes = bavail * bsize - this.#arrivingBytes - sizeBytes
     if (leftBytes >= this.#options.settings.reserveBytes) return
-    const text = 'the disk of the files would have less free space than `files.reserveBytes`'
+    const text = 'the upload would leave less free disk space than `files.reserveBytes`'
     throw new RingsetError('FILE_STORE_FAILED', text)
   }
 
@@ -163,7 +163,7 @@ export class FolderStore implements RawStore {
       .some(wanted => wanted.length === given.length && timingSafeEqual(wanted, given))
     const leftMs = Number(query.expires) - clock.wallMs()
     if (isSigned && leftMs > 0) return leftMs
-    throw new RingsetError('FORBIDDEN', 'this address is not valid, or has expired')
+    throw new RingsetError('FORBIDDEN', 'this URL is invalid or has expired')
   }
 
   async #create(id: string, write: (path: string) => Promise<void>): Promise<void> {

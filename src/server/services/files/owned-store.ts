@@ -13,7 +13,7 @@ import { type FileStore, markerName, type Presentation, type RawStore } from './
 export interface OwnerOptions {
   readonly records: Records
   table(): RoutingTable | undefined
-  /** The ids of some files of messages, if there are any. */
+  /** The ids of some attachments, if there are any. */
   someFiles?(): Promise<readonly string[]>
   /** A related cluster has taken over. @param knownEpoch from before the store was read. */
   onTakenOver(knownEpoch: number): void
@@ -41,7 +41,7 @@ const termsOwner = '#file-store'
  */
 export class OwnedStore implements FileStore {
   readonly raw: RawStore
-  /** False for the folder in the data folder, which a trial may change too. */
+  /** False for the folder in the data directory, which a trial may change too. */
   readonly isShared: boolean
   readonly #options: OwnerOptions
   /** For each store that the cluster has owned, its last term. Unused while the marker is right. */
@@ -111,7 +111,7 @@ export class OwnedStore implements FileStore {
     if (ownTerm === undefined) return await this.#adopt()
     // Another node may have claimed it just now.
     if ((await this.ownership()).relation === 'own') return
-    throw notOwned(`lacks ${markerName}: it is not mounted, or was emptied`)
+    throw notOwned(`is missing ${markerName}: it is not mounted, or was emptied`)
   }
 
   async ownership(): Promise<Ownership> {
@@ -123,7 +123,7 @@ export class OwnedStore implements FileStore {
     const owner = family.at(-1)!
     if (owner === table.clusterId) return { relation: 'own', owner, term }
     if (familyOf(table).some(id => family.includes(id))) return { relation: 'related', owner, term }
-    // A data folder may have served another cluster before.
+    // A data directory may have served another cluster before.
     return this.isShared ? { relation: 'unrelated', owner, term } : none
   }
 
@@ -140,7 +140,7 @@ export class OwnedStore implements FileStore {
     const ids = await someFiles()
     const sizes = await Promise.all(ids.map(id => this.raw.sizeOf(id)))
     if (ids.length > 0 && sizes.every(size => size === undefined)) {
-      throw notOwned('lacks the files of this cluster: it is not mounted, or they were not copied')
+      throw notOwned("is missing this cluster's files: it is not mounted, or they were not copied")
     }
     await this.#claim(0)
   }
@@ -177,4 +177,4 @@ function parseMarker(text: string): z.infer<typeof markerSchema> {
 }
 
 const notOwned = (what: string): RingsetError =>
-  new RingsetError('FILE_STORE_NOT_OWNED', `the store for files ${what}`)
+  new RingsetError('FILE_STORE_NOT_OWNED', `the file store ${what}`)

@@ -38,7 +38,7 @@ export function paced(source: Readable, { totalMs, onProgress, onBytes }: Pace):
   const total = totalMs === undefined ? undefined : setTimeout(fail, totalMs)
   const onClose = (): void => {
     if (!source.readableEnded)
-      meter.destroy(new RingsetError('BAD_REQUEST', 'the content has ended early'))
+      meter.destroy(new RingsetError('BAD_REQUEST', 'the content is truncated'))
   }
   // The reader may begin after a failure, and then finds the error.
   meter.on('error', () => {})

@@ -43,7 +43,7 @@ export class S3Store implements RawStore {
   async checkRoom(): Promise<void> {}
 
   async put(id: string, content: Readable, sizeBytes: number): Promise<void> {
-    // The type stays harmless, also if the bucket is made public by mistake.
+    // The type stays harmless, even if the bucket is made public by mistake.
     const headers = { 'content-length': `${sizeBytes}`, 'content-type': 'application/octet-stream' }
     await this.#request(id, { method: 'PUT', headers, body: content })
   }
@@ -75,7 +75,7 @@ export class S3Store implements RawStore {
     }
     const answer = await this.#request(id, request).catch(unlessAbsent)
     if (answer === undefined || answer.body.length === sizeBytes) return answer?.body
-    throw new RingsetError('FILE_STORE_FAILED', 'the store has ignored the range of a request')
+    throw new RingsetError('FILE_STORE_FAILED', 'the store ignored the Range header')
   }
 
   /** A store can confirm the ETag without the machines that have the bytes. */
@@ -132,6 +132,6 @@ const objectUrl = (bucketUrl: string, id: string): URL =>
 
 function storeError({ status, code, cause, isTemporary }: S3Failure): RingsetError {
   // Users get the text, so the address of the store is only in the cause.
-  const text = status === 0 ? undefined : `the store has answered with ${status} ${code}`.trim()
+  const text = status === 0 ? undefined : `the store returned ${status} ${code}`.trim()
   return new RingsetError('FILE_STORE_FAILED', text, isTemporary ? temporary : {}, cause)
 }

@@ -10,8 +10,7 @@ const unservedMin = { count: 5, share: 0.05 } as const
 /** In five minutes. A rolling restart causes fewer. */
 const electionsMin = 10
 const deliveryLateMs = 30_000
-const checkResources =
-  'check the CPUs, the disks and the network of its nodes with `ringset node top`'
+const checkResources = 'check CPU, disk and network usage on its nodes with `ringset node top`'
 
 export const nodeChecks = topic('nodes', {
   NodeDown: {
@@ -28,8 +27,11 @@ export const nodeChecks = topic('nodes', {
     severity: 'degraded',
     alertMinutes: 0.5,
     unready: 'gateways',
-    remedy: 'start the other machines; if they run, check the network and the firewall of this one',
-    ...perNode(({ metrics }) => metrics.node_isolated && 'is isolated: it reaches no other machine')
+    remedy:
+      "start the other machines; if they are running, check this machine's network and firewall",
+    ...perNode(
+      ({ metrics }) => metrics.node_isolated && 'is isolated: it cannot reach any other machine'
+    )
   }
 })
 
@@ -45,13 +47,13 @@ function absenceOf({ id, controlAddress, status, error }: NodeSample, facts: Fac
     return { text, remedy: `find it with \`ss -ltnp\`, stop it, and start node ${id}` }
   }
   if (error === 'NODE_UNKNOWN') {
-    const text = `node ${id} is in the routing table, but no node that responds has contact with it`
+    const text = `node ${id} is in the routing table, but no reachable node is in contact with it`
     return { text, remedy: 'start it, or remove its replicas' }
   }
   const log = error === 'TIMEOUT' ? 'its log for `shortage_began`, its CPU quota' : 'its log'
   const start = facts.reports.some(({ supervised }) => supervised)
     ? `${adviceFor(facts).startNode}; if its machine is lost, replace it (docs/operate/machines.md)`
-    : `if it does not run: ringset node start ${id}; if it is paused: ringset node resume ${id}`
+    : `if it is not running: ringset node start ${id}; if it is paused: ringset node resume ${id}`
   const remedy = `check ${log} and the network path to ${controlAddress}; ${start}`
   return { text: `node ${id} is unreachable`, remedy }
 }
@@ -82,7 +84,7 @@ const leaders = topic('leaders', {
         const remedy =
           down.length > 0
             ? `start ${down.join(', ')}; if their data is lost: ringset recover`
-            : 'if this lasts, check the network between its nodes; if their data is lost: ringset recover'
+            : 'if this persists, check the network between its nodes; if their data is lost: ringset recover'
         return { subject: name, text: `${name}: no leader`, remedy, sets: set ? [set] : [] }
       })
   },
@@ -141,13 +143,13 @@ const replicas = topic('replicas', {
       ({ role, node }, _, facts) =>
         role === 'unreachable' &&
         reportOf(facts, node)?.state === 'running' &&
-        'is missing in the configuration of its node'
+        "is missing from its node's configuration"
     )
   },
   ReplicaInQuarantine: {
     severity: 'degraded',
     alertMinutes: 5,
-    remedy: 'a leader repairs it; until then do not stop other replicas, and check its disk',
+    remedy: 'the leader will repair it; until then do not stop other replicas, and check its disk',
     find: perReplica(({ role, voter }) => voter && role === 'quarantined' && 'is in quarantine')
   },
   ReplicaBehind: {
@@ -179,14 +181,14 @@ const service = topic('service', {
     impact: 'outage',
     alertMinutes: 1,
     scope: 'observer',
-    remedy: 'start a node with a gateway of this set, or repair its network',
+    remedy: 'start a node with a gateway for this set, or repair its network',
     find: withoutRole('transfers', 'gateway')
   },
   NoLogic: {
     severity: 'critical',
     impact: 'outage',
     scope: 'observer',
-    remedy: 'start a node with a logic service of this set',
+    remedy: 'start a node with a logic service for this set',
     find: withoutRole('logics', 'logic')
   },
   UsersNotServed: {
@@ -216,7 +218,7 @@ const service = topic('service', {
       routers.flatMap(({ set, channels }) =>
         channels.flatMap(({ targetSet, ageMs }) => {
           const subject = `${set} to ${targetSet}`
-          const text = `messages from set ${subject} have waited for over 30 s`
+          const text = `messages from set ${subject} have been queued for over 30 s`
           return ageMs > deliveryLateMs ? { subject, text, sets: [targetSet] } : []
         })
       )
@@ -229,13 +231,13 @@ const processes = topic('processes', {
     severity: 'degraded',
     alertMinutes: 5,
     remedy:
-      'check the network between the node and the arbiters. If its log has announcer.refused with code 71, another process has used the same id: stop that one, and restart this node',
+      'check the network between the node and the arbiters. If its log shows announcer.refused with code 71, another process has used the same id: stop that one, and restart this node',
     find: facts =>
       livingSets(facts.status)
         .flatMap(({ transfers, logics }) => Object.entries({ gateway: transfers, logic: logics }))
         .flatMap(([role, views]) =>
           views.flatMap(({ id, node, downInTable }) => {
-            const text = `${role} ${id} on ${node} runs, but is down in the routing table`
+            const text = `${role} ${id} on ${node} is running, but is marked down in the routing table`
             const isRunning = reportOf(facts, node)?.state === 'running'
             return downInTable && isRunning ? { subject: id, text } : []
           })
@@ -289,7 +291,7 @@ const relays = topic('relays', {
     severity: 'warning',
     alertMinutes: 5,
     remedy:
-      'check that it runs, and that it can reach the `relayPort` of each gateway; `relay_link_failed` in its log has the reason',
+      'check that it is running, and that it can reach the `relayPort` of each gateway; `relay_link_failed` in its log gives the reason',
     find: ({ status: { relays = [] } }) =>
       relays.flatMap(({ id, linked, unlinked }) => {
         const which = linked.length === 0 ? 'any gateway' : unlinked.join(', ')

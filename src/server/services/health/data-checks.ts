@@ -8,7 +8,7 @@ import { type Check, ofCluster, perNode, topic } from './check.ts'
 const mustBeZero = ['table_conflicts_total', 'router_misrouted_total']
 const rerun = 'rerun the interrupted `ringset restore` or `ringset recover`'
 const heldBack =
-  'it calls no sink or push service, and changes neither the archive nor a shared file store'
+  'it does not call sinks or push services, and does not modify the archive or a shared file store'
 
 /** Whether the stored data, the routing table and the settings are intact and current. */
 export const dataChecks: Check[] = [
@@ -33,7 +33,7 @@ export const dataChecks: Check[] = [
       severity: 'critical',
       impact: 'outage',
       alertMinutes: 0,
-      remedy: 'put its newest data directories back, or run `ringset recover`',
+      remedy: 'restore its latest data directories, or run `ringset recover`',
       find: ({ status }) =>
         fencedRaftGroups(status).map(({ id, text, remedy }) => {
           return { subject: id || 'arbiters', text, remedy, sets: id ? [id] : [] }
@@ -87,7 +87,7 @@ export const dataChecks: Check[] = [
     ArbiterStateLost: {
       severity: 'critical',
       alertMinutes: 0,
-      remedy: 'put the newest data directories of the arbiters back, or run `ringset recover`',
+      remedy: "restore the arbiters' latest data directories, or run `ringset recover`",
       find: ({ status: { arbiter } }) => {
         const isLost = !arbiter.stopped && arbiter.replicas.some(({ stateLost }) => stateLost)
         return ofCluster(isLost && 'the arbiters: nodes have a newer routing table than their log')
@@ -108,7 +108,7 @@ export const dataChecks: Check[] = [
     ArbiterMoved: {
       severity: 'degraded',
       alertMinutes: 5,
-      remedy: 'check that its node reaches the leader of the arbiters',
+      remedy: 'check that its node can reach the arbiter leader',
       find: ({ reports, table }) =>
         (table?.arbiters ?? []).flatMap(({ replicaId, nodeId, address }) => {
           const actual = reports.find(report => report.nodeId === nodeId)?.peerAddress || address
@@ -124,9 +124,9 @@ export const dataChecks: Check[] = [
       alertMinutes: 0,
       unready: 'node',
       remedy:
-        'do not stop the node: its open files are the only copy. Make room in its data folder, and it saves them; `storage_rescue_failed` in its log has the reason',
+        'do not stop the node: its open files are the only copy. Free up space in its data directory so that it can save them; `storage_rescue_failed` in its log gives the reason',
       ...perNode(({ nodeId: subject, metrics, routers }) => {
-        const text = `the database of node ${subject} was deleted, and is not saved yet`
+        const text = `the database of node ${subject} was deleted and has not been rescued yet`
         return (
           metrics.storage_rescue_pending && [{ subject, text, sets: routers.map(it => it.set) }]
         )
@@ -152,10 +152,10 @@ export const dataChecks: Check[] = [
     SettingsRefused: {
       severity: 'warning',
       alertMinutes: 5,
-      remedy: '`settings_refused` in its log has the reason; correct its file or the settings',
+      remedy: '`settings_refused` in its log gives the reason; correct its file or the settings',
       ...perNode(
         ({ metrics: { settings_refused_version: version } }) =>
-          version && `refuses version ${version} of the settings`
+          version && `rejected version ${version} of the settings`
       )
     }
   }),
@@ -187,11 +187,12 @@ export function fencedRaftGroups({ arbiter, sets }: Pick<ClusterStatus, 'arbiter
     }
     const text = router.stopped?.text ?? (fence && state === 'fenced' && fenceText(id, fence))
     if (!text) return []
-    // The nodes' table may also be from arbiters that ran on older folders for a while.
+    // The nodes' table may also be from arbiters that ran on stale data directories for a while.
     const remedy =
       id === '' && router.stopped?.cause === 'outdated'
-        ? 'if they have their newest folders, or those are lost, run: ringset recover'
-        : 'put the newest folders back if nobody has worked on the older ones, or run: ringset recover'
+        ? 'if they already have their latest data directories, or those are lost, run: ringset ' +
+          'recover'
+        : 'restore the latest data directories if the stale ones have not accepted writes, or run: ringset recover'
     return { id, text, remedy }
   })
 }

@@ -18,7 +18,7 @@ const casesAt = (wanted: Level) => (facts: Facts) =>
     .filter(({ level }) => level === wanted)
     .map(({ check, text, remedy }) => ({ topic: check, subject: check, text, remedy }))
 
-const askDoctor = 'run `ringset doctor`, which has the remedy for this guarantee'
+const askDoctor = 'run `ringset doctor` to see how to restore this guarantee'
 
 /** Whether a deployment meets its guarantees. */
 export const guaranteeChecks = topic('backups', {
@@ -38,7 +38,7 @@ export const guaranteeChecks = topic('backups', {
       const seconds = reports.map(it => it.metrics.backup_last_success_timestamp_seconds ?? 0)
       const isDue = reports.some(({ uptimeMs }) => uptimeMs > timeUnits.h)
       const isOld = Date.now() - 1_000 * Math.max(...seconds) >= ageMaxMs
-      return ofCluster(isDue && isOld && 'no backup has ended in the last 26 hours')
+      return ofCluster(isDue && isOld && 'no backup has completed in the last 26 hours')
     }
   }
 })
@@ -54,7 +54,7 @@ export async function refreshGuarantees(control: ClusterControl, { nodes }: Clus
   await Promise.allSettled(answering.map(({ id }) => control.node(id).calls.checkPromises({})))
 }
 
-/** The verdicts of all nodes. A promise is kept if no node finds it broken. */
+/** The verdicts of all nodes. A guarantee holds if no node finds it broken. */
 export function guaranteeFindings(sample: ClusterSample): Finding[] {
   const all = sample.nodes.flatMap(({ status }) => status ?? [])
   return guaranteeNames.flatMap(name => {
@@ -76,8 +76,8 @@ export function guaranteeFindings(sample: ClusterSample): Finding[] {
 }
 
 /**
- * The promise that a deployment would weaken by the removal of a replica. One that is down protects
- * nothing, so its removal never does.
+ * The guarantee that a deployment would weaken by the removal of a replica. One that is down
+ * protects nothing, so its removal never does.
  * @param set empty for the arbiters.
  */
 export function weakenedByRemoval(sample: ClusterSample, set: string, replica: number): string[] {

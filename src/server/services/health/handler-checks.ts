@@ -31,7 +31,7 @@ interface HandlerProblem {
 }
 
 const downRemedy =
-  'repair its endpoints. If they run, look for a request that blocks or crashes them: the gateways log `handler_user_paused`'
+  'repair its endpoints. If they are running, look for a request that blocks or crashes them: the gateways log `handler_user_paused`'
 
 const subjectOf = ({ name, tenant }: { name: string; tenant: string }): string =>
   name + (tenant && ` of ${tenant}`)
@@ -73,11 +73,11 @@ export function handlerProblems(sample: ClusterSample): HandlerProblem[] {
     }
     return [
       ...impairment('gone', subject, rows, ['unavailable'], 'found no instance in their set'),
-      ...impairment('saturated', subject, rows, ['overloaded'], 'found no room'),
+      ...impairment('saturated', subject, rows, ['overloaded'], 'found all instances busy'),
       ...rows
         .filter(row => row.isUsual && row.isRejected)
         .map(({ version }): HandlerProblem => {
-          const text = `handler ${subject} is served by the rejected version ${version}, because no other one runs`
+          const text = `handler ${subject} is served by the rejected version ${version}, because no other version is running`
           return { kind: 'rejected', subject, text, hasErrors: false }
         }),
       ...rows.flatMap(row => {
@@ -139,10 +139,10 @@ function impairment(
 }
 
 const instanceTexts = {
-  full: ['runs as many handlers as it may', 'look for handlers that hang, and restart it'],
+  full: ['is at its concurrency limit', 'look for handlers that hang, and restart it'],
   ejected: ['is ejected, because its requests fail', 'read its log'],
   recovering: ['was ejected, and no request has succeeded since', 'read its log'],
-  down: ['fails its health check', 'repair it, or remove it from `handlers.endpoints`'],
+  down: ['is failing its health check', 'repair it, or remove it from `handlers.endpoints`'],
   silent: ['does not respond', 'look for a handler that blocks it, and for a frozen machine']
 } as const
 
@@ -197,13 +197,13 @@ export const handlerChecks = topic('handlers', {
     severity: 'warning',
     alertMinutes: 2,
     remedy:
-      'start or repair the instances. If fewer are intended, state their number in `handlers.services`',
+      'start or repair the instances. If fewer are intended, set their number in `handlers.services`',
     ...problems('degraded', false)
   },
   HandlerRestarting: {
     severity: 'warning',
     alertMinutes: 0,
-    remedy: 'read the log of the instance, and that of its supervisor',
+    remedy: 'check the logs of the instance and its supervisor',
     ...problems('restarting', false)
   },
   HandlerRejectedVersion: {
@@ -220,7 +220,7 @@ export const handlerChecks = topic('handlers', {
       handlers.flatMap(({ instance, state, problem }) => {
         if (state === 'up' || state === 'draining') return []
         const [words, remedy] = instanceTexts[state]
-        const effect = state === 'recovering' ? '' : '; others get its users'
+        const effect = state === 'recovering' ? '' : '; other instances are serving its users'
         const text = `instance ${instance} ${words}${problem ? `: ${problem}` : effect}`
         return { subject: instance, text, remedy }
       })

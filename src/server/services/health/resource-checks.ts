@@ -84,13 +84,13 @@ const capacity = topic('capacity', {
     remedy: 'compare disk writes and event loop delay; add a set if load is the cause',
     ...perNode(
       ({ metrics: { recent_ack_p99_ms: p99Ms = 0 } }) =>
-        p99Ms > slowAckMs && 'needs over half a second for more than 1 % of its messages'
+        p99Ms > slowAckMs && 'takes over half a second for more than 1 % of its messages'
     )
   },
   GatewayNearLimit: {
     severity: 'warning',
     alertMinutes: 5,
-    remedy: 'add a gateway, or raise `limits.connectionsPerTransfer` and the limit of open files',
+    remedy: 'add a gateway, or raise `limits.connectionsPerTransfer` and the open file limit',
     ...perNode(({ transfers }) =>
       transfers.flatMap(({ id, connections, connectionsLimit: limit }) => {
         const text = `gateway ${id} has ${connections} of at most ${limit} connections`
@@ -102,7 +102,9 @@ const capacity = topic('capacity', {
     severity: 'notice',
     alertMinutes: 5,
     remedy: 'add a set, or a gateway if its process uses a whole core',
-    ...perNode(({ metrics }) => metrics.recent_shed_rate && 'refuses messages because of overload')
+    ...perNode(
+      ({ metrics }) => metrics.recent_shed_rate && 'is rejecting messages because of overload'
+    )
   },
   MemoryAboveWatermark: {
     severity: 'notice',

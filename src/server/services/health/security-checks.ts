@@ -35,12 +35,12 @@ const keyKinds = {
   'certificate authority': ({ authorityIds }: NodeStatus) => authorityIds
 }
 
-function keysThat(state: 'differs between nodes' | 'is being replaced', facts: Facts): Case[] {
+function keysThat(state: 'differs between nodes' | 'is being rotated', facts: Facts): Case[] {
   return Object.entries(keyKinds).flatMap(([subject, idsOf]) => {
     const all = facts.reports.map(idsOf)
     const differs = all.some(([used]) => used && all.some(ids => !ids.includes(used)))
     const isReplaced = !differs && all.some(ids => ids.length > 1)
-    if (state === 'is being replaced' ? !isReplaced : !differs) return []
+    if (state === 'is being rotated' ? !isReplaced : !differs) return []
     const groups = [...new Set(all.map(ids => ids.join('+')))].map(ids => {
       const holders = facts.reports.filter(report => idsOf(report).join('+') === ids)
       return `${ids} on ${holders.map(({ nodeId }) => nodeId).join(', ')}`
@@ -53,24 +53,24 @@ const keys = topic('keys', {
   KeysDiffer: {
     severity: 'critical',
     alertMinutes: 1,
-    remedy: 'copy the right files to these machines; nodes read them again within 2 s',
+    remedy: 'copy the right files to these machines; nodes reload them within 2 s',
     find: facts => keysThat('differs between nodes', facts)
   },
   KeyRotationUnfinished: {
     severity: 'warning',
     remedy: 'continue with ringset deploy pki rotate',
-    find: facts => keysThat('is being replaced', facts)
+    find: facts => keysThat('is being rotated', facts)
   },
   KeyFileInvalid: {
     severity: 'degraded',
     alertMinutes: 5,
-    remedy: 'replace the file before the node restarts; its log has the reason',
+    remedy: 'replace the file before the node restarts; its log gives the reason',
     ...perNode(({ nodeId, metrics }) =>
       ['secret_refused', 'credential_refused', 'certificate_refused']
         .flatMap(metric => (metrics[metric] ? metric.replace('_refused', '') : []))
         .map(name => ({
           subject: `${name} of ${nodeId}`,
-          text: `the ${name} file of node ${nodeId} is invalid: the node could not start again`,
+          text: `the ${name} file of node ${nodeId} is invalid: the node would fail to restart`,
           remedy: `see \`${name}_refused\` in its log`
         }))
     )
@@ -111,7 +111,7 @@ const signIn = topic('sign-in', {
     severity: 'critical',
     impact: 'refusals',
     alertMinutes: 2,
-    remedy: 'check the service that verifies them; `entry_failed` in the log has the reason',
+    remedy: 'check the sign-in service; `entry_failed` in the log gives the reason',
     ...perNode(({ metrics }) => metrics.entry_sign_in_failing && 'cannot verify users')
   }
 })

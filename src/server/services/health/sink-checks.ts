@@ -31,26 +31,27 @@ const sinks = topic('sinks', {
   ),
   // One check for both states, so that a receiver that alternates between them raises the alert.
   SinkBehind: perSink(
-    'repair a failing receiver, and check it with `ringset app events test SINK`. For a slow one, raise `concurrency` of the sink. If `ringset app events attempts` shows none, start a node with a logic of each set, and give all nodes the same `events.sinks`',
+    "if the receiver is failing, fix it and check it with `ringset app events test SINK`. If it is slow, raise the sink's `concurrency`. If `ringset app events attempts` shows no attempts, start a node with a logic for each set, and give all nodes the same `events.sinks`",
     sink =>
       sink.state === 'failing'
         ? `fails: ${sink.error}; ${backlog(sink)}`
         : sink.state === 'behind' && `is behind; ${backlog(sink)}`
   ),
   SinkMisconfigured: perSink(
-    'correct the receiver, and check it with `ringset app events test SINK`',
+    'fix the receiver, and check it with `ringset app events test SINK`',
     ({ state, warning }) =>
       state !== 'failing' && state !== 'paused' && warning && `has failed its check: ${warning}`
   ),
   SinkRefusesEvents: perSink(
-    'see `ringset app events refused SINK`, correct the receiver, and run `ringset app events resend SINK`',
+    'see `ringset app events refused SINK`, fix the receiver, and run `ringset app events resend SINK`',
     ({ setAside }) => setAside > 0 && `has refused ${counted(setAside, 'event')}`
   ),
   SinkMissedEvents: perSink(
-    'recover what the history still has; `ringset app events replay SINK` clears this warning',
+    'recover what you can from the message history; `ringset app events replay SINK` clears ' +
+      'this warning',
     ({ missed }) =>
       missed > 0 &&
-      `has missed ${counted(missed, 'event')}: older than events.backlogMs, or of deleted messages`
+      `has missed ${counted(missed, 'event')}: older than events.backlogMs, or for deleted messages`
   )
 })
 
@@ -58,18 +59,18 @@ const archive = topic('archive', {
   ArchiveRemoved: {
     severity: 'warning',
     alertMinutes: 5,
-    remedy: 'put its sink back, or remove the archive as described in docs/operate/archive.md',
+    remedy: 'restore its sink, or remove the archive as described in docs/operate/archive.md',
     find: ({ status: { archive } }) =>
       ofCluster(
         archive?.isRemoved &&
-          'the configuration lacks the archive: its messages cannot be read, and none expire'
+          'the archive is missing from the configuration: its messages cannot be read, and none expire'
       )
   },
   ArchiveDown: {
     severity: 'warning',
     alertMinutes: 5,
     remedy:
-      'check the address of the sink, and then the database; `ringset backup archive status` names the remedy',
+      "check the sink's address, and then the database; `ringset backup archive status` suggests a fix",
     find: ({ status: { archive } }) =>
       ofCluster(archive?.error && `the archive cannot be used: ${archive.error}`)
   },
@@ -84,7 +85,7 @@ const archive = topic('archive', {
       const left = refilling > 0 && `${counted(refilling, 'slot')} left to refill`
       const at = new Date(behindAtMs).toISOString()
       return ofCluster(
-        `the archive had lost rows at ${at}; ${left || 'it has what the routers had'}`
+        `the archive had lost rows at ${at}; ${left || 'it has been refilled from the routers'}`
       )
     }
   },
@@ -92,11 +93,11 @@ const archive = topic('archive', {
     severity: 'critical',
     alertMinutes: 0,
     remedy:
-      'check that the sink has the right address. `ringset backup archive status` names the messages, and `ringset backup archive refill BACKUP` puts them back',
+      "check the sink's address. `ringset backup archive status` lists the messages, and `ringset backup archive refill BACKUP` restores them",
     find: ({ status: { archive } }) =>
       ofCluster(
         archive?.missing &&
-          `the archive lacks ${counted(archive.missing, 'message')} that the routers no longer have, so expiry has stopped`
+          `the archive is missing ${counted(archive.missing, 'message')} that the routers no longer have, so expiry has stopped`
       )
   }
 })

@@ -49,7 +49,7 @@ export function connectionsOf(
 export function workIn(sample: ClusterSample, nodes: readonly string[]): string[] {
   const status = clusterStatus(sample)
   const leaders = groupsOf(status).flatMap(({ name, view: { leader } }) => {
-    if (leader === null) return `no leader of ${name} responds`
+    if (leader === null) return `no leader of ${name} is responding`
     return nodes.includes(leader) ? `${leader} leads ${name}` : []
   })
   const connections = livingSets(status).flatMap(set =>

@@ -112,5 +112,5 @@ it('a credential with a missing part is refused with the reason', async () => {
   const other = readFileSync(pki.folder.issuedFile('node', 'n1'), 'utf8')
   expect(() => parseCredential(cert + ca)).toThrow('no private key')
   expect(() => parseCredential(key + other)).toThrow('no certificate for its key')
-  expect(() => parseCredential(cert + key)).toThrow('its authority')
+  expect(() => parseCredential(cert + key)).toThrow('its issuer')
 })

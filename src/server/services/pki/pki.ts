@@ -72,7 +72,9 @@ export class Pki {
       return certificate === undefined || key === undefined ? undefined : { certificate, key }
     })
     if (current !== undefined) return { current, next, previous }
-    throw new RingsetError('CONFIG_INVALID', `${path} has no current authority`, { path })
+    throw new RingsetError('CONFIG_INVALID', `${path} has no current certificate authority`, {
+      path
+    })
   }
 
   /**

@@ -8,7 +8,7 @@ import { defaultDays, loadCredential, Pki } from './pki.ts'
 export interface PrepareOptions {
   /** The node that starts. Default: all nodes start from this folder. */
   readonly nodeId?: string
-  /** The folder of the secrets, if it is not the data folder. Nothing is created there. */
+  /** The folder of the secrets, if it is not the data directory. Nothing is created there. */
   readonly secretsDirectory?: string | undefined
 }
 
@@ -16,9 +16,9 @@ export interface PrepareOptions {
 const renewBeforeMs = 90 * 86_400_000
 
 /**
- * Ensures that nodes can start from a data folder. A new cluster on one machine gets a secret and
- * an authority. If the folder has the key of the authority, missing certificates are issued and old
- * ones renewed. Several processes may do this at once.
+ * Ensures that nodes can start from a data directory. A new cluster on one machine gets a secret
+ * and an authority. If the folder has the key of the authority, missing certificates are issued and
+ * old ones renewed. Several processes may do this at once.
  *
  * Throws SECRET_MISSING where a new secret or authority would differ from that of other nodes, or
  * would sign all users out.

@@ -41,7 +41,7 @@ export async function applyGuestRole(context: ServiceContext, user: ProviderUser
   const isReturning = isNew && wasErased && !(await guests.has(uid))
   if (isReturning && invitation === undefined) throw new RingsetError('BANNED')
   if (invitation && (await guests.hasLostInviter(address!))) {
-    throw notAdmitted('whoever has invited this address may no longer invite guests')
+    throw notAdmitted('the user who invited this address is no longer allowed to invite guests')
   }
   if (invitation === undefined) {
     if (await guests.has(uid)) return
@@ -76,7 +76,7 @@ async function requireMembership(
   if (membership === 'member') return
   const { roles, uidPrefix } = context.config.entry.oidc
   if (!roles.member.includes(everyone)) {
-    throw notAdmitted(`the claim "${roles.claim}" has no value of entry.oidc.roles.member`)
+    throw notAdmitted(`the claim "${roles.claim}" matches no value in entry.oidc.roles.member`)
   }
   if (membership === 'missing' && roles.guest.length > 0) {
     throw notAdmitted(`the claim "${roles.claim}" is missing, and entry.oidc.roles.guest needs it`)

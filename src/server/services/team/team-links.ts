@@ -89,7 +89,7 @@ export class TeamLinks {
    */
   async deleteOlder(prefix: string, epoch: number, after?: string): Promise<string | undefined> {
     const { items, next, isPartial } = await this.#links.find({ after })
-    if (isPartial) throw new RingsetError('SET_UNAVAILABLE', 'a set with team links is down')
+    if (isPartial) throw new RingsetError('SET_UNAVAILABLE', 'a set that stores team links is down')
     for (const { owner, key, value } of items) {
       if (value.prefix === prefix && (value.epoch ?? 0) < epoch)
         await this.#links.delete(owner, key)
@@ -123,7 +123,7 @@ export class TeamLinks {
     return { id, link: usable(link, code) }
   }
 
-  /** Finds a link by its code, also if the link has reached its limit. */
+  /** Finds a link by its code, even if the link has reached its limit. */
   async #find(code: string): Promise<{ id: string; link: StoredTeamLink }> {
     const id = code.split('.')[0]!
     if (isId(id)) requireOpen(this.#context.table().table, this.#ownerOf(id))
@@ -141,7 +141,10 @@ export class TeamLinks {
     // Nothing proves that an e-mail address belongs to this person.
     const isValid = uid !== prefix && uid === accountUid(uid) && !name.includes('@')
     if (isValid && this.#context.directory.prefixOf(uid) === prefix) return uid
-    throw new RingsetError('BAD_UID', "a user name has up to 64 of a-z, 0-9 and . _ + ' = -")
+    throw new RingsetError(
+      'BAD_UID',
+      "a user name can contain up to 64 characters from a-z, 0-9 and . _ + ' = -"
+    )
   }
 
   /**

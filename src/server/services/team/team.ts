@@ -63,7 +63,7 @@ function serveUserMethods(context: EntryContext, options: TeamOptions): void {
 
 function addJoining({ routes }: EntryContext, options: TeamOptions): void {
   const links = new TeamLinks(options)
-  const code = text.describe('What follows `#team=` in the link.')
+  const code = text.describe('The text after `#team=` in the link.')
   routes.add(
     {
       method: 'POST',
@@ -72,7 +72,7 @@ function addJoining({ routes }: EntryContext, options: TeamOptions): void {
       summary: 'Check a team link, without using it',
       body: z.object({ code }),
       answer: z.object({
-        prefix: text.describe('The uids of the new users begin with it.'),
+        prefix: text.describe("The prefix of new users' uids."),
         teamName: text.optional()
       })
     },
@@ -92,7 +92,7 @@ function addJoining({ routes }: EntryContext, options: TeamOptions): void {
         code,
         user: text,
         name: text,
-        password: z.string().max(1_024).describe('It is only checked.'),
+        password: z.string().max(1_024).describe('Only validated, not stored.'),
         attempt: attemptKey
       }),
       answer: z.object({ uid: text, code: text })

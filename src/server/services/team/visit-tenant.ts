@@ -91,7 +91,7 @@ async function visitLinks(context: ServiceContext, { prefix, position, reindexEp
     return pageOf([], await new TeamLinks(context).deleteOlder(prefix, reindexEpoch, after))
   }
   const { accounts, next, isPartial } = await context.accounts.list(after, prefix)
-  if (isPartial) throw new RingsetError('SET_UNAVAILABLE', 'a set with accounts is down')
+  if (isPartial) throw new RingsetError('SET_UNAVAILABLE', 'a set that stores accounts is down')
   return pageOf(
     accounts.flatMap(({ uid, state }) => (state === 'invited' ? uid : [])),
     next

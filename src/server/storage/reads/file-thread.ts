@@ -92,7 +92,7 @@ export class FileThread {
   #start(): Worker {
     const resourceLimits = { maxYoungGenerationSizeMb: 3 }
     const worker = new Worker(program, { eval: true, execArgv: [], env: {}, resourceLimits })
-    let failure = new Error('the thread that reads tables has ended')
+    let failure = new Error('the table reader thread exited')
     worker.on('message', (answer: Answer) => {
       settle(this.#sent.shift()!, answer)
       if (this.#sent.length === 0) worker.unref()

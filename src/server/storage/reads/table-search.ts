@@ -225,5 +225,5 @@ function seek(block: Buffer, key: Buffer): boolean {
 }
 
 function unsupported({ path }: LiveTable): RingsetError {
-  return new RingsetError('UNSUPPORTED', `${path} has a format that ringset does not write`)
+  return new RingsetError('UNSUPPORTED', `${path} is in an unsupported format`)
 }

@@ -91,10 +91,11 @@ export class DirectoryGuard {
       if (isOnlyCopy) throw error
     }
     const restore = isSaved
-      ? `The node has saved its open files: move ${this.#copy} to ${directory}, in place of anything there.`
+      ? `The node has saved its open files: move ${this.#copy} to ${directory}, replacing anything there.`
       : 'Mount the original directory again or move it back; if it is lost, restore a backup.'
     if (!isOnlyCopy) {
-      const repair = 'Or just start the node, if the other replicas are intact: they repair it.'
+      const repair =
+        'Alternatively, if the other replicas are intact, start the node and they will repair it.'
       return goneError(directory, `${restore} ${repair}`)
     }
     const remedy = `${restore} Then delete ${markerOf(directory)}, and start the node.`

@@ -34,7 +34,9 @@ export async function checkDurableEnd(
       if (record === undefined) continue
       const expected = newest + 1
       if (newest > 0 && record.sequence > expected && record.floor <= expected) {
-        throw new RingsetError('DATA_DAMAGED', `${path} lacks batch ${expected}`, { file: path })
+        throw new RingsetError('DATA_DAMAGED', `${path} is missing batch ${expected}`, {
+          file: path
+        })
       }
       newest = record.sequence
     }

@@ -104,7 +104,7 @@ export class ManifestReader {
     const follows = ({ start }: { start: number }, i: number): boolean =>
       from + start === nextRecordAt(i === 0 ? this.#end : from + fresh[i - 1]!.end)
     if (this.#end > 0 && !fresh.every(follows)) {
-      throw new RingsetError('DATA_DAMAGED', 'the manifest lacks an edit', { file })
+      throw new RingsetError('DATA_DAMAGED', 'the manifest is missing an edit', { file })
     }
     try {
       const edits = fresh.map(({ record }) => decodeEdit(record, directory))

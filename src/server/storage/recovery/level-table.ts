@@ -155,7 +155,7 @@ function sourceOf(file: FileHandle): (extent: Extent) => Promise<Buffer> {
 function* readExtent(table: LiveTable, extent: Extent): TableRead<Buffer> {
   const { offset, sizeBytes } = extent
   if (offset < 0 || offset + sizeBytes > table.sizeBytes) {
-    throw damaged(table, offset, 'refers to a block behind its end')
+    throw damaged(table, offset, 'refers to a block past its end')
   }
   const bytes = yield extent
   if (bytes.length < sizeBytes) throw damaged(table, offset + bytes.length, 'is too short')

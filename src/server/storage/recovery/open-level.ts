@@ -71,7 +71,7 @@ export async function mustBeOpenable(place: LevelPlace): Promise<void> {
     await checkTables(live, crashed && soleGroups.size === 0)
     if (soleGroups.size > 0) await checkDurableEnd(live, watermark)
   } else if (names.some(name => name.endsWith('.ldb') || name.endsWith('.log'))) {
-    throw new RingsetError('DATA_DAMAGED', 'the file CURRENT of the database is missing')
+    throw new RingsetError('DATA_DAMAGED', "the database's CURRENT file is missing")
   }
 }
 

@@ -87,10 +87,10 @@ export async function recoverDatabase(options: RecoverDatabaseOptions): Promise<
 
 function checkOwner(node: string, found: Identity | undefined): void {
   if (found === undefined || found.node === node) return
-  throw new RingsetError('WRONG_CLUSTER', 'the data folder belongs to another node', {
+  throw new RingsetError('WRONG_CLUSTER', 'the data directory belongs to another node', {
     node,
     found: found.node,
-    remedy: 'Check `--data`, the id of the node and `cluster.name`.'
+    remedy: 'Check `--data`, the node id and `cluster.name`.'
   })
 }
 
@@ -104,11 +104,11 @@ function findLoss(
   const anything = stored !== undefined || newest !== undefined || groups.some(it => it.stored)
   if (gap !== undefined) return { reason: gap, ...wholeLoss }
   if (anything && (stored === undefined || newest === undefined)) {
-    return { reason: 'the super records of the database are missing', ...wholeLoss }
+    return { reason: "the database's super records are missing", ...wholeLoss }
   }
   if (metaFound === 'absent' || metaFound === 'damaged') {
     if (!anything) return undefined
-    const reason = `the meta file is ${metaFound}; the log may be short`
+    const reason = `the meta file is ${metaFound}; the log may be truncated`
     return { reason, rowsLost: false, promisesLost: true }
   }
   const { watermark, identity } = metaFound.state
@@ -118,7 +118,7 @@ function findLoss(
     return { reason, rowsLost: false, promisesLost: false }
   }
   if (stored !== undefined && stored.incarnation !== identity.incarnation) {
-    const reason = 'database and meta file are of different incarnations'
+    const reason = 'the database and the meta file belong to different incarnations'
     return { reason, rowsLost: false, promisesLost: true }
   }
   return undefined

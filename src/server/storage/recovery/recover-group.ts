@@ -121,7 +121,7 @@ function judge(
 ): { damage: string | undefined; rowsLost: boolean } {
   const { log, applied, hardState } = state
   if (headBad) {
-    return { damage: 'the record of term, applied index or log start is damaged', rowsLost: true }
+    return { damage: 'the stored term, applied index or log start is damaged', rowsLost: true }
   }
   if (rowsDamaged) return { damage: 'a row failed its checksum', rowsLost: true }
   const last = log.lastIndex()
@@ -166,7 +166,7 @@ export function freshRaftGroup(
 /**
  * Corrects the state so that a replica can start from it. With `rowsLost` it starts with empty rows
  * and without a commit index, because it is unknown which entries are committed. A log from the
- * first entry on restores the rows. Otherwise log and rows are set aside until a leader has sent
+ * first entry on restores the rows. Otherwise log and rows are kept until a leader has sent
  * others. With `promisesLost` the replica is no longer a member, like one that has lost all data,
  * until a leader heals it.
  */

@@ -40,8 +40,8 @@ interface ScrubState {
   /** Wall clock; 0 = never. */
   finishedAtMs: number
   /**
-   * Number of damaged files found in the lifetime of the data folder: by the scrub, by reads and at
-   * starts.
+   * Number of damaged files found in the lifetime of the data directory: by the scrub, by reads and
+   * at starts.
    */
   found: number
   /** The last file that the scrub has found in this incarnation. */

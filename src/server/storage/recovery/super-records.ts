@@ -56,7 +56,7 @@ async function findGap(level: Level, newest: SuperRecord): Promise<string | unde
 }
 
 function gapAt(sequence: number): string {
-  return `batch ${sequence} is missing from the database, later ones are there`
+  return `batch ${sequence} is missing from the database, but later batches are present`
 }
 
 function open(key: Buffer, value: Buffer): SuperRecord | undefined {

@@ -76,7 +76,7 @@ interface Answer {
 /** Connects to a node that was started with `inspectorArguments`. Throws UNREACHABLE. */
 export async function inspectNode(logFile: string): Promise<Inspected> {
   const unreachable = (reason: string): RingsetError =>
-    new RingsetError('UNREACHABLE', `the inspector of a node has failed: ${reason}`, { logFile })
+    new RingsetError('UNREACHABLE', `a node's inspector failed: ${reason}`, { logFile })
   const url = /^Debugger listening on (ws:\S+)/m.exec(readFileSync(logFile, 'utf8'))?.[1]
   if (url === undefined) throw unreachable('its log has no address')
   const socket = new WebSocket(url, { maxPayload: 2 ** 30 })

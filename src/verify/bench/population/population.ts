@@ -142,7 +142,7 @@ export class Population {
   async overload(seconds: number, overload: OverloadPlan): Promise<BenchRun> {
     const { saturationPerSecond, factor, timeoutMs } = overload
     const perSecond = Math.max(1, Math.round(saturationPerSecond * factor))
-    this.#onProgress(`overload: ${grouped(perSecond)} messages a second`)
+    this.#onProgress(`overload: ${grouped(perSecond)} messages per second`)
     const send = (_n: number, dueMs: number, onDone: OnDone): void =>
       this.#users.acknowledgedMessage(dueMs, timeoutMs, onDone)
     const { disconnections } = this.#users

@@ -46,7 +46,7 @@ export function disturbing(scenario: Scenario): FaultAction[] {
   })
 }
 
-/** The faults that damage data folders. */
+/** The faults that damage data directories. */
 export function damaging(scenario: Scenario): FaultAction[] {
   return actionsOf(scenario, action => damagingActions.includes(action))
 }
@@ -213,7 +213,7 @@ export function consentText(
   const damage =
     damages.length === 0
       ? ''
-      : ` ${damages.join(', ')} damages data folders of nodes, which then restore their data from their peers.`
+      : ` ${damages.join(', ')} damages data directories of nodes, which then restore their data from their peers.`
   const faults = scenario.faults.map(faultSummary).join('; ')
   return (
     `${scenario.name} injects faults into the running ${cluster} for ${seconds} s: ${faults}.` +

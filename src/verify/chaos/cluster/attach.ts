@@ -22,7 +22,9 @@ import { abilitiesOf, type ClusterPlace, type Reached, reach } from './reach.ts'
 export interface AttachOptions extends ClusterPlace {
   /** The operator accepts that users notice outages. */
   readonly acceptOutages: boolean
-  /** The operator accepts that data folders of nodes are damaged and restored from their peers. */
+  /**
+   * The operator accepts that data directories of nodes are damaged and restored from their peers.
+   */
   readonly acceptDamage: boolean
 }
 
@@ -124,7 +126,7 @@ function mustBeUndone({ data }: AttachOptions): void {
   const left = readDrill(dataFolder(data))
   if (left === undefined) return
   if (drillLives(left)) {
-    throw new RingsetError('ALREADY_RUNNING', `${left.scenario} runs on this cluster`)
+    throw new RingsetError('ALREADY_RUNNING', `${left.scenario} is running on this cluster`)
   }
   const text = `${left.scenario} left changes: ${changesText(left.changes)}; first run: ringset chaos undo`
   throw new RingsetError('DRILL_UNABLE', text)

@@ -15,7 +15,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { drillFolder, isOwnerDead, killAll, ownerStem, sweepFolders } from './dead-drills.ts'
 import { NodeDisks } from './node-disks.ts'
 
-/** A process that writes into its data folder until it is killed. */
+/** A process that writes into its data directory until it is killed. */
 const node = `
   const { writeFileSync } = require('node:fs')
   const folder = process.argv[process.argv.indexOf('--data') + 1]

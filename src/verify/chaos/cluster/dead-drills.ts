@@ -65,7 +65,7 @@ export async function killAll(pids: readonly number[]): Promise<void> {
     try {
       process.kill(pid, 'SIGKILL')
     } catch {
-      // The process has ended, or belongs to another user.
+      // The process has exited, or belongs to another user.
     }
   }
   await waitUntil(() => !pids.some(runs), { timeoutMs: killedWithinMs, intervalMs: 20 })

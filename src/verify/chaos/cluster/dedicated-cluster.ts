@@ -103,7 +103,10 @@ function mustFit({ name, faults, externalFaults }: Scenario, isKept: boolean): v
   }
   const actions = faults.map(fault => fault.do)
   if (isKept && actions.includes('powerLoss')) {
-    throw new RingsetError('USAGE', `--keep is not possible: the disks of ${name} end with it`)
+    throw new RingsetError(
+      'USAGE',
+      `--keep is not possible: the disks of ${name} are destroyed when it finishes`
+    )
   }
   const growing = actions.filter(action => action === 'addSet' || action === 'removeSet')
   if (!actions.includes('powerLoss') || growing.length === 0) return

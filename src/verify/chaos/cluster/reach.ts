@@ -10,11 +10,11 @@ import type { Abilities } from './attach-rules.ts'
 import { RemoteCluster } from './remote-cluster.ts'
 
 export interface ClusterPlace {
-  /** Data folder of nodes on this machine. With `connect`: the folder of the credential. */
+  /** Data directory of nodes on this machine. With `connect`: the folder of the credential. */
   readonly data: string
   /** Control addresses of nodes. */
   readonly connect?: string | undefined
-  /** File with the credential; default: the one in the data folder. */
+  /** File with the credential; default: the one in the data directory. */
   readonly credential?: string | undefined
 }
 
@@ -31,7 +31,7 @@ const controlMs = 2_000
 
 /**
  * Connects to a running cluster. The drill controls its processes only if `ringset up` has started
- * them from the data folder. Throws NOT_RUNNING and connection errors.
+ * them from the data directory. Throws NOT_RUNNING and connection errors.
  */
 export async function reach({ data, connect, credential: file }: ClusterPlace): Promise<Reached> {
   if (connect === undefined && isLaunched(data)) {
@@ -54,7 +54,7 @@ export async function reach({ data, connect, credential: file }: ClusterPlace): 
   }
 }
 
-/** Asks all nodes what they permit. This changes nothing, also during another drill. */
+/** Asks all nodes what they permit. This changes nothing, even during another drill. */
 export async function abilitiesOf({ cluster, processes }: Reached): Promise<Abilities> {
   const asked = cluster.config.nodes.map(async ({ id }) => {
     const node = cluster.node(id)

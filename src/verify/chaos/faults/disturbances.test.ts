@@ -62,7 +62,7 @@ describe('a link fault', () => {
   })
 })
 
-describe('the order to a node', () => {
+describe('the command to a node', () => {
   const slow = fault('do: slowDisk, target: node n1, delayMs: 30, jitterMs: 5')
   const late = fault('do: clockOffset, target: node n1, offsetMs: -90')
   const of = (action: Parameters<typeof nodeDisturbances>[0], given = slow) =>

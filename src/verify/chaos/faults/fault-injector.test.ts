@@ -52,7 +52,7 @@ function setUp(
 }
 
 describe('process faults', () => {
-  it('are recorded in the data folder until they are undone', async () => {
+  it('are recorded in the data directory until they are undone', async () => {
     const { root, running, injector, act } = setUp()
     const left = () => readDrill(dataFolder(root))?.changes.map(({ id }) => id)
     const before: unknown[] = []
@@ -91,7 +91,7 @@ describe('process faults', () => {
     expect(mute.injector.failStops).toEqual([{ action: 'syncError', node: 'a', stopped: true }])
   })
 
-  it('restore an older data folder and delete the copy', async () => {
+  it('restore an older data directory and delete the copy', async () => {
     const { root, injector, act, read, write } = setUp()
     await act('oldDirectory', 'a')
     write('a', 'after')

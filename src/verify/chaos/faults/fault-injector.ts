@@ -46,7 +46,7 @@ export class FaultInjector {
   readonly #random: Prng
   readonly #paused = new Set<string>()
   readonly #down = new Set<string>()
-  /** Nodes with a copy of their old data folder. */
+  /** Nodes with a copy of their old data directory. */
   readonly #copied = new Set<string>()
   readonly #nearlyFull = new Set<string>()
   readonly #failing = new Map<string, Disturbances>()

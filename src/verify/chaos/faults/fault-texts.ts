@@ -12,8 +12,8 @@ const faultTexts: Record<ProcessAction | NodeAction | LinkAction, readonly [stri
   powerLoss: ['cut the power of %', restarted],
   wipe: ['killed and wiped %', restarted],
   bitRot: ['killed and corrupted %', restarted],
-  oldDirectory: ['copied the data folder of %', 'restarted % from the old copy'],
-  rollBack: ['rolled back the data folders of %', 'restarted % with the newest data'],
+  oldDirectory: ['copied the data directory of %', 'restarted % from the old copy'],
+  rollBack: ['rolled back the data directories of %', 'restarted % with the newest data'],
   nearlyFullDisk: ['nearly filled the disk of %', 'freed the disk of %'],
   diskFull: ['filled the disk of %', restarted],
   syncError: ['broke the disk of %', restarted],
@@ -32,7 +32,7 @@ const faultTexts: Record<ProcessAction | NodeAction | LinkAction, readonly [stri
 }
 
 const operationTexts: Record<Operation, string> = {
-  handOver: 'handing over the leadership of %',
+  handOver: 'transferring the leadership of %',
   moveSlots: 'moving slots',
   drain: 'draining the gateways of %',
   drainZone: 'draining the zone of %',

@@ -8,7 +8,7 @@ afterEach(async () => {
   for (const faults of open.splice(0)) await faults.end()
 })
 
-/** @param answers how each node responds to an order. */
+/** @param answers how each node responds to a command. */
 function leased(answers: Readonly<Record<string, () => Promise<object>>>) {
   const injector = new LeasedFaults({
     node: id => ({ calls: { setFaults: () => answers[id]!() } })

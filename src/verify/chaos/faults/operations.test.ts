@@ -114,7 +114,7 @@ describe('slots that a drill moves', () => {
 })
 
 describe('a gateway that a drill drains', () => {
-  /** The first three orders to accept clients have no effect. */
+  /** The first three commands to accept clients have no effect. */
   function gatewayIn(state: 'up' | 'draining') {
     const refusals = [new RingsetError('UNREACHABLE'), new RingsetError('TIMEOUT')]
     let ineffective = 1
@@ -185,7 +185,7 @@ describe('a gateway that a drill drains', () => {
     expect(told).toEqual([])
   })
 
-  it('gets the order to accept clients until it does', async () => {
+  it('is asked to accept clients until it does', async () => {
     const { told, actions, order: request, back } = gatewayIn('up')
     await actions.do(request)
     await actions.undo(request)

@@ -51,7 +51,7 @@ export class RemoteInjector {
     return performance.now()
   }
 
-  /** Waits until the nodes run again. Throws RESTART_FAILED, and the refusal of an order. */
+  /** Waits until the nodes run again. Throws RESTART_FAILED, and the refusal of a command. */
   async undo(nodes: readonly string[]): Promise<void> {
     const results = await Promise.allSettled(
       nodes.map(id => this.#awaitReturn(id).finally(() => this.#orders.delete(id)))
@@ -85,7 +85,7 @@ export class RemoteInjector {
       return status?.state === 'running' && status
     }
     const status = await waitUntil(runningStatus, { timeoutMs: restartMs, intervalMs: pollMs })
-    if (!status) throw fail(`is not running again after ${restartMs / 1_000} s`)
+    if (!status) throw fail(`has not restarted after ${restartMs / 1_000} s`)
     if (crash && status.uptimeMs > performance.now() - atMs) throw fail('has not crashed')
   }
 }

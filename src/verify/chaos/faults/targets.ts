@@ -14,7 +14,7 @@ type RoleName = (typeof roles)[number]
 const groupParts = ['leader', 'follower', 'followers', 'minority', 'majority', 'all'] as const
 type GroupPart = (typeof groupParts)[number]
 
-/** A parsed target. `any` is replaced by a random set for each repetition of the fault. */
+/** A parsed target. `any` is replaced by a random set for each occurrence of the fault. */
 export type Target =
   | { readonly kind: 'everything' }
   | { readonly kind: 'clients' }

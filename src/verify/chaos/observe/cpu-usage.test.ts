@@ -3,7 +3,7 @@ import { CpuMeter, isSaturated, useText } from './cpu-usage.ts'
 
 const processor = (user: number, idle: number) => ({ times: { user, sys: 0, idle } })
 
-describe('the use of processors', () => {
+describe('CPU usage', () => {
   it('has the share of busy time, and of time in which processes waited', () => {
     let processors = [processor(500, 100), processor(0, 600)]
     const times = new Map<number | 'self', string>([
@@ -19,7 +19,7 @@ describe('the use of processors', () => {
     times.set('self', '1400 600 9')
     times.set(7, '300 100 2')
     meter.look()
-    // Its process has ended, and another one has started.
+    // Its process has exited, and another one has started.
     times.delete(7)
     times.set(8, '100 100 2')
     const use = meter.use()!
@@ -53,7 +53,7 @@ describe('the use of processors', () => {
     expect(use([processor(1, 1)])).toEqual({ count: 1, busyShare: 0.5, waitShare: null })
   })
 
-  it('counts as saturated if processes wait, not if processors are busy in the background', () => {
+  it('counts as saturated if processes wait, not if CPUs are busy in the background', () => {
     const saturated = (busyShare: number, waitShare: number | null) =>
       isSaturated({ count: 2, busyShare, waitShare })
     expect(saturated(1, 0.2)).toBe(false)

@@ -17,7 +17,7 @@ interface Period {
 const reportMs = 120
 /** Signs of one node that are closer together belong to one fault. */
 const joinMs = 1_000
-/** An election without a fault of the node ends within this number of election timeouts. */
+/** Unless a node fails, an election finishes within this number of election timeouts. */
 const electionTimeouts = 6
 
 /**

@@ -43,7 +43,7 @@ describe('the cause of a death', () => {
   })
 })
 
-it('deaths are found when they happen, each once, also if the node runs again at the end', async () => {
+it('deaths are found when they happen, each once, even if the node runs again at the end', async () => {
   let ended = [{ id: 's1-a', pid: 1, startedAtMs }] as NodeProcess[]
   let looks = 0
   const deaths = new ProcessCrashes({
@@ -62,5 +62,5 @@ it('deaths are found when they happen, each once, also if the node runs again at
     ['s1-a', true],
     ['s1-b', false]
   ])
-  expect(found[0]!.cause).toBe('ended with SIGKILL, no failure in its log')
+  expect(found[0]!.cause).toBe('exited with SIGKILL, no failure in its log')
 })

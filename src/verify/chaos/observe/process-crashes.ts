@@ -47,7 +47,7 @@ export class ProcessCrashes {
     const folder = dataFolder(this.#cluster.dataDirectory)
     const failure = crashCause(logTail(died.id, folder, tailBytes), died)
     const exit = await this.#cluster.exitStatusOf(died)
-    const cause = exit === undefined ? failure : `ended with ${exit}, ${failure}`
+    const cause = exit === undefined ? failure : `exited with ${exit}, ${failure}`
     return { node: died.id, atMs, cause }
   }
 }

@@ -31,7 +31,7 @@ export async function sinkBacklog(
     const sinceMs = performance.now() - endMs
     const behind = (await active()).filter(({ waiting, lagMs }) => waiting > 0 && lagMs >= sinceMs)
     return behind.map(({ id, waiting, error }) =>
-      `sink ${id} lacks ${waiting} events ${error}`.trim()
+      `sink ${id} is missing ${waiting} events ${error}`.trim()
     )
   })
 }

@@ -69,5 +69,5 @@ export function cutWhileIdle(
       return hit && fault.atMs <= atMs && (fault.repairedMs || atMs) >= atMs - silentMs
     })
   })
-  return unexplained.map(({ gateway }) => `${gateway} ended the connection of an idle user`)
+  return unexplained.map(({ gateway }) => `${gateway} closed the connection of an idle user`)
 }

@@ -102,7 +102,7 @@ export class HandlerDrill {
     const late = this.#instances.find(({ isReady }) => !isReady)?.process
     if (late !== undefined && !signal.aborted) {
       const reason = late.uncaught ?? late.lastErrors.at(-1) ?? 'it has not printed `ready NAME`'
-      throw new RingsetError('USAGE', `an instance of the handlers does not start: ${reason}`)
+      throw new RingsetError('USAGE', `a handler instance did not start: ${reason}`)
     }
     if (signal.aborted) return
     if (arena.endpoints) {
@@ -141,10 +141,10 @@ export class HandlerDrill {
     const unserved = last.filter(code => code !== 'ok' && code !== 'RATE_LIMITED')
     const faults = `the instances had ${counted(kill, 'kill')} and ${counted(freeze, 'freeze')}`
     const exits = this.#instances.flatMap(({ process: { exit, uncaught = '' } }) =>
-      exit ? [`an instance has ended by itself with ${exit.status} ${uncaught}`.trim()] : []
+      exit ? [`an instance exited unexpectedly with ${exit.status} ${uncaught}`.trim()] : []
     )
     const wrong = [...exits, ...this.#wrong]
-    const late = unserved.map(code => `after the recovery, a request has ended with ${code}`)
+    const late = unserved.map(code => `after the recovery, a request failed with ${code}`)
     return [
       {
         name: 'program-handlers',
@@ -265,7 +265,7 @@ export class HandlerDrill {
     )
     this.#outcomes.set(code, (this.#outcomes.get(code) ?? 0) + 1)
     if (!isTemporary(code) && code !== 'HANDLER_CRASHED' && this.#wrong.length < examplesMax) {
-      this.#wrong.push(`request ${id} of ${client.uid} has ended with ${code}`)
+      this.#wrong.push(`request ${id} of ${client.uid} failed with ${code}`)
     }
     return code
   }

@@ -20,7 +20,7 @@ export function exitCheck(exitStatus: ExitStatus): ReportCheck {
   const { exit, hasEnded, lastErrors, uncaught, firstFaultMs } = exitStatus
   const name = 'program'
   const { status, atMs } = exit
-  const how = typeof status === 'number' ? `exited with code ${status}` : `ended with ${status}`
+  const how = typeof status === 'number' ? `exited with code ${status}` : `exited with ${status}`
   const late = hasEnded ? '' : 'did not exit at the end of its input, and '
   const detail = `the program ${late}${how}`
   const reason = uncaught ?? lastErrors.at(-1)

@@ -27,7 +27,7 @@ describe('the line protocol', () => {
   }
   const right = ['sent m1 1', 'sent m2 2', 'received m1 1 bob', 'received m2 2 ann']
 
-  it('shows a duplicate also if the drill ends before it reads the stored messages', () => {
+  it('shows a duplicate even if the drill ends before it reads the stored messages', () => {
     const lines = new UserLines(['ann', 'bob'], () => {}, 5)
     lines.take('ready send')
     lines.step(true)
@@ -91,7 +91,7 @@ describe('the line protocol', () => {
   }
   const [first, second] = ['received m1 1 bob', 'received m2 2 bob'] as const
 
-  it('allows a repetition only after a kill', () => {
+  it('allows a duplicate only after a kill', () => {
     expect(overlapping([first, 'kill', first, second]).ok).toBe(true)
     expect(overlapping([first, 'kill', first, first, second]).ok).toBe(false)
   })
@@ -209,7 +209,7 @@ describe('the process of a program', () => {
 
   it('is terminated if it does not end', async () => {
     const { detail } = await ended('sleep 600 & echo a; wait', 0)
-    expect(detail).toBe('the program did not exit at the end of its input, and ended with SIGTERM')
+    expect(detail).toBe('the program did not exit at the end of its input, and exited with SIGTERM')
   })
 })
 

@@ -121,7 +121,7 @@ export class Program {
     const status = child.exit?.status ?? 0
     if (status === 0 || (this.#hasPrinted && !notExecutedCodes.includes(status))) return
     await this.#end(0)
-    const reason = child.uncaught ?? child.lastErrors.at(-1) ?? `${command} ended with ${status}`
+    const reason = child.uncaught ?? child.lastErrors.at(-1) ?? `${command} exited with ${status}`
     throw new RingsetError('USAGE', `--client cannot be run: ${reason}`)
   }
 

@@ -14,7 +14,9 @@ export function sampleCommand(name: string): string {
   return `${variable}=${quoted(name)} exec ${words.map(quoted).join(' ')}`
 }
 
-/** The main function of the process of `sampleCommand`. The process ends with its input. */
+/**
+ * The main function of the process of `sampleCommand`. The process exits at the end of its input.
+ */
 export async function serveIfSampleInstance(): Promise<void> {
   const { [variable]: name, RINGSET_ROUTERS, RINGSET_CREDENTIAL, RINGSET_INSTANCE } = process.env
   if (name === undefined) return

@@ -30,7 +30,7 @@ interface SendCommand {
   failure?: string
 }
 
-/** What is wrong with an order. `isLate`: it might still be corrected, with more time. */
+/** What is wrong with a command. `isLate`: it might still be corrected, with more time. */
 interface Problem {
   readonly text: string
   readonly isLate?: true
@@ -56,9 +56,9 @@ export class UserLines {
   readonly #write: (line: string) => void
   readonly #burst: number
   readonly #history: HistoryRecorder | undefined
-  /** The orders by id, in the sequence of their first `send` lines. */
+  /** The commands by id, in the sequence of their first `send` lines. */
   readonly #orders = new Map<string, SendCommand>()
-  /** User → the newest orders. */
+  /** User → the newest commands. */
   readonly #current = new Map<string, SendCommand[]>()
   /** See `pairOf` → the highest msgid received. */
   readonly #cursors = new Map<string, number>()
@@ -168,7 +168,7 @@ export class UserLines {
     const problems = [...this.#problems(stored)]
     if (this.#orders.size === 0 && this.mode !== undefined) {
       const text =
-        '`ready` arrived after the load, or the program ended at once. Is the output flushed?'
+        '`ready` arrived after the load, or the program exited immediately. Is the output flushed?'
       problems.push({ text, isLate: true })
     }
     const texts = (late: true | undefined): string[] =>
@@ -258,7 +258,7 @@ export class UserLines {
     if (this.mode === 'send') return undefined
     if (new Set(receipts.map(receipt => receipt.run)).size < receipts.length) {
       return {
-        text: `was received ${receipts.length} times. Continue from the position of the last answer`
+        text: `was received ${receipts.length} times. Continue from the position of the last response`
       }
     }
     if (receipts.length > 0) return undefined

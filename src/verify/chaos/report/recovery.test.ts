@@ -126,7 +126,7 @@ describe('recovery', () => {
     expect(one!.fullRateMs).toBeGreaterThan(2_500)
   })
 
-  it('does not reach the rate while users wait, also if the machine was slow before', () => {
+  it('does not reach the rate while users wait, even if the machine was slow before', () => {
     const samples = traffic(6_000, 6_200, 12_000).map((message, i) => {
       if (message.dueMs < 5_500)
         return i % 3 === 0 ? { ...message, ackedMs: message.dueMs + 400 } : message

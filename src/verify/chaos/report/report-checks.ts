@@ -322,7 +322,7 @@ function happened({ faults, scenario }: RunFacts): ReportCheck {
     ok: none ? false : idle.length === 0 || 'unknown',
     detail: `${counted(faults.filter(isInjected).length, 'fault')} injected`,
     examples: idle.slice(0, examplesMax).map(({ fault, line }) => {
-      return `faults[${line}], ${[fault.do, fault.target ?? fault.from].join(' ').trim()}: never in force`
+      return `faults[${line}], ${[fault.do, fault.target ?? fault.from].join(' ').trim()}: never took effect`
     })
   }
 }
@@ -364,7 +364,7 @@ function survived(facts: RunFacts): ReportCheck {
     ok: own.length === 0,
     detail:
       own.length === 0
-        ? 'no unexpected deaths'
+        ? 'no unexpected crashes'
         : `${counted(own.length, 'process', 'processes')} died unexpectedly${own.length === 1 ? ':' : ', first'} ${texts[0]}`,
     examples: texts.slice(1, examplesMax)
   }
@@ -407,7 +407,7 @@ function erred({ errors }: RunFacts, most: number): ReportCheck {
 
 /** The result of a check that needs the log lines of slot moves, if there are none. */
 export function withoutMoveLogs(name: string): ReportCheck {
-  const detail = 'needs the logs of the nodes, with the `log.level` info or debug'
+  const detail = 'requires the node logs, with `log.level` set to info or debug'
   return { name, ok: 'unknown', detail, examples: [] }
 }
 

@@ -11,20 +11,20 @@ const ofHistory: Readonly<Record<JudgeName, string>> = {
   loss: 'acknowledged messages did not arrive',
   duplicates: 'messages arrived twice',
   order: 'devices show messages in different orders',
-  contiguity: 'devices lack messages in the middle of conversations',
+  contiguity: 'devices are missing messages in the middle of conversations',
   reassigned: 'different messages have the same number, so devices may show only one of them',
   phantoms: 'users received messages that were not sent',
   content: 'messages arrived with wrong content or times',
-  recipients: 'users received messages from conversations of others',
+  recipients: "users received messages from other people's conversations",
   'session-log': 'acknowledged messages were replaced or moved in their conversation',
-  reads: 'the history lacked messages',
+  reads: 'the history was missing messages',
   'read-state': 'the number of unread messages was wrong',
   groups: 'members of groups got wrong messages or counts',
   presence: 'users were wrongly shown as online or offline',
   sequences: 'the same sequence number was used twice',
   handlers: 'a request to a handler ran twice',
   ownership: 'two sets accepted messages for the same users',
-  epochs: 'nodes used contradicting routing tables',
+  epochs: 'nodes used conflicting routing tables',
   terms: 'a replica returned to an earlier state',
   leaders: 'two replicas led the same group'
 }
@@ -33,7 +33,7 @@ const others: Readonly<Record<string, string>> = {
   serving: 'messages were not accepted at the end',
   delivery: 'connected devices received messages late',
   liveness: 'users who could have been served waited too long',
-  service: 'functions of the messenger did not work',
+  service: 'messaging features did not work',
   features: 'groups, edits, sign-ins or files did not work',
   program: 'your program failed',
   'program-users': 'your program mishandled messages',
@@ -43,7 +43,7 @@ const others: Readonly<Record<string, string>> = {
   processes: 'servers stopped unexpectedly'
 }
 
-/** What failed checks mean for users. Omits checks that say it themselves, such as time limits. */
+/** What failed checks mean for users. Omits checks that say it themselves, such as deadlines. */
 function consequences(failed: ChaosReport['checks']): string[] {
   const known: Readonly<Record<string, string | undefined>> = { ...others, ...ofHistory }
   return failed.flatMap(({ name }) => known[name] ?? [])
@@ -80,8 +80,8 @@ export function headline(report: ChaosReport): string {
       ? `none of ${counted(messages.acked, 'acknowledged message')} was lost, duplicated or reordered`
       : 'no wrong result was seen, although safety could not be checked completely'
   const undecided = conditions.saturated
-    ? 'the machine was too busy to judge the times'
-    : 'some times could not be judged'
+    ? 'the machine was too busy to judge timing'
+    : 'some timings could not be judged'
   const ends = {
     pass: 'and all deadlines were met',
     fail: `but ${effect}`,
@@ -100,7 +100,7 @@ export function verdictText(report: ChaosReport, isBrief = false): string {
   const order = reversed === 0 ? '' : ` ${grouped(reversed)} of them overtook an earlier one.`
   const all = `All ${counted(acked, 'acknowledged message')}`
   const intact = checks.some(({ name, ok }) => name === 'settled' && ok !== true)
-    ? `${all} were received or read back, without a duplicate or a wrong order.`
+    ? `${all} were received or read back, in order and without duplicates.`
     : `${all} arrived once, in the same order on all devices.${order}`
   if (verdict === 'pass') {
     const under = faults.length === 0 ? '' : ` under ${disturbanceText(report)}`
@@ -135,7 +135,7 @@ const findingsMax = 3
 /** These failures cause others. */
 const causes = ['processes', 'carried-out', 'recipients']
 
-/** Missed time limits come last, because a busy machine can cause them. */
+/** Missed deadlines come last, because a busy machine can cause them. */
 function byImportance(failed: readonly ReportCheck[]): ReportCheck[] {
   const rank = ({ name, timeLimit }: ReportCheck): number =>
     causes.includes(name) ? causes.indexOf(name) : causes.length + (timeLimit ? 1 : 0)
@@ -165,7 +165,7 @@ function harmText({ messages }: ChaosReport): string {
   return harm.length === 0 ? '' : ` (${harm.join(', ')})`
 }
 
-/** Why a missed time limit is no failure. */
+/** Why a missed deadline is no failure. */
 function machineText({ processors, checks }: ChaosReport): string {
   const saturated = (when: string): string =>
     `The machine was saturated ${when}, so the build may not be the cause of the delays.`
@@ -204,7 +204,7 @@ function adviceOnVerdict(report: ChaosReport): string {
   if (verdict === 'inconclusive') {
     const isSlow = report.checks.some(({ ok }) => ok === false)
     if (report.safety === 'pass' && isSlow) {
-      return 'The verdict on time needs a less busy machine. With --safety-only, this result has the exit code 0.'
+      return 'The timing verdict needs a less busy machine. With --safety-only, this result has the exit code 0.'
     }
     return report.conditions.saturated && (isSlow || report.safety !== 'pass')
       ? 'Run the drill again on a less busy machine.'
@@ -239,8 +239,8 @@ export function longestWaitText(report: ChaosReport): string | undefined {
   const why = [causeText(longestWait, report), ...meanwhile].join('; ')
   const others =
     waitedOverSecond === 0
-      ? `None of the ${users} users of the load waited more than a second.`
-      : `${waitedOverSecond} of the ${users} users of the load waited more than a second.`
+      ? `None of the ${users} test users waited more than a second.`
+      : `${waitedOverSecond} of the ${users} test users waited more than a second.`
   const length = `${duration(ms)}${ended ? '' : ', until the drill ended,'}`
   return `Longest wait: ${user} waited ${length} ${what}, starting at ${from.toFixed(1)} s (${why}). ${others}`
 }
@@ -256,12 +256,12 @@ function causeText(wait: LongestWait, report: ChaosReport): string {
   const { from, fault, died, usualMs } = wait
   const cause = fault === null ? undefined : faults[fault]!
   const planned = fault === null ? undefined : timedFaultText(fault, report)
-  const death = died === null ? undefined : `${died} had died unexpectedly`
+  const death = died === null ? undefined : `${died} had crashed`
   if (cause !== undefined && cause.to >= from) return [planned, death].filter(Boolean).join('; ')
   if (death !== undefined) return death
   if (planned !== undefined) return `shortly after ${planned}`
   if (usualMs !== null) {
-    return `not explained by a fault: this user usually waits ${duration(usualMs)}, also without a fault`
+    return `not explained by a fault: this user usually waits ${duration(usualMs)}, even without a fault`
   }
   return `not explained by a fault${conditions.saturated ? '; the machine was saturated' : ''}`
 }

@@ -277,7 +277,7 @@ describe('a report', () => {
     }
   })
 
-  it('fails when a process died unexpectedly, and quotes the cause of the first death', () => {
+  it('fails when a process crashed unexpectedly, and quotes the cause of the first death', () => {
     const cause = 'error node_failed INVARIANT the outbox has a gap'
     const deaths = [
       { node: 's1-b', atMs: 4_000, cause },

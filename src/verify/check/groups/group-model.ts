@@ -48,7 +48,7 @@ export class GroupModel {
       // A group that begins in a recovered slot has a break before its first member.
       const isFirst = previous === 0 && entry.action === 'create'
       if (previous !== expected && !isFirst) {
-        this.problems.push(`no user has got the messages ${previous + 1} to ${expected}`)
+        this.problems.push(`no user received the messages ${previous + 1} to ${expected}`)
       }
       previous = entry.msgid
       this.entries.push(entry)

@@ -67,7 +67,7 @@ export class Groups {
       for (const problem of model.problems) bad(problem)
       this.#findings.judged += group.results.length + group.states.length + group.threads.length
       const unseen = (msgid: number): void => {
-        const text = `no user has got the acknowledged message ${msgid}`
+        const text = `no user received the acknowledged message ${msgid}`
         const mayFollow = this.#unfinished.size > 0 && msgid > (model.entries.at(-1)?.msgid ?? 0)
         if (mayFollow) this.#findings.undecided(() => `${quote(session)}: ${text} yet`)
         else bad(text)
@@ -185,7 +185,7 @@ function checkResults(
     } else if (model.isLost(msgid)) continue
     else if (entry === undefined) unseen(msgid)
     else if (entry.kind !== 'hidden' && (entry.from !== uid || entry.id !== id)) {
-      bad(`${msgid} was acknowledged to ${quote(uid)}, but is another message`)
+      bad(`${msgid} was acknowledged to ${quote(uid)}, but is a different message`)
     }
   }
 }

@@ -25,7 +25,7 @@ const cut = (one: string[], other = layout.nodes.filter(node => !one.includes(no
 it.each<[string, Faults, string, string]>([
   ['dead arbiters', { crashed: ['arbiter'] }, 'prompt', 'prompt'],
   ['a minority of each set', { crashed: ['a'], silent: ['x'] }, 'prompt', 'prompt'],
-  ['a majority of the own set', { crashed: ['a'], silent: ['c'] }, 'none', 'none'],
+  ['a majority of their own set', { crashed: ['a'], silent: ['c'] }, 'none', 'none'],
   ['a majority of the other set', { crashed: ['x', 'y'] }, 'prompt', 'none'],
   ['an isolated node', cut(['a']), 'prompt', 'prompt'],
   ['an isolated set', cut([...'abc']), 'prompt', 'none'],

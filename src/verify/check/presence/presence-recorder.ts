@@ -7,7 +7,7 @@
  *
  * The resulting check does not depend on timing. A lookup must return each connected device, unless
  * the connection is about to end, and then no later lookup may return it. The route of a
- * disconnected device may linger, and is left out: time limits cover that.
+ * disconnected device may linger, and is left out: deadlines cover that.
  */
 
 import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'

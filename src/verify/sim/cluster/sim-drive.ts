@@ -25,7 +25,7 @@ export class SimDrive {
   mayStall = true
   /** It has an earlier copy that was not repaired yet, as far as is known. */
   old = false
-  /** If set, called instead of completing a batch. The process dies. */
+  /** If set, called instead of completing a batch. The process crashes. */
   fails: (() => void) | undefined
   readonly #process: DriveOwner
   readonly #random: Prng

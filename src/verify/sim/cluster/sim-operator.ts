@@ -19,7 +19,7 @@ export class SimOperator extends RouteRole {
   }
 
   /**
-   * @param done gets whether the change has certainly taken effect. Not called if the node dies
+   * @param done gets whether the change has certainly taken effect. Not called if the node crashes
    * before.
    */
   change(uid: string, change: UserChange, deadlineMs: number, done: (ok: boolean) => void): void {

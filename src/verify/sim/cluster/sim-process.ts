@@ -267,7 +267,7 @@ export class SimProcess<C extends ProcessContext = ProcessContext> {
     this.world.note(what, this, 0)
   }
 
-  /** Runs `event` as soon as the process runs. It is dropped if the process dies before. */
+  /** Runs `event` as soon as the process runs. It is dropped if the process crashes before. */
   enqueue(event: () => void): void {
     if (!this.alive) return
     if (this.paused || !this.cpu.admits()) this.#backlog.push(event)

@@ -17,7 +17,7 @@ import { changeZone } from './zone-operations.ts'
 const limitMs = 8_000
 
 /**
- * Simulates SIGTERM: the roles leave, then the process ends.
+ * Simulates SIGTERM: the roles leave, then the process exits.
  * @param done called when it is down.
  */
 function shutDown(process: SimProcess, done: () => void): void {

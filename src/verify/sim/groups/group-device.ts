@@ -358,7 +358,7 @@ export class GroupDevice implements ClientEnd {
     )
   }
 
-  /** Edits or recalls the own newest message, or reacts to any earlier one. */
+  /** Edits or recalls the user's own newest message, or reacts to any earlier one. */
   #amend(session: string): void {
     const kind = pick(this.#random, [messageKinds.edit, messageKinds.recall, messageKinds.reaction])
     const own = this.#own

@@ -94,7 +94,7 @@ export class SimGroups implements GroupPlan {
     device.start()
   }
 
-  /** Lets each device make a few requests, also after `stop`. */
+  /** Lets each device make a few requests, even after `stop`. */
   burst(): void {
     for (const device of this.#devices) for (let left = 4; left > 0; left--) device.act()
   }

@@ -96,7 +96,7 @@ export class Invariants {
     this.judged++
   }
 
-  /** Raft: one vote per term, also across restarts. */
+  /** Raft: one vote per term, even across restarts. */
   votes(group: string, term: number, voter: number, candidate: number): void {
     if (this.mayFork) return
     const key = `${group}/${voter} ${term}`

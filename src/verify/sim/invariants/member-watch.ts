@@ -200,7 +200,7 @@ export class MemberWatch {
     return found
   }
 
-  /** Replicas with complete data, also if they are not running. */
+  /** Replicas with complete data, even if they are not running. */
   sound(group: string): ReplicaId[] {
     return this.#world.topology.replicasOf(group).flatMap(({ nodeId, replicaId }) => {
       const { disk, drive } = this.#world.node(nodeId)

@@ -84,7 +84,7 @@ export function promoteArbiters(world: World): boolean {
 }
 
 /**
- * Orders the sets of a plan to resume.
+ * Tells the sets of a plan to resume.
  * @returns for each session whose home is resumed, the messages that must keep their msgids: those
  * of the chosen history, and those of other sets that the operator's export omits.
  */

@@ -33,7 +33,7 @@ export async function tryInvalidTokens(
     refused(users, 'connect with an expired token', 'TOKEN_EXPIRED', () =>
       users.lasting(uid, { token: expired }).connect({ timeoutMs: promptMs })
     ),
-    refused(users, 'connect with a token of another cluster', 'BAD_TOKEN', () =>
+    refused(users, 'connect with a token from another cluster', 'BAD_TOKEN', () =>
       users.lasting(uid, { token: foreign }).connect({ timeoutMs: promptMs })
     )
   ])
@@ -58,7 +58,7 @@ export async function tryOtherConversation(
     ),
     refused(
       users,
-      `have a back end write to ${session} for a user who is no member`,
+      `have a back end write to ${session} for a user who is not a member`,
       'FORBIDDEN',
       () => backend.append({ uid, session, body: 'hello' })
     )

@@ -94,7 +94,7 @@ export async function openBrowser(users: CheckUsers, pair: Pair): Promise<void> 
     'the conversation list shows the next message as unread',
     () => unread === 1 && numberOf(last) === messages + 1
   )
-  users.compare('a new browser shows another message than was sent', browser.got)
+  users.compare('a new browser shows a different message than was sent', browser.got)
   const earlier = browser.got.filter(
     message => message.session !== session || numberOf(message.msgid) <= messages
   )

@@ -57,7 +57,7 @@ export async function signIn(
     await signOut(users, entry, names[1]!)
     await Promise.all([
       refused(users, 'renew a sign-in with a connect token', 'BAD_TOKEN', () => api.renew(token)),
-      refused(users, 'connect with the secret for renewals', 'BAD_TOKEN', () =>
+      refused(users, 'connect with the renewal secret', 'BAD_TOKEN', () =>
         users.lasting(uid, { token: renewal }).connect({ timeoutMs: promptMs })
       ),
       refused(users, 'sign in with an invisible character', 'BAD_UID', () =>

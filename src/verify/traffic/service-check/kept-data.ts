@@ -8,7 +8,7 @@ const count = 40
 const keyStart = 'an order in the shop at the railway station, number '
 
 /**
- * Bans and message keys from before the faults. The cluster must still have them afterwards, also
+ * Bans and message keys from before the faults. The cluster must still have them afterwards, even
  * if their slots have moved to another set.
  */
 export class KeptData {

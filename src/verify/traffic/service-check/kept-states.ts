@@ -66,7 +66,7 @@ export class KeptStates {
     const { wrong } = this.#users
     const all = this.#ready.size
     if (unread > 0) {
-      wrong.push(`${unread} of ${all} users have other unread messages than at the start`)
+      wrong.push(`${unread} of ${all} users have different unread messages than at the start`)
     }
     if (shown > 0) wrong.push(`${shown} of ${all} users hid their presence, and no longer do`)
   }

@@ -12,7 +12,7 @@ const readsPerSecond = 32
 
 /**
  * Size of the largest messages of the check. Gateways delay a user for at most a second because of
- * them, so the time limits of the check apply to every configuration.
+ * them, so the timeouts of the check apply to every configuration.
  */
 export function largeMessageBytes(limits: Limits): number {
   const { bodyBytes, sendBytesPerSecondPerUser, readBytesPerSecondPerUser } = limits

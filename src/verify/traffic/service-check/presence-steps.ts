@@ -8,7 +8,7 @@ import { type CheckUser, type CheckUsers, onMessage, type Pair, sessionOf } from
 const signalEveryMs = 100
 const typingMs = 4_000
 
-/** Each device must show that the other user is typing, also after some seconds. */
+/** Each device must show that the other user is typing, even after some seconds. */
 export async function showTyping(users: CheckUsers, pair: Pair): Promise<void> {
   const { phone, laptop, friend } = pair
   const session = sessionOf(pair)
@@ -52,7 +52,7 @@ export async function seeOnline(users: CheckUsers, a: CheckUser, b: CheckUser): 
     })
     client.on('visibility', ({ visible }) => {
       if (!visible)
-        users.wrong.push(`${client.uid} sees the own presence as hidden, but has not hidden it`)
+        users.wrong.push(`${client.uid} sees their own presence as hidden, but has not hidden it`)
     })
     client.watchPresence([other.client.uid])
   }

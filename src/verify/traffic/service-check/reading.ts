@@ -54,7 +54,7 @@ function judgeIds(
 }
 
 function judgePage(users: CheckUsers, { first, latest, stale, messages: shown }: History): void {
-  users.compare('the history shows another message than was sent', shown)
+  users.compare('the history shows a different message than was sent', shown)
   if (first !== Math.max(1, latest - messages) || numberOf(latest) !== messages) {
     const range = `from ${first} to ${latest} instead of 1 to ${messages}`
     users.wrong.push(`the history reports messages ${range}`)
@@ -92,7 +92,7 @@ export async function listConversations(users: CheckUsers, pair: Pair): Promise<
     () => `the pages of the conversation list have ${listed.length} entries instead of ${count}`
   )
   const latest = listed.flatMap(conversation => conversation.latest ?? [])
-  users.compare('the conversation list shows another message than was sent', latest)
+  users.compare('the conversation list shows a different message than was sent', latest)
   if (latest.some(({ atMs }, i) => atMs > (latest[i - 1]?.atMs ?? atMs))) {
     users.wrong.push('the conversation list does not begin with the newest message')
   }

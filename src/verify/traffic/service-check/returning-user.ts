@@ -73,7 +73,7 @@ export class ReturningUser {
     })
     onMessage(client, message => {
       received++
-      users.compare('a returning user gets another message than was sent', [message])
+      users.compare('a returning user gets a different message than was sent', [message])
     })
     await friend.connect()
     await client.connect()
@@ -132,7 +132,7 @@ export class ReturningUser {
       const range =
         before === undefined ? { newest: pageMessages } : { before, limit: pageMessages }
       const { messages } = await client.history(session, range)
-      this.#users.compare('scrolling up shows another message than was sent', messages)
+      this.#users.compare('scrolling up shows a different message than was sent', messages)
       shown.unshift(...messages.filter(isWritten).map(({ msgid }) => msgid))
     }
     const numbers = shown.map(numberOf)

@@ -67,10 +67,10 @@ export async function send(
     .flatMap(({ got }) => got)
     .find(({ atMs }) => atMs < sentMs - clockErrorMs || atMs > Date.now() + clockErrorMs)
   if (late !== undefined) {
-    users.wrong.push(`a message carries a time that is ${late.atMs - sentMs} ms wrong`)
+    users.wrong.push(`a message carries a time that is off by ${late.atMs - sentMs} ms`)
   }
   for (const { client, got } of users.all) {
-    users.compare(`a device of ${client.uid} shows another message than was sent`, got)
+    users.compare(`a device of ${client.uid} shows a different message than was sent`, got)
   }
   if (phone.client.outgoing.length > 0) users.wrong.push('a sent message is shown as not sent')
 }
@@ -113,16 +113,16 @@ async function repeatKey(
     users.wrong.push('the same key on two devices or in a back end gave another message or time')
   }
   await Promise.all([
-    refused(users, 'use a key for another text', 'MESSAGE_ID_REUSED', () =>
+    refused(users, 'reuse a key for a different text', 'MESSAGE_ID_REUSED', () =>
       phone.client.send({ to }, 'another order', { key, timeoutMs: promptMs })
     ),
-    refused(users, 'use a key for another text in a back end', 'MESSAGE_ID_REUSED', () =>
+    refused(users, 'reuse a key for a different text in a back end', 'MESSAGE_ID_REUSED', () =>
       backend.append({ uid, to, body: 'another order', key })
     )
   ])
 }
 
-/** The receipt for a message must arrive also if its receiver answers at once. */
+/** The receipt for a message must arrive even if its receiver answers at once. */
 export async function answerAtOnce(users: CheckUsers, uid: string): Promise<void> {
   const customer = users.lasting(uid)
   const bot = users.lasting(`${uid}'s bot`, { class: 'bot' })

@@ -12,7 +12,7 @@ describe('sent messages', () => {
     expect(sent.difference([shown])).toBe('`deviceId` of message 1 is phone instead of laptop')
   })
 
-  it('belong to the first device, also if another one repeats the key and gets its answer first', () => {
+  it('belong to the first device, even if another one repeats the key and gets its answer first', () => {
     const sent = new SentMessages()
     sent.add({ ...ack, duplicate: true }, { deviceId: 'laptop' })
     sent.add(ack, { deviceId: 'phone' })

@@ -11,7 +11,7 @@ export type UnreadCounts = Readonly<Record<string, number>>
 
 /**
  * JSON values of a user who stays signed in. They are in the Cache API, because the service worker
- * has no `localStorage`. A store that was deleted remains deleted, also if a tab still writes to
+ * has no `localStorage`. A store that was deleted remains deleted, even if a tab still writes to
  * it.
  */
 export class UserStore {

@@ -50,7 +50,7 @@ describe('the account of a tab', () => {
     expect(load(() => local).chat()?.uid).toBe('ann')
   })
 
-  it('keeps nothing after a sign-out in another tab, also if it was closed meanwhile', async () => {
+  it('keeps nothing after a sign-out in another tab, even if it was closed meanwhile', async () => {
     const local = new FakeStorage()
     const closed = load(() => local)
     await closed.account.signIn({ user: 'ann' }, true)

@@ -142,7 +142,7 @@ export class Account {
 
   /**
    * Continues with the user of this tab, or in a new tab with the last user. The chat is shown at
-   * once, also without a connection.
+   * once, even without a connection.
    */
   resume(): void {
     const { remembered } = this.#options

@@ -116,7 +116,7 @@ describe('the chat of a user', () => {
     expect(live.messages.map(({ content }) => content.mentionsAll)).toEqual([true, undefined])
   })
 
-  it('names a mention of an outsider or of no one, also if it knows all members', async () => {
+  it('names a mention of an outsider or of no one, even if it knows all members', async () => {
     const { fake, chat, open, live, write } = chatOfAnn({ kind: 'group', name: 'lake' })
     for (const uid of ['ann', 'bob'])
       chat.people.learn({ uid, name: uid, handle: uid, status: '', pictureId: '' })
@@ -160,7 +160,7 @@ describe('the chat of a user', () => {
     expect(drafts.sessions()).toEqual(['p2p/ann/bob'])
   })
 
-  it('sends a waiting file once, also if another tab has restored it', async () => {
+  it('sends a waiting file once, even if another tab has restored it', async () => {
     const drafts = { ...draftsInMemory(), openFiles: async () => undefined }
     const { fake, live } = chatOfAnn()
     const tabOf = (upload: () => Promise<Attachment>) => {

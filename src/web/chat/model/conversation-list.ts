@@ -8,7 +8,7 @@ const retryMs = 3_000
 
 /**
  * The user's conversations, pinned ones first, then by their newest message. Each page is read
- * once. The client reports later changes and new conversations, also after an interruption.
+ * once. The client reports later changes and new conversations, even after an interruption.
  */
 export class ConversationList {
   readonly loaded = signal(false)

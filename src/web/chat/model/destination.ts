@@ -12,7 +12,7 @@ export interface Destination {
   readonly thread?: number | undefined
   /** The msgid to show. */
   readonly message?: number | undefined
-  /** In a link to a conversation of two: the member who is not `name`. */
+  /** In a link to a direct conversation: the member who is not `name`. */
   readonly with?: string | undefined
 }
 

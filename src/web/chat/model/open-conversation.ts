@@ -100,7 +100,7 @@ export class OpenConversation {
   readonly #connection: Connection
   readonly #stops: (() => void)[]
   readonly #conversations: ConversationList
-  /** The last text whose mentions were looked up, also without success. */
+  /** The last text whose mentions were looked up, even without success. */
   #lookedUp = ''
   /** The message to show once it is read. */
   #sought: { msgid: number; offsetPx: number | undefined; isAsked: boolean } | undefined
@@ -387,7 +387,7 @@ export class OpenConversation {
     const { unread, loadedTo } = this.snapshot.peek()
     const isAbove = this.lacksUnread || (this.firstUnread() ?? oldest) < oldest
     this.hasSkipped.value = unread > 0 && isAbove
-    // An own message is shown after the range also if other messages lie between them.
+    // The user's own message is shown after the range even if other messages lie between them.
     this.#newestVisible = Math.min(newest, loadedTo)
     if (isSeen && !this.hasSkipped.peek())
       this.#seenTo = Math.max(this.#seenTo, this.#newestVisible)

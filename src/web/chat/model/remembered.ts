@@ -36,7 +36,7 @@ export class Remembered {
     this.#draftsPrefix = `ringset drafts ${entry} `
   }
 
-  /** The user of this tab, also if the session has expired. */
+  /** The user of this tab, even if the session has expired. */
   get tabUser(): User | undefined {
     const stored = this.#tab.get(this.#userKey)
     return isUser(stored) ? stored : undefined

@@ -81,7 +81,7 @@ describe('the rows of a conversation', () => {
     ])
   })
 
-  it('show the state of an own message where it changes, and at the end of a series', () => {
+  it("show the state of the user's own message where it changes, and at the end of a series", () => {
     const states = ['read', 'read', 'delivered', 'sent', 'waiting']
     const messages = [1, 2, 3, 4, undefined].map((msgid, i) =>
       message(msgid, 'ann', i / 10, states[i])

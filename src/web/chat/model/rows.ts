@@ -15,7 +15,7 @@ export interface MessageRow {
   /** Messages that one user sends within a few minutes form a series with one time. */
   readonly startsSeries: boolean
   readonly endsSeries: boolean
-  /** The state of an own message is shown where it differs from that of the next one. */
+  /** The state of the user's own message is shown where it differs from that of the next one. */
   readonly marksState: boolean
 }
 

@@ -71,6 +71,6 @@ it.each([
   'me on Mondays to plan',
   'me every 2 weeks to plan',
   '每周一9点开会'
-])('%s asks for a repetition', phrase => {
+])('%s asks for a recurrence', phrase => {
   expect(parseReminder(phrase, now, 'en-US')).toMatchObject({ atMs: undefined, isRecurring: true })
 })

@@ -97,7 +97,7 @@ export function beginAddresses(hidesNames: boolean): void {
 }
 
 /**
- * Shows a name in the address, also after the browser's back button, only to the user who has
+ * Shows a name in the address, even after the browser's back button, only to the user who has
  * opened that conversation.
  */
 export function claimAddress(uid: string): void {

@@ -31,7 +31,7 @@ function Sinks({ now }: { readonly now: Overview }) {
           '#Waiting events',
           '#Lag',
           '#Missed',
-          '#Set aside',
+          '#Dead letters',
           'Exported by',
           'Last error',
           '#'

@@ -158,7 +158,7 @@ function Charts({ statistics }: { readonly statistics: Statistics }) {
         Each point is a {unit} in UTC. The dotted end is the {unit} that has not ended, and a gap is
         a {unit} without figures.
         {incomplete.length > 0 &&
-          ` Some figures may be missing on ${counted(incomplete.length, 'day')}` +
+          ` Some statistics may be missing on ${counted(incomplete.length, 'day')}` +
             `${incomplete.length > dates.length ? ', most recently' : ''}: ${dates.join(', ')}.`}
       </p>
       <div class="charts">

@@ -14,12 +14,12 @@ export const apiErrors = {
   ),
   SCOPE_MISSING: refusal(
     457,
-    'The API key lacks the scope of this method.',
+    'The API key lacks the scope required by this method.',
     'Use a key with that scope. `ringset app key list` shows the scopes of all keys.'
   ),
   TENANT_NOT_ISOLATED: refusal(
     534,
-    'A key with a tenant may issue tokens and links only while tenants are isolated.',
+    'A tenant API key can issue tokens and links only when tenant isolation is enabled.',
     'Run `ringset config set cluster.isolateTenants true`, or use a key without a tenant.'
   ),
   METHOD_UNKNOWN: refusal(
@@ -29,21 +29,21 @@ export const apiErrors = {
   ),
   IDEMPOTENCY_KEY_REUSED: refusal(
     461,
-    'The Idempotency-Key was used for a request with other content.',
-    'Use a new key for each change, and the same request in each retry.'
+    'The Idempotency-Key was already used for a different request.',
+    'Use a new key for each change, and keep the request identical when retrying.'
   ),
   IDEMPOTENCY_KEY_IN_USE: entry(
     462,
     'unknown',
     true,
     'A call with this Idempotency-Key is still in progress.',
-    'Retry the call after a moment to get its answer.'
+    'Retry shortly to get the result.'
   ),
   SYNC_INTERRUPTED: entry(
     598,
     'not-done',
     true,
-    'Another call of this device, the limit of devices, or an operator has ended the wait.',
+    'The wait was interrupted by another call from this device, by the device limit, or by an operator.',
     'Retry the call. If it happens often, give each program its own device name.'
   ),
   TOO_MANY_MQTT_SESSIONS: refusal(
@@ -53,12 +53,12 @@ export const apiErrors = {
   ),
   API_KEY_EXISTS: refusal(
     463,
-    'Another API key has this name.',
+    'An API key with this name already exists.',
     'Choose another name, or revoke that key first.'
   ),
   TOO_MANY_API_KEYS: refusal(
     465,
-    'The cluster has 256 API keys.',
+    'The cluster has reached its limit of 256 API keys.',
     'Revoke expired and unused keys with `ringset app key revoke`.'
   )
 } as const satisfies Record<string, ErrorCodeEntry>

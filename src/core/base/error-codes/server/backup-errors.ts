@@ -5,16 +5,16 @@ export const backupErrors = {
   NODE_DUPLICATE: refusal(
     375,
     'Another process is running as this node.',
-    'Stop one of the two. To make a second cluster, use `ringset backup create` and `ringset restore --trial`.'
+    'Stop one of the two processes. To create a second cluster, use `ringset backup create` and `ringset restore --trial`.'
   ),
   NODE_COPIED: refusal(
     376,
-    'The data folder is a copy of a node that is running elsewhere.',
-    'To make a second cluster, use `ringset backup create` and `ringset restore --trial`. To move a node, stop it and copy its folder again.'
+    'The data directory is a copy of a node that is running elsewhere.',
+    'To create a second cluster, use `ringset backup create` and `ringset restore --trial`. To move a node, stop it and copy its data directory again.'
   ),
   BACKUP_INTERRUPTED: temporaryRefusal(
     377,
-    'The backup was interrupted by a change of a leader, a restart or a timeout.',
-    'Retry the command. `ringset doctor` shows problems of the cluster.'
+    'The backup was interrupted by a leader change, a restart or a timeout.',
+    'Retry the command. Run `ringset doctor` to check the cluster for problems.'
   )
 } as const satisfies Record<string, ErrorCodeEntry>

@@ -4,8 +4,8 @@ import { type ErrorCodeEntry, entry, refusal, temporaryRefusal } from '../error-
 export const operationErrors = {
   ALREADY_RUNNING: refusal(
     101,
-    'A process already uses this data folder or port.',
-    'If the message names a port, `ss -ltnp` shows which process uses it: stop that process, or choose another port. If it names a drill or another command, wait until that ends. Otherwise stop the cluster of this data folder (`ringset down`), or choose another `--data`.'
+    'The data directory or port is already in use by another process.',
+    'If a port is in use, find the process with `ss -ltnp` and stop it, or choose another port. If a drill or another command is running, wait for it to finish. Otherwise stop the cluster that uses this data directory (`ringset down`), or choose another `--data`.'
   ),
   NODE_UNKNOWN: refusal(
     103,
@@ -16,13 +16,13 @@ export const operationErrors = {
     104,
     'unknown',
     false,
-    'The disk of the data folder is full, or a read or write failed. The process stops.',
-    'Free space on the disk, or replace the disk if it fails. Then start the node again.'
+    'The process stopped because the data disk is full or an I/O operation failed.',
+    'Free up disk space, or replace the disk if it is faulty. Then restart the node.'
   ),
   DATA_DAMAGED: refusal(
     105,
-    'Checksum verification of the data folder failed.',
-    'Start the node again: the leader repairs the data. If the node does not start because no other replica exists, restore its `db` folder from a backup. In all other cases move the folder of the node away, but do not delete it. See docs/operate/troubleshooting.md.'
+    'Checksum verification of the data directory failed.',
+    "Restart the node so that the leader can repair the data. If the node does not start because no other replica exists, restore its `db` directory from a backup. If it fails to start for any other reason, move the node's directory elsewhere, but do not delete it. See docs/operate/troubleshooting.md."
   ),
   DATA_GONE: refusal(
     1040,
@@ -37,32 +37,32 @@ export const operationErrors = {
   DATA_LOCKED: refusal(
     106,
     'Another process or client has locked the data.',
-    'First stop that process or close that client.'
+    'Stop that process or close that client first.'
   ),
   NO_DESCRIPTORS: entry(
     108,
     'unknown',
     false,
     'The process has reached its limit of open file descriptors.',
-    'Raise the limit (`ulimit -n`, or LimitNOFILE in a systemd unit), then start the node again.'
+    'Raise the limit (`ulimit -n`, or LimitNOFILE in a systemd unit), then restart the node.'
   ),
   DATA_INACCESSIBLE: entry(
     109,
     'unknown',
     false,
-    'The operating system denies access to the data folder.',
-    'Run a command with `sudo`. If a node fails, change the owner of the folder to its user (`chown -R`), and mount the disk for writing. Operating systems often remount a failing disk read-only. Then start the node again.'
+    'The operating system denied access to the data directory.',
+    'Rerun the command with `sudo`. If the error comes from a node, make its user the owner of the directory (`chown -R`), mount the disk read-write, and restart the node. Operating systems often remount a failing disk read-only.'
   ),
   WRONG_BINDING: refusal(
     118,
-    'The package `level` uses another version of `classic-level` than the one that ringset needs.',
-    'Install ringset with npm or from its archive, or make your package manager use the version in the message.'
+    'The `level` package resolves to a different version of `classic-level` than ringset requires.',
+    'Install ringset with npm or from the release archive, or make your package manager use the version given in the error message.'
   ),
   USAGE: refusal(107, 'The command line is invalid.', 'Run the command with --help.'),
   NODE_FAILED: refusal(
     110,
     'A node process exited unexpectedly.',
-    'Read the end of its log: nodes/ID/node.log in the data folder, or logs/ID.log in the --report folder of a drill.'
+    'Check the end of its log: nodes/ID/node.log in the data directory, or logs/ID.log in the --report folder of a drill.'
   ),
   SLOT_UNKNOWN: refusal(
     145,
@@ -72,12 +72,12 @@ export const operationErrors = {
   SLOT_MOVING: temporaryRefusal(
     146,
     'The slot is moving to another set.',
-    'Wait until the move ends, or abort it with `ringset set slot abort`.'
+    'Wait for the move to finish, or abort it with `ringset set slot abort`.'
   ),
   SLOT_PINNED: refusal(
     149,
     'The slot is pinned to another set.',
-    '`ringset set pin list` and `ringset tenant list` show what holds it. `ringset set pin remove` removes a pin, and `ringset tenant move` changes the sets of a tenant.'
+    '`ringset set pin list` and `ringset tenant list` show why it is pinned. `ringset set pin remove` removes a pin, and `ringset tenant move` moves a tenant to other sets.'
   ),
   TENANT_UNKNOWN: refusal(
     160,
@@ -86,22 +86,22 @@ export const operationErrors = {
   ),
   TENANT_OVERLAPS: refusal(
     912,
-    'Another tenant has this name, or some of the names with this prefix.',
-    '`ringset tenant list` shows the prefixes, also those of removed tenants. Choose another name or prefix.'
+    'The name is already taken, or the prefix overlaps with that of another tenant.',
+    '`ringset tenant list` shows the prefixes, including those of removed tenants. Choose another name or prefix.'
   ),
   TOO_MANY_TENANTS: refusal(
     913,
     'The cluster has no slot numbers left for another tenant.',
-    'A removed tenant can be added again with its prefix. Further prefixes need another cluster.'
+    'You can re-add a removed tenant with its original prefix. New prefixes require another cluster.'
   ),
   TENANT_IN_USE: refusal(
     914,
-    'The tenant has API keys, or was declared before the first start.',
-    'Revoke its keys with `ringset app key revoke`. A declared tenant cannot be removed.'
+    'The tenant still has API keys, or was declared in the initial configuration.',
+    'Revoke its keys with `ringset app key revoke`. A tenant declared in the initial configuration cannot be removed.'
   ),
   EPOCH_NOT_KEPT: refusal(
     875,
-    'The routing table of this epoch is no longer kept, or does not exist yet.',
+    'The routing table for this epoch has been discarded, or does not exist yet.',
     'Nodes keep some earlier tables until they restart. `ringset route table --diff` without an epoch shows the last operation.'
   ),
   SET_UNKNOWN: refusal(
@@ -111,23 +111,23 @@ export const operationErrors = {
   ),
   SET_USED: refusal(
     155,
-    'Another set of the cluster has or had that name.',
-    'Choose another name. Names of sets cannot be reused.'
+    'That name belongs to an existing or removed set.',
+    'Choose another name. Set names cannot be reused.'
   ),
   SET_NOT_EMPTY: temporaryRefusal(
     156,
-    'The set still has slots, moves, messages for other sets, or data of slots that have moved.',
-    '`ringset set remove` waits until the set is empty. `ringset status` shows what is left.'
+    'The set still has slots, moves in progress, messages queued for other sets, or data left over from moved slots.',
+    '`ringset set remove` waits until the set is empty. `ringset status` shows what remains.'
   ),
   LAST_SET: refusal(
     157,
-    'No other set of the cluster accepts slots.',
+    'No other set can accept the slots.',
     'Add a set first, or cancel the removal of another set with `ringset set add`.'
   ),
   SET_PINNED: refusal(
     158,
-    'Users are pinned to the set, or a tenant is kept in it.',
-    'Remove the pins that `ringset set pin list` shows, and move the tenants that `ringset tenant list` shows in that set.'
+    'Users or tenants are pinned to the set.',
+    'Remove the pins (see `ringset set pin list`), and move the tenants to other sets (see `ringset tenant list`).'
   ),
   SET_DRAINING: refusal(
     159,
@@ -142,22 +142,22 @@ export const operationErrors = {
   FAULT_CONTROL_OFF: refusal(
     125,
     'Fault injection is disabled on the node: `cluster.faultControl` is off.',
-    'A drill that starts its own cluster needs no preparation. For a running cluster see docs/operate/chaos.md.'
+    'Let the drill start its own cluster, or see docs/operate/chaos.md to enable drills on a running one.'
   ),
   REPLICA_UNKNOWN: refusal(
     130,
-    'The group has no replica with that number.',
+    'The Raft group has no replica with that number.',
     '`ringset status` lists the replicas of each set.'
   ),
   REPLICA_USED: refusal(
     131,
-    'The number of a new replica must be higher than all numbers that its group has used.',
-    'Give the new replica a higher number in the configuration and start its node again.'
+    "A new replica's number must be higher than any number previously used in its Raft group.",
+    'Give the new replica a higher number in the configuration and restart its node.'
   ),
   NOT_VOTER: refusal(
     133,
-    'The replica has no vote in its group.',
-    'Promote it first (`ringset set replica promote SET REPLICA`), or name a voter.'
+    'The replica is not a voting member of its Raft group.',
+    'Promote it first (`ringset set replica promote SET REPLICA`), or specify a voter.'
   ),
   REPLICA_DOWN: temporaryRefusal(
     134,
@@ -171,45 +171,45 @@ export const operationErrors = {
   ),
   REPLICA_BEHIND: temporaryRefusal(
     136,
-    'The replica is too far behind the log of the leader.',
+    "The replica is too far behind the leader's log.",
     'Wait until `ringset status` shows the replica as ok, and retry the command.'
   ),
   REPLICA_LEADS: temporaryRefusal(
     137,
-    'The replica is the leader of its group.',
-    'First hand leadership over (`ringset set replica hand-over SET`).'
+    'The replica is the leader of its Raft group.',
+    'Transfer leadership first (`ringset set replica hand-over SET`).'
   ),
   CHANGE_PENDING: temporaryRefusal(
     138,
-    'Another change of the members or the leader of the group is in progress.',
+    'Another membership change or leadership transfer is in progress.',
     'Wait a moment and retry the command. The change in progress needs a majority to complete.'
   ),
   QUORUM_AT_RISK: temporaryRefusal(
     139,
-    'The change would leave the group without a reachable majority.',
+    'The change would leave the Raft group without a reachable majority.',
     'First restart the other replicas, or add and promote a new one.'
   ),
   LAST_VOTER: refusal(
     140,
-    'The replica is the only voter of its group.',
+    'The replica is the only voter in its Raft group.',
     'Add and promote another replica first.'
   ),
   VERSION_TOO_OLD: refusal(
     210,
     'This version of ringset is older than the cluster version.',
-    'Use the version that the nodes run. A finalized upgrade can be undone only by restoring an earlier backup.'
+    'Use the version that the nodes are running. A finalized upgrade can be undone only by restoring an earlier backup.'
   ),
   FORMAT_TOO_OLD: refusal(
     212,
     'The data is from a version of ringset before 3.0.0, or its upgrade to 3.0.0 was not finalized. It was not changed.',
-    'Run version 3.0.0 on all nodes, finalize that upgrade with its `upgrade --finalize`, and then upgrade to this version. Restore an older backup with 3.0.0 first. To start without the data, move the data folder away, or name another one with `--data`.'
+    'Run version 3.0.0 on all nodes, finalize that upgrade with its `upgrade --finalize`, and then upgrade to this version. Restore an older backup with 3.0.0 first. To start without the data, move the data directory away, or specify another one with `--data`.'
   ),
   HAND_OVER_FAILED: entry(
     141,
     'unknown',
     true,
-    'The hand-over of leadership timed out.',
-    '`ringset status` shows the leader. Retry the command, or name another replica.'
+    'The leadership transfer timed out.',
+    '`ringset status` shows the leader. Retry the command, or choose another replica.'
   ),
   TRANSFER_UNKNOWN: refusal(
     150,
@@ -218,17 +218,17 @@ export const operationErrors = {
   ),
   LAST_TRANSFER: temporaryRefusal(
     151,
-    'No other gateway or logic service of the set is up.',
-    'Start another one or cancel its drain. `--force` drains a gateway anyway.'
+    'No other gateway or logic service in the set is up.',
+    'Start or undrain another one. `--force` drains a gateway anyway.'
   ),
   SIGN_IN_TOO_OLD: refusal(
     660,
-    'This action needs a sign-in of the last 15 minutes.',
-    'Sign in again, and retry it.'
+    'This action requires you to have signed in within the last 15 minutes.',
+    'Sign in again, then retry.'
   ),
   TOO_MANY_ROOM_BANS: refusal(
     355,
-    'More than 1,000 users would be banned from the room.',
-    'Lift earlier bans first.'
+    'The room would exceed its limit of 1,000 banned users.',
+    'Lift some existing bans first.'
   )
 } as const satisfies Record<string, ErrorCodeEntry>

@@ -4,8 +4,8 @@ import { refusal } from '../error-code-entry.ts'
 export const securityErrors = {
   SECRET_MISSING: refusal(
     360,
-    'A file with the cluster secret, a credential or the certificate authority is missing or cannot be read.',
-    'Copy it from the folder in which the cluster was created, and check its owner. Only for a new cluster: `ringset deploy pki init`.'
+    'A cluster secret, credential or certificate authority file is missing or unreadable.',
+    'Copy it from the directory where the cluster was created, and check its owner. If this is a new cluster, run `ringset deploy pki init`.'
   ),
   BAD_CREDENTIAL: refusal(
     361,
@@ -14,8 +14,8 @@ export const securityErrors = {
   ),
   ROTATION_OUT_OF_ORDER: refusal(
     362,
-    'This step of replacing the certificate authority or the cluster secret is not safe yet.',
-    'The steps are `begin`, `switch` and `finish`. Copy the changed files to all machines after each one. `ringset deploy pki show` names the next step.'
+    'It is not yet safe to run this step of the certificate authority or cluster secret rotation.',
+    'The steps are `begin`, `switch` and `finish`. Copy the changed files to all machines after each one. `ringset deploy pki show` prints the next step.'
   ),
   ACCOUNT_NOT_FOUND: refusal(
     516,

@@ -5,21 +5,21 @@ export const settingsErrors = {
   SETTING_INVALID: refusal(
     405,
     'A cluster-wide setting is unknown, or its value is not allowed.',
-    'Nothing was changed. `ringset config get` lists the settings, and `ringset config explain FIELD` the allowed values.'
+    'Nothing was changed. `ringset config get` lists the settings, and `ringset config explain FIELD` shows the allowed values.'
   ),
   SETTINGS_VERSION_UNKNOWN: refusal(
     406,
-    'The history of the settings does not have that version.',
+    'That version is not in the settings history.',
     '`ringset config history` lists the versions.'
   ),
   DELETION_UNCONFIRMED: refusal(
     621,
     'The change would delete data.',
-    'Nothing was changed. If you want that, rerun the command with `--yes`. A duration without a unit is in milliseconds.'
+    'Nothing was changed. To proceed, rerun the command with `--yes`. A duration without a unit is in milliseconds.'
   ),
   SETTINGS_CHANGED: temporaryRefusal(
     407,
-    'Another change of the settings came first.',
+    'The settings were changed concurrently by another request.',
     'Retry the command.'
   )
 } as const satisfies Record<string, ErrorCodeEntry>

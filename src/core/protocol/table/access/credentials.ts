@@ -141,7 +141,7 @@ function isOfOtherAccount({ accountId, origin }: UserCredential, access: UserAcc
 /** The error for a result of `credentialRefusal`. */
 export function refusalError(code: CredentialRefusal): RingsetError {
   if (code !== 'SET_UNAVAILABLE') return new RingsetError(code)
-  const text = 'access is closed until a restore or a recovery has finished'
+  const text = 'access is blocked until the restore or recovery finishes'
   return new RingsetError(code, text)
 }
 
@@ -150,7 +150,7 @@ export function requireCredential(...facts: Parameters<typeof credentialRefusal>
   const code = credentialRefusal(...facts)
   const [, , access] = facts
   if (code === 'BANNED' && access?.guest === 'expired') {
-    throw new RingsetError(code, 'the guest access has expired')
+    throw new RingsetError(code, 'guest access has expired')
   }
   if (code !== undefined) throw refusalError(code)
 }

@@ -32,5 +32,5 @@ export function sharedSets({ sets, placements = [] }: RoutingTable): SetEntry[] 
 /** Describes a placement for error messages: `tenant acme is placed in s2, s3`. */
 export function placementText({ tenant, sets, isExclusive }: Placement): string {
   const names = sets.join(', ')
-  return `tenant ${tenant} ${isExclusive ? `has ${names} for itself` : `is placed in ${names}`}`
+  return `tenant ${tenant} ${isExclusive ? `has exclusive use of ${names}` : `is placed in ${names}`}`
 }

@@ -25,7 +25,7 @@ const open = (table: RoutingTable, atMs: number, epoch = table.closure!.epoch) =
 const refused = (table: RoutingTable, issuedAtMs: number) =>
   uids.filter(uid => credentialRefusal({ uid, issuedAtMs }, table))
 
-it('no ended sign-in counts again, whatever the clocks of later leaders say', () => {
+it('no revoked sign-in counts again, whatever the clocks of later leaders say', () => {
   const step = fc.record({ sets: fc.subarray(['s1', 's2']), atMs: fc.integer({ min: 1, max: 99 }) })
   fc.assert(
     fc.property(fc.array(step, { maxLength: 20, size: 'max' }), steps => {
@@ -42,7 +42,7 @@ it('no ended sign-in counts again, whatever the clocks of later leaders say', ()
   )
 })
 
-it('a recovery affects only its own users, also after they have become a tenant', () => {
+it('a recovery affects only its own users, even after they have become a tenant', () => {
   const closed = close(first, ['s2'])
   const splits = [{ prefix: 'acme:' }] as never
   for (const table of [closed, open(closed, 9), { ...open(closed, 9), splits }]) {

@@ -20,7 +20,7 @@ const first: RoutingTable = {
   tenants: [{ id: 'old', prefix: 'c', first: 24, count: 40 }]
 }
 
-/** The table after some orders, or the first refusal. */
+/** The table after some commands, or the first refusal. */
 function changed(table: RoutingTable, ...commands: RoutingCommand[]): RoutingTable | string {
   return commands.reduce<RoutingTable | string>((before, request) => {
     if (typeof before === 'string') return before
@@ -46,16 +46,14 @@ describe('the changes of tenants', () => {
     prefix.map(remove),
     fc.tuple(prefix, fc.array(setId), fc.boolean()).map(args => place(...args)),
     fc.record({ name: prefix, to: setId, ends: fc.boolean() }),
-    fc
-      .tuple(prefix, setId)
-      .map(
-        ([one, to]): RoutingCommand => ({
-          type: 'pin',
-          match: 'tenant',
-          value: `t${one}`,
-          setId: to
-        })
-      )
+    fc.tuple(prefix, setId).map(
+      ([one, to]): RoutingCommand => ({
+        type: 'pin',
+        match: 'tenant',
+        value: `t${one}`,
+        setId: to
+      })
+    )
   )
   const names = ['a1', 'ab1', 'abc1', 'b1', 'c1', 'z1']
 

@@ -17,7 +17,7 @@ function newLog(): ArbiterLog {
   return new ArbiterLog(firstTable(plan, routers))
 }
 
-it('a drain is one fact in the table, and its repetition changes nothing', () => {
+it('a drain is one fact in the table, and its retry changes nothing', () => {
   const log = newLog()
   log.apply(change('drain', 'west', 'n2', 'n1', 'n2'), change('drain', 'east', 'n3'))
   log.apply(change('drain', 'west', 'n1', 'n2'))

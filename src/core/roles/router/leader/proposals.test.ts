@@ -109,7 +109,7 @@ describe('the commands of a turn', () => {
     { cpuWait: 0.5, entries: [1, 1, 1, 1, 2], flushesIn: [6] },
     { cpuWait: 1, entries: [1, 1, 1, 1, 2], flushesIn: [6] },
     { cpuWait: 1, voters: [1], entries: [1, 2, 3, 4, 5], flushesIn: [] }
-  ])('wait for more as far as processors are scarce: $cpuWait, $voters', expected => {
+  ])('wait for more as far as CPUs are scarce: $cpuWait, $voters', expected => {
     const { env, proposals, logged, propose } = harness([], 99, [], expected.voters)
     env.waitShare = expected.cpuWait
     const entriesAt = (nowMs: number): number => {

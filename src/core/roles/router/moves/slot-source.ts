@@ -492,7 +492,7 @@ export class SlotSource {
     }
     const whole = after === ''
     const asked = whole ? ranges : ranges.filter(range => after.startsWith(range))
-    if (asked.length === 0) throw new RingsetError('BAD_PACKET', 'an invalid position in the rows')
+    if (asked.length === 0) throw new RingsetError('BAD_PACKET', 'invalid row cursor')
     const header = {
       ...headerOf(request),
       kind: request.kind,

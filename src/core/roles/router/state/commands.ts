@@ -67,7 +67,7 @@ export function handlerOf(number: number): Handler {
   const handler = handlers[number]
   if (handler !== undefined) return handler
   if (retiredNumbers.includes(number)) {
-    const text = 'the log has a command of a version before 1.1.0'
+    const text = 'the log contains a command from a version before 1.1.0'
     throw new RingsetError('FORMAT_TOO_OLD', text, { kind: number })
   }
   throw new RingsetError('INTERNAL', 'an entry holds an unknown command', { kind: number })

@@ -97,7 +97,7 @@ describe('append', () => {
     })
   })
 
-  it('answers a repeated id with the first msgid, also after the caches are lost', () => {
+  it('answers a repeated id with the first msgid, even after the caches are lost', () => {
     const harness = home()
     const one = append(table, { from: 'ann', to: 'bob', clientMsgId: 7 })
     harness.apply(one)
@@ -130,7 +130,7 @@ describe('append', () => {
     expect(results).toEqual([{ error: 'MESSAGE_ID_REUSED' }, { error: 'MESSAGE_ID_REUSED' }])
   })
 
-  it('answers a repeated id also when damage has replaced its message by a break', () => {
+  it('answers a repeated id even when damage has replaced its message by a break', () => {
     const harness = home()
     const one = append(table, { from: 'ann', to: 'bob', clientMsgId: 1 })
     harness.apply(one)

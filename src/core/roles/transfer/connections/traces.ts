@@ -64,7 +64,8 @@ export class Traces {
     if (known !== undefined || forMs === 0) return
     if (this.#traces.size >= tracesMax) {
       const ended = [...this.#traces].find(([, trace]) => trace.untilMs <= nowMs)
-      if (ended === undefined) throw new RingsetError('OVERLOADED', `${tracesMax} users are traced`)
+      if (ended === undefined)
+        throw new RingsetError('OVERLOADED', `${tracesMax} users are already being traced`)
       this.#traces.delete(ended[0])
     }
     this.#traces.set(uid, { untilMs, events: [], requests: new Map() })

@@ -79,7 +79,7 @@ describe('an acknowledged push', () => {
   })
 })
 
-it('reports a device that acknowledges neither a push nor its repetitions', () => {
+it('reports a device that acknowledges neither a push nor its retransmissions', () => {
   const { harness, connId, acknowledge } = acknowledged()
   const { session } = cursors[0]!
   harness.deliver([connId], [page(session, 7, 7)])

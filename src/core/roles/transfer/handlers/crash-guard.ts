@@ -86,7 +86,7 @@ export class CrashGuard {
       this.#pausedUntilMs.delete(id)
       return undefined
     }
-    const text = 'instances of this handler were lost while they ran requests of this user'
+    const text = "handler instances disconnected while processing this user's requests"
     return new RingsetError('RATE_LIMITED', text, { retryAfterMs })
   }
 

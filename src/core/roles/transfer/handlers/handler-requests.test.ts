@@ -110,7 +110,7 @@ it('the instances of one key have a limit of handlers, which leaves room for oth
   expect(h.offer(18, { key: 'b', names })).toBe('ok')
 })
 
-it('a key whose instances change all the time is slowed, and displaces no figures', () => {
+it('a key whose instances change all the time is slowed, and displaces no metrics', () => {
   const h = new Harness()
   h.keys({ name: 'a', scopes: ['handlers'] }, { name: 'b', scopes: ['handlers'] })
   expect(h.offer(1, { key: 'b' })).toBe('ok')
@@ -244,7 +244,7 @@ function asked(h: Harness, outcome: PayloadOf<'HANDLE_OK'>['outcome']): string {
 it.for([
   ['is stopping', { isStopping: true }],
   ['has another version', { version: '2' }]
-] as const)('a repetition first reaches an instance that %s', ([, change]) => {
+] as const)('a retry first reaches an instance that %s', ([, change]) => {
   const h = new Harness()
   const connId = h.online()
   h.offer(2)
@@ -265,7 +265,7 @@ it.for([
   expect(h.links.take(connId, 'REQUEST_OK')).toHaveLength(6)
 })
 
-it('the only instance answers repetitions while it stops, and its end fails no new request', () => {
+it('the only instance answers retries while it stops, and its end fails no new request', () => {
   const h = new Harness()
   const connId = h.online()
   h.offer(1, { isStopping: true })

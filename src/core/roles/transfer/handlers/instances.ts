@@ -137,11 +137,11 @@ export class Instances {
   ): RingsetError | undefined {
     const handlers = offer.names.length
     if (others.length >= instancesPerKey) {
-      return new RingsetError('OVERLOADED', `${instancesPerKey} instances have this key`)
+      return new RingsetError('OVERLOADED', `${instancesPerKey} instances already use this key`)
     }
     if (key === undefined) return undefined
     if (others.reduce((sum, { names }) => sum + names.length, handlers) > handlersPerKey) {
-      const text = `the instances of a key can have ${handlersPerKey} handlers together`
+      const text = `the instances that share a key can register at most ${handlersPerKey} handlers in total`
       return new RingsetError('OVERLOADED', text)
     }
     const budget = this.#starts.of(`${key.name}\n${key.hash}`)
@@ -151,7 +151,7 @@ export class Instances {
     const ofTenant = [offer, ...this.all().filter(({ tenant }) => tenant === key.tenant)]
     const pairs = ofTenant.flatMap(({ names, version }) => names.map(name => `${name} ${version}`))
     if (new Set(pairs).size <= versionsPerTenant) return undefined
-    const text = `a tenant can run ${versionsPerTenant} handlers, counted once for each version`
+    const text = `a tenant can run at most ${versionsPerTenant} handlers, counting each version separately`
     return new RingsetError('OVERLOADED', text)
   }
 

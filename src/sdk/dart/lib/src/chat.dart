@@ -48,7 +48,7 @@ final class ChatSnapshot with Value {
   /// begins with its root.
   final List<Message> messages;
 
-  /// The own messages that follow [messages], and are not among them yet.
+  /// The user's own messages that follow [messages], and are not among them yet.
   final List<Outgoing> outbox;
 
   /// The title, the unread count and the receipts. Null before the first message.
@@ -98,7 +98,7 @@ abstract interface class Chat {
   Files get files;
 
   /// Adds a message to the outbox, and completes when it is stored on the device. The client sends
-  /// it once, in the order of the calls, also after a restart of the application.
+  /// it once, in the order of the calls, even after a restart of the application.
   ///
   /// [uploads] wait in the outbox too; [files] are already on the server.
   ///
@@ -137,7 +137,8 @@ abstract interface class Chat {
   /// Returns to the newest messages after [loadAround].
   void showNewest();
 
-  /// Replaces the text of an own message, and keeps its files and other fields. It needs a network.
+  /// Replaces the text of the user's own message, and keeps its files and other fields. It needs a
+  /// network.
   Future<void> edit(Message message, String text);
 
   /// Erases a message for all members. It needs a network.
@@ -241,7 +242,7 @@ final class OpenChat implements Chat {
     return Api(_host.calls.api);
   }
 
-  /// The other user of a conversation of two.
+  /// The other user of a direct conversation.
   String? get peer => peerOf(_replica.device.uid, session);
 
   @override

@@ -51,7 +51,7 @@ abstract interface class RingsetClient {
     final kind = deviceClass ?? platformClass;
     try {
       if (!const ['mobile', 'desktop', 'web', 'bot'].contains(kind)) {
-        throw invalidArgument('deviceClass is mobile, desktop, web or bot, not $kind');
+        throw invalidArgument('deviceClass must be mobile, desktop, web or bot, not $kind');
       }
       final replica = await Replica.open(store, limits, lockTimeout: lockTimeout);
       await replica.change(() async {
@@ -65,7 +65,7 @@ abstract interface class RingsetClient {
     }
   }
 
-  /// The user whose data the store has, also after the sign-in has expired. Otherwise it is empty.
+  /// The user whose data the store has, even after the sign-in has expired. Otherwise it is empty.
   String get uid;
 
   /// Whether the client can connect without [signIn].

@@ -37,7 +37,7 @@ String checkName(String name) {
   }
   throw const RingsetException(
     ErrorCode.badUid,
-    'a uid or a name has 1 to 64 bytes, without control characters',
+    'a uid or a name must be 1 to 64 bytes, without control characters',
   );
 }
 
@@ -61,7 +61,7 @@ String sessionOf(String uid, ConversationId id) {
 /// Whether the id is that of a group.
 bool isGroup(String session) => session.startsWith('group/');
 
-/// The other member of a conversation of two, and null for a group.
+/// The other member of a direct conversation, and null for a group.
 String? peerOf(String uid, String session) => isGroup(session)
     ? null
     : session.split('/').skip(1).map(_unescape).firstWhere((one) => one != uid, orElse: () => uid);

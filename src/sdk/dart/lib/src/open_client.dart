@@ -219,7 +219,7 @@ final class OpenClient implements RingsetClient, ReceiverListener, ChatHost {
     Duration timeout = const Duration(seconds: 10),
   }) async {
     if (key != null && !RegExp(r'^[ -~]{1,255}$').hasMatch(key)) {
-      throw invalidArgument('a key has 1 to 255 characters of ASCII');
+      throw invalidArgument('a key must be 1 to 255 ASCII characters');
     }
     final clock = Stopwatch()..start();
     Future<Object?> attempt() => calls.attempt(

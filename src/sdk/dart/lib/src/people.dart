@@ -65,7 +65,8 @@ final class KnownPeople implements People {
   @override
   void watch(Iterable<String> uids) {
     final checked = uids.map(checkName).toSet();
-    if (checked.length > watchedMax) throw invalidArgument('at most $watchedMax users are watched');
+    if (checked.length > watchedMax)
+      throw invalidArgument('at most $watchedMax users can be watched');
     watched = checked.toList();
     _onWatch();
   }

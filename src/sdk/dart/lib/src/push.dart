@@ -47,7 +47,7 @@ interface class Push {
   Future<String> key() async =>
       _calls.entry('POST', 'get-push-key', (json) => json['key'] as String, {});
 
-  /// Reads the message of a notification from the server, also while the client is paused.
+  /// Reads the message of a notification from the server, even while the client is paused.
   ///
   /// [data] is the data of FCM, the user info of APNs, or the JSON of UnifiedPush. Returns null if
   /// it names no message for this user, or if the message is gone.

@@ -65,9 +65,10 @@ final class Sender {
 
   /// Stores a message. Throws OVERLOADED if the outbox is full.
   Future<Outgoing> add(String session, Content content, int? id, List<Upload> uploads) {
-    if (id != null && (id < 1 || id >= idLimit)) throw invalidArgument('an id is 1 to 2^52 − 1');
+    if (id != null && (id < 1 || id >= idLimit))
+      throw invalidArgument('an id must be 1 to 2^52 − 1');
     if (content.files.length + uploads.length > _filesMax) {
-      throw invalidArgument('a message has at most $_filesMax files');
+      throw invalidArgument('a message can have at most $_filesMax files');
     }
     final files = [for (final one in uploads) one.description];
     final outgoing = _checked(
@@ -86,7 +87,10 @@ final class Sender {
       final same = rows.values.where((one) => one.id == id && one.session == session);
       if (same.isNotEmpty) return same.first;
       if (rows.length >= _outboxMax) {
-        throw const RingsetException(ErrorCode.overloaded, 'the outbox has $_outboxMax messages');
+        throw const RingsetException(
+          ErrorCode.overloaded,
+          'the outbox already has $_outboxMax messages',
+        );
       }
       final waiting = [outgoing, ...rows.values].expand((one) => one.uploads);
       if (files.isNotEmpty &&
@@ -198,7 +202,7 @@ final class Sender {
     return Duration.zero;
   }
 
-  /// Uploads one stored file of a message, and returns its id.
+  /// Uploads one stored attachment of a message, and returns its id.
   Future<String> _upload(Outgoing outgoing, int index, Cancellation network) async {
     final file = outgoing.uploads[index];
     final ended = Completer<void>();
@@ -270,7 +274,7 @@ final class Sender {
       final listed = _replica.conversations[session];
       if (state.readTo < msgid && listed != null && listed.latestMsgid < msgid) {
         // The message is from a page of its home set, and has not reached the user's set yet.
-        throw const RingsetException(ErrorCode.timeout, 'the message is on its way');
+        throw const RingsetException(ErrorCode.timeout, 'the message is already being sent');
       }
       // The event of the conversation removes the cursor, so that its count does not flicker.
       if (root == 0 && listed != null && state.readTo >= msgid && listed.readTo < msgid) {

@@ -19,7 +19,7 @@ export class UnrecordedGaps extends RingsetError {
   readonly sessions: readonly string[]
 
   constructor(sessions: readonly string[]) {
-    super('ARCHIVE_BEHIND', `the archive lacks messages of ${sessions[0]}`)
+    super('ARCHIVE_BEHIND', `the archive is missing messages from ${sessions[0]}`)
     this.sessions = sessions
   }
 }

@@ -72,6 +72,6 @@ export function checkOwner(owner: Owner | undefined, cluster: Identity): void {
   const isReplaced = owner.replaced.includes(cluster.clusterId)
   const text = isReplaced
     ? `cluster ${owner.id} has taken over the archive`
-    : `the archive has the state of cluster ${owner.timeline.at(-1)!.id}: run \`ringset restore --stores-only\``
+    : `the archive holds the state of cluster ${owner.timeline.at(-1)!.id}: run \`ringset restore --stores-only\``
   throw new RingsetError('ARCHIVE_NOT_OWNED', text, { owner: owner.id, isReplaced })
 }

@@ -108,7 +108,7 @@ export class RouterArchive implements ArchivePort {
     const hasTakenOver = modeOf(this.#host.view().table ?? {}) === 'production'
     return this.#forLeader.read(async ({ owner }) =>
       owner.id === this.#forLeader.cluster.clusterId && !hasTakenOver
-        ? 'a takeover has begun; if it was interrupted, retry it'
+        ? 'a takeover is in progress; if it was interrupted, retry it'
         : ''
     )
   }

@@ -122,7 +122,7 @@ export async function migrate(sql: Sql, schema: string): Promise<void> {
   )
   // It refuses an archive that is too old.
   if (hasOwner) await readOwner(sql)
-  // A user who may not create schemas is refused also if the schema exists.
+  // A user who may not create schemas is refused even if the schema exists.
   const known = await sql('SELECT 1 FROM pg_namespace WHERE nspname = $1', [schema])
   if (known.length === 0) await sql(`CREATE SCHEMA ${pg.escapeIdentifier(schema)}`)
   // Readers wait behind a statement that waits for a lock.

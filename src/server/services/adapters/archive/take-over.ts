@@ -11,7 +11,8 @@ import { foreignFrom, type Owner, readOwner, timelineOf } from './owner.ts'
  * A takeover has three steps, and no exporter can write between the first and the last:
  *
  * 1. Fence: the restored cluster becomes the owner of the archive.
- * 2. Sweep: rows that the former owner has added since the backup are deleted or set aside.
+ * 2. Sweep: rows that the former owner has added since the backup are deleted or moved to another
+ * table.
  * 3. Finish: the positions are deleted, so that the routers refill the archive (ADR 128).
  */
 

@@ -62,7 +62,7 @@ export class JournalReader {
   }
 
   /**
-   * Acts on some events that are set aside, or without positions on all.
+   * Acts on some events that are dead-lettered, or without positions on all.
    * @returns their number, and the first ones of each set.
    */
   async actOnDeadLetters(

@@ -23,7 +23,7 @@ export interface Delivery {
 export interface Sink {
   /**
    * Resolves when the receiver has stored the events that concern it, with their number. The events
-   * of one conversation must reach it in their order, also if the call fails halfway.
+   * of one conversation must reach it in their order, even if the call fails halfway.
    */
   deliver(
     events: readonly JournalEvent[],

@@ -35,7 +35,7 @@ interface Served {
 
 /**
  * Makes each HTTP endpoint of the configuration an instance of one gateway. Limits, canary rules
- * and figures thus have one implementation.
+ * and metrics thus have one implementation.
  */
 export class HttpEndpoints {
   readonly #config: ClusterConfig

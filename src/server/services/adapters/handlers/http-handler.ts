@@ -150,11 +150,11 @@ async function resultOf({ status, headers, body }: HttpAnswer): Promise<RunResul
       : await textOfBody(body, headers['content-type'])
   const data = json === undefined ? undefined : ownBytes(json)
   if (data === undefined || data.length > handlerLimits.resultBytes) {
-    throw new Error(`the answer has more than ${handlerLimits.resultBytes} bytes`)
+    throw new Error(`the response exceeds ${handlerLimits.resultBytes} bytes`)
   }
   if (status === 409) return refusalOf(json!)
   // The error of the parser would quote the answer in the log.
-  if (parseJson(json) === undefined) throw new Error('the answer is not JSON')
+  if (parseJson(json) === undefined) throw new Error('the response is not JSON')
   exactValue(data, resultShape)
   return { outcome: 'done', reason: '', data }
 }

@@ -88,7 +88,7 @@ export class HookService {
     const { timeoutMs, onFailure } = this.#config
     const startMs = performance.now()
     const deadline = new AbortController()
-    const late = (): void => deadline.abort(new Error(`no answer within ${timeoutMs} ms`))
+    const late = (): void => deadline.abort(new Error(`no response within ${timeoutMs} ms`))
     const timer = setTimeout(late, timeoutMs)
     this.#metrics.count('hook_calls_total')
     try {

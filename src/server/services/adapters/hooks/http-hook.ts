@@ -38,7 +38,7 @@ export class HttpHook {
     } catch (fault) {
       // The action still counts: the policy for failures could allow what the hook has refused.
       const { action, reason } = parseJson<Record<string, unknown>>(answer.body.toString()) ?? {}
-      if (action === undefined) throw new Error('the answer is not JSON')
+      if (action === undefined) throw new Error('the response is not JSON')
       if (action === 'rewrite') return new RingsetError('HOOK_FAILED', undefined, {}, fault)
       return { action, reason: `${reason}`.includes('\ufffd') ? undefined : reason }
     }

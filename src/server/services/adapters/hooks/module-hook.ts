@@ -47,7 +47,7 @@ class HookThread {
     this.#worker = new Worker(workerCode, { eval: true, workerData, resourceLimits })
       .on('message', (reply: Reply) => this.#waiting.get(reply.id)?.(reply))
       .on('error', error => void this.end(error))
-      .on('exit', () => void this.end(new Error('the module has ended its thread')))
+      .on('exit', () => void this.end(new Error("the module's worker thread exited")))
     this.loaded = this.#watch(loadMs)
     this.loaded.catch(() => {})
   }
@@ -73,7 +73,10 @@ class HookThread {
   /** Ends the thread unless the reply with the next id arrives in time. */
   #watch(withinMs: number): Promise<unknown> {
     this.#isWatched = true
-    const timer = setTimeout(() => void this.end(new Error('the module blocks')), withinMs)
+    const timer = setTimeout(
+      () => void this.end(new Error('the module is blocking its thread')),
+      withinMs
+    )
     return this.#reply(this.#nextId++).finally(() => {
       clearTimeout(timer)
       this.#isWatched = false

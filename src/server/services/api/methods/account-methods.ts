@@ -29,12 +29,15 @@ const names = ({ uid }: { readonly uid: string }): string[] => [uid]
 export function resolve<Request extends { readonly uid: string }>(request: Request): Request {
   const uid = accountNameOrUid(request.uid)
   if (uid !== undefined) return { ...request, uid }
-  throw new RingsetError('BAD_REQUEST', "a user name has up to 64 of a-z, 0-9 and . _ @ + ' = -")
+  throw new RingsetError(
+    'BAD_REQUEST',
+    "a user name can contain up to 64 characters from a-z, 0-9 and . _ @ + ' = -"
+  )
 }
 
 function requireAccounts({ config: { entry } }: Call): void {
   if (entry.signIn === 'accounts') return
-  const text = `\`entry.signIn\` is \`${entry.signIn}\`, and must be \`accounts\``
+  const text = `\`entry.signIn\` is \`${entry.signIn}\`, but must be \`accounts\``
   throw new RingsetError('BAD_REQUEST', text)
 }
 
@@ -73,7 +76,7 @@ export const creatorOf = ({ caller }: Call): LinkCreator => ({
 export function roleGuard(call: Call, uid: string): AccountGuard {
   return role => {
     if (!hasRole(call, uid, role)) return
-    const text = `an account with a role needs the scope ${rolesScope}, and a key without a tenant`
+    const text = `managing an account with a role requires the scope ${rolesScope} and a key without a tenant`
     throw new RingsetError('SCOPE_MISSING', text)
   }
 }
@@ -122,7 +125,7 @@ export const mailText = (email?: string): string => (email ? `, by mail to ${ema
 /** Throws FORBIDDEN for a guest. The console would show that user all names. */
 async function checkRole(call: Call, uid: string, role = 'none'): Promise<void> {
   if (role === 'none' || !(await new Guests(call).has(uid))) return
-  throw new RingsetError('FORBIDDEN', 'a guest has no role: make the guest a member first')
+  throw new RingsetError('FORBIDDEN', 'a guest cannot have a role: make the guest a member first')
 }
 
 const roleName = (role: string): string =>
@@ -130,7 +133,7 @@ const roleName = (role: string): string =>
 
 const roleEffects = {
   administrator: 'The user can change the whole cluster, and can obtain access to all messages.',
-  viewer: 'The user can see everything in the console, and change nothing.',
+  viewer: 'The user can see everything in the console, but cannot change anything.',
   none: 'The user can no longer use the console.'
 }
 
@@ -247,7 +250,7 @@ export const accountMethods = {
     }
   },
   createTeamLink: {
-    audit: { of: 'all', title: ({ limit }) => `Create a team link with the limit ${limit}` },
+    audit: { of: 'all', title: ({ limit }) => `Create a team link with a limit of ${limit}` },
     names: ({ prefix }) => [prefix],
     async run({ prefix, limit, ttlSeconds }, call) {
       const { name: createdBy } = call.caller
@@ -255,7 +258,7 @@ export const accountMethods = {
       requireIsolation(call)
       inRange('limit', limit, 1, teamLinkUsesMax)
       if (call.directory.prefixOf(prefix) !== prefix) {
-        throw new RingsetError('BAD_REQUEST', 'prefix must be that of a tenant')
+        throw new RingsetError('BAD_REQUEST', 'prefix must belong to a tenant')
       }
       return await new TeamLinks(call).create(
         {
@@ -284,8 +287,10 @@ export const accountMethods = {
   revokeTeamLink: {
     audit: { of: 'all', title: ({ id }) => `Revoke the team link ${id}` },
     confirmation: {
-      effects: () => ['It creates no further accounts. The existing ones stay.'],
-      result: () => 'The link has ended.'
+      effects: () => [
+        'The link can no longer create accounts. Existing accounts are not affected.'
+      ],
+      result: () => 'The link was revoked.'
     },
     names: () => [],
     async run({ id }, call) {

@@ -59,7 +59,7 @@ export const conversationMethods = {
     }
   },
   updateConversation: {
-    audit: { of: 'people', title: ({ uid }) => `Change the settings of a conversation of ${uid}` },
+    audit: { of: 'people', title: ({ uid }) => `Change conversation settings for ${uid}` },
     names: request => namesAt(request.uid, request),
     async run(request, call) {
       const { uid, settings: { blocked, accepted, ...others } = {} } = request
@@ -76,7 +76,7 @@ export const conversationMethods = {
     }
   },
   sendTyping: {
-    audit: { of: 'people', title: ({ uid }) => `Send a signal of typing as ${uid}` },
+    audit: { of: 'people', title: ({ uid }) => `Send a typing indicator as ${uid}` },
     names: request => namesAt(request.uid, request),
     async run(request, call) {
       const { uid, typing = true } = request

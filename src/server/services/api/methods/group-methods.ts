@@ -71,8 +71,7 @@ export const groupMethods = {
     async run(request, call) {
       const { pageToken = '', pageSize = groupLimits.listedMembers, prefix, uids } = request
       inRange('pageSize', pageSize, 1, groupLimits.listedMembers)
-      if (!/^\d{0,5}$/.test(pageToken))
-        throw new RingsetError('BAD_REQUEST', 'an invalid pageToken')
+      if (!/^\d{0,5}$/.test(pageToken)) throw new RingsetError('BAD_REQUEST', 'invalid pageToken')
       const only = request.only as MemberQuery['only']
       const query = { prefix, only, uids: uids.length > 0 ? uids : undefined }
       const group = groupOf(request, call)
@@ -101,7 +100,7 @@ export const groupMethods = {
       effects: ({ settings }) => [
         statusChanges[settings?.status ?? '']?.effect ?? 'Changes its settings.'
       ],
-      result: () => 'The group is changed.'
+      result: () => 'The group was updated.'
     },
     names: groupName,
     run: (request, call) => groupOf(request, call).update(request.settings as GroupSettings)
@@ -140,15 +139,15 @@ export const groupMethods = {
     },
     confirmation: {
       effects: ({ role }) =>
-        role === 'owner' ? ['The present owner becomes an admin of the group.'] : [],
-      result: () => 'The role is changed.'
+        role === 'owner' ? ['The current owner becomes an admin of the group.'] : [],
+      result: () => 'The role was changed.'
     },
     names: withUsers,
     async run(request, call) {
       const { uids, role } = request
       const group = groupOf(request, call)
       if (role !== 'owner') return await group.setRole(uids, role as 'member' | 'admin')
-      if (uids.length > 1) throw new RingsetError('BAD_REQUEST', 'a group has one owner')
+      if (uids.length > 1) throw new RingsetError('BAD_REQUEST', 'a group can have only one owner')
       return await group.setOwner(uids[0]!)
     }
   },

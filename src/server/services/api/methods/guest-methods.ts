@@ -40,7 +40,7 @@ const withGroups = ({ uid, groups }: OfGuest): string[] => [uid, ...groups]
 /** The expiry as text for the audit log, which also describes requests that are refused. */
 function untilText(untilMs: number): string {
   if (untilMs === 0) return 'without an expiry'
-  return `until ${new Date(untilMs).toJSON() ?? 'an invalid time'}`
+  return `until ${new Date(untilMs).toJSON() ?? 'invalid time'}`
 }
 
 /** Throws BAD_REQUEST. */
@@ -113,7 +113,10 @@ async function inviteAddress(call: Call, request: ApiRequest<'inviteGuest'>) {
 async function checkDemotion(call: Call, uid: string): Promise<void> {
   const { accounts, caller } = call
   if (!caller.hasScope('groups:write')) {
-    throw new RingsetError('SCOPE_MISSING', 'ending memberships needs the scope groups:write')
+    throw new RingsetError(
+      'SCOPE_MISSING',
+      'removing a user from groups requires the scope groups:write'
+    )
   }
   await refuseRetired(call, uid)
   const account = await accounts.get(uid)
@@ -194,7 +197,7 @@ export const guestMethods = {
     },
     confirmation: {
       effects: () => ['A guest whose access has expired can sign in again.'],
-      result: () => 'The access is changed.'
+      result: () => "The guest's access was updated."
     },
     resolve,
     names: withGroups,
@@ -218,9 +221,10 @@ export const guestMethods = {
     confirmation: {
       effects: () => [
         'The user leaves all other groups, and permanently loses access to their past messages.',
-        'Groups that the user owns get a new owner. Those without another active member end.'
+        'Groups that the user owns get a new owner. Groups with no other active member are ' +
+          'dissolved.'
       ],
-      result: () => 'The user is a guest.'
+      result: () => 'The user is now a guest.'
     },
     locksOut: true,
     resolve,
@@ -236,7 +240,7 @@ export const guestMethods = {
       if (isComplete) return {}
       throw new RingsetError(
         'SET_UNAVAILABLE',
-        `${uid} is a guest, and leaves the remaining groups when their set is back`
+        `${uid} is now a guest, and will leave the remaining groups when their set recovers`
       )
     }
   },
@@ -247,7 +251,7 @@ export const guestMethods = {
         'The user can see all people and open groups, and joins the default groups.',
         'The access no longer expires.'
       ],
-      result: () => 'The user is a member.'
+      result: () => 'The user is now a member.'
     },
     resolve,
     names: ({ uid }) => [uid],

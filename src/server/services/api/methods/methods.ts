@@ -57,7 +57,7 @@ export class MethodTable {
   get(method: DescMethod): AnyMethod {
     const found = this.find(method)
     if (found !== undefined) return found
-    throw new RingsetError('UNSUPPORTED', `this program does not implement ${method.name}`)
+    throw new RingsetError('UNSUPPORTED', `this build does not implement ${method.name}`)
   }
 
   /** The last argument of the method's `run`. */
@@ -70,7 +70,7 @@ export class MethodTable {
   textSender(phone: string, call: Call, context: ServiceContext): SendText {
     const extension = this.#extensions.find(one => one.textSender)
     if (extension === undefined)
-      throw new RingsetError('UNSUPPORTED', 'this program cannot send text messages')
+      throw new RingsetError('UNSUPPORTED', 'this build cannot send text messages')
     return extension.textSender!(phone, call, this.#stateOf(extension, context))
   }
 

@@ -18,7 +18,10 @@ const tokenMs = 3_600_000
 /** Throws BAD_REQUEST. */
 function checkDevice(device: string, field = 'device'): void {
   if (/^[\w.-]{1,48}$/.test(device)) return
-  throw new RingsetError('BAD_REQUEST', `${field} has 1 to 48 letters, digits, ., _ and -`)
+  throw new RingsetError(
+    'BAD_REQUEST',
+    `${field} must consist of 1 to 48 letters, digits, ., _ and -`
+  )
 }
 
 /**

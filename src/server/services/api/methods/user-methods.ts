@@ -32,7 +32,7 @@ async function protectOperator(call: Call, uid: string): Promise<void> {
 }
 
 const botSignOutEffect =
-  'Revokes the key of the bot. `ringset app bot update --new-key` makes a new one.'
+  "Revokes the bot's key. `ringset app bot update --new-key` creates a new one."
 
 function changing(change: UserChange, verb: string, effect: string): Methods['banUser'] {
   return {
@@ -65,7 +65,7 @@ const activationEffects = {
   deactivate: [
     'Signs all devices out, and refuses new sign-ins and new messages to the user.',
     'Groups that the user owns pass to an active member.',
-    'Messages and files stay. You can reactivate the user later.'
+    'Messages and files are kept. You can reactivate the user later.'
   ],
   reactivate: ['The user can sign in and get messages again. Groups keep their new owners.']
 }
@@ -84,7 +84,7 @@ function activationText(
       owner === uid ? `${group} has no other active member.` : `${owner} now owns ${group}.`
     )
   if (groups.length > namedGroups) owners.push(`The user owned ${groups.length} groups.`)
-  if (!isComplete) owners.push('A set is down. The rest follows when it is back.')
+  if (!isComplete) owners.push('A set is down. The remaining steps will complete when it recovers.')
   return [`The user ${state}.`, ...owners].join(' ')
 }
 
@@ -94,7 +94,7 @@ function activating(change: 'deactivate' | 'reactivate', verb: string): Methods[
     confirmation: {
       effects: () => activationEffects[change],
       result(response, { uid }) {
-        const state = response.banned ? 'still has a ban' : 'is active'
+        const state = response.banned ? 'is still banned' : 'is active'
         return activationText(change === 'deactivate' ? 'is deactivated' : state, response, uid)
       }
     },
@@ -106,7 +106,7 @@ function activating(change: 'deactivate' | 'reactivate', verb: string): Methods[
       if (change === 'reactivate') await refuseRetired(call, uid)
       if (change === 'deactivate') await keepAnAdministrator(call, uid)
       else if (await new Guests(call).hasExpired(uid)) {
-        const text = 'the access of this guest has expired: extend it with `ringset user guest`'
+        const text = "this guest's access has expired: extend it with `ringset user guest`"
         throw new RingsetError('BAD_REQUEST', text)
       }
       const cause = call.caller.key?.tenant ? 'tenant' : 'operator'
@@ -205,16 +205,20 @@ export const userMethods = {
     }
   },
   checkUser: { names, run: ({ uid }, call) => checkUser(call, uid) },
-  kickUser: changing('kick', 'Kick', 'Closes all connections of the user, who may reconnect.'),
+  kickUser: changing(
+    'kick',
+    'Kick',
+    "Closes all of the user's connections. The user can reconnect."
+  ),
   signOutUser: changing(
     'sign-out',
     'Sign out',
-    'Closes all connections of the user, who must sign in again.'
+    "Closes all of the user's connections. The user must sign in again."
   ),
   banUser: changing(
     'ban',
     'Ban',
-    'Closes all connections of the user, revokes their tokens, and refuses new ones.'
+    "Closes all of the user's connections, revokes their tokens, and refuses new ones."
   ),
   unbanUser: changing('unban', 'Unban', 'The user may sign in again.'),
   deactivateUser: activating('deactivate', 'Deactivate'),

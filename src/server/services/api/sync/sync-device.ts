@@ -69,7 +69,9 @@ const pollersKept = 8
 
 /** The error for a call whose device another call has taken over. */
 export const takenOver = (): RingsetError =>
-  new RingsetError('SYNC_INTERRUPTED', 'another call has the same device', { reason: 'replaced' })
+  new RingsetError('SYNC_INTERRUPTED', 'another call is using the same device', {
+    reason: 'replaced'
+  })
 
 /** The next step of a conversation. Without a message, it only moves the cursor. */
 interface Step {

@@ -146,7 +146,7 @@ describe('built-in accounts', () => {
     expect((await rotate(next)).code).toBe('TOKEN_REVOKED')
   })
 
-  it('a new password ends copies of the own secret, and sign-ins that a crash has left', async () => {
+  it('a new password ends copies of their own secret, and sign-ins that a crash has left', async () => {
     const copied = await rotate(await enrol('fay'))
     await post(
       `${base}/v1/password`,
@@ -197,7 +197,7 @@ describe('built-in accounts', () => {
     expect((await rotate(answer, 6 * dayMs)).code).toBe('TOKEN_EXPIRED')
   })
 
-  it('refuses common passwords, also when they are extended', async () => {
+  it('refuses common passwords, even when they are extended', async () => {
     const check = (text: string) => codeOf(checkPassword(text, 'annabel.lee@example.org', 12))
     const weak =
       'password1234 P@ssw0rd2026! 123456789012 1qaz2wsx3edc iloveyouiloveyou qwertyuiopas annabel.lee99'
@@ -262,7 +262,7 @@ describe('OpenID Connect', () => {
     expect(await accounts.get(uid)).toMatchObject({ name: 'Ann Park', role: 'none' })
   })
 
-  it('refuses other users, other browsers and repetitions', async () => {
+  it('refuses other users, other browsers and replays', async () => {
     const guest = await begin('guest')
     const victim = await begin('ann')
     const thief = await begin('twin')
@@ -329,7 +329,7 @@ describe('OpenID Connect', () => {
       }
     })
     const claims = { iss: 'i', sub: 's', email: 'ann@example.org', realm: { roles: ['support'] } }
-    expect(() => providerUser(oidc, claims)).toThrow('may not use')
+    expect(() => providerUser(oidc, claims)).toThrow('not allowed to use')
     expect(providerUser(oidc, { ...claims, email_verified: true }).role).toBe('viewer')
   })
 })

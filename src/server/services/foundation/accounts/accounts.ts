@@ -190,7 +190,10 @@ export class Accounts {
     await this.change(uid, before => {
       if (role === 'none' || !before.isOfNarrowKey) return { ...before, role }
       const remedy = 'first reset its password and its second factors'
-      throw new RingsetError('FORBIDDEN', `an API key has had the link of this account: ${remedy}`)
+      throw new RingsetError(
+        'FORBIDDEN',
+        `this account's link was disclosed to an API key: ${remedy}`
+      )
     })
   }
 

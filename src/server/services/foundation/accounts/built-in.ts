@@ -29,12 +29,12 @@ import { checkPassword, Passwords } from './passwords.ts'
 const changeMaxMs = 30_000
 
 const password = z.string().max(1_024)
-const code = z.string().max(256).describe('What follows `#invitation=` in the link.')
+const code = z.string().max(256).describe('The text after `#invitation=` in the link.')
 
 /** The answer of a call that signs a user in without `POST /v1/login`. */
 export const begunSignIn = z.object({
   uid: z.string(),
-  renewal: z.string().describe('Secret that gets tokens from `POST /v1/token`.')
+  renewal: z.string().describe('Secret used to obtain tokens from `POST /v1/token`.')
 })
 
 interface Parts extends EntryContext, BuiltInOptions {
@@ -79,7 +79,7 @@ export function addBuiltInAccounts(
       path: '/password',
       access: 'guest',
       isRecovery: true,
-      summary: 'Change the password of the user, and sign the other devices out',
+      summary: "Change the user's password, and sign the other devices out",
       body: z.object({ current: password, password: password.describe('The new password.') }),
       answer: z.object({
         devices: z.int().describe('Number of devices that were signed out.'),
@@ -150,7 +150,8 @@ function addInvitationRoutes(parts: Parts): void {
       path: '/invitation',
       access: 'public',
       summary:
-        'The account of a link from `ringset user invite` or `reset`, without using the link',
+        'Look up the account for a link from `ringset user invite` or `reset`, without using ' +
+        'the link',
       body: z.object({ code }),
       answer: z.object({
         uid: z.string(),
@@ -200,7 +201,7 @@ function addTicketRoutes(parts: Parts): void {
       path: '/second-factor',
       access: 'guest',
       isRecovery: true,
-      summary: 'The second factors of the user',
+      summary: "List the user's second factors",
       answer: z.object({ factors: z.array(factor) })
     },
     async ({ caller }) => ({ factors: (await accounts.get(caller.uid))?.factors ?? [] })
@@ -211,7 +212,7 @@ function addTicketRoutes(parts: Parts): void {
       path: '/second-factor/begin',
       access: 'guest',
       isRecovery: true,
-      summary: 'Get a ticket with which the user changes the second factors',
+      summary: "Get a ticket for changing the user's second factors",
       body: z.object({ password }),
       answer: withTicket
     },
@@ -227,7 +228,7 @@ function addTicketRoutes(parts: Parts): void {
       method: 'POST',
       path: '/second-factor/finish',
       access: 'public',
-      summary: 'Sign in with a ticket that has proved a second factor, or added the first one',
+      summary: 'Sign in with a ticket after verifying a second factor or adding the first one',
       body: withTicket.extend({ attempt: attemptKey }),
       answer: begunSignIn
     },
@@ -236,7 +237,7 @@ function addTicketRoutes(parts: Parts): void {
         const { uid, ticket, account } = await factors.open(body.ticket, request, body.attempt)
         const { epoch, issuedAtMs, deviceName, deviceKey, signInId } = ticket.value
         if (signInId !== undefined)
-          throw new RingsetError('FORBIDDEN', 'the ticket is not for a sign-in')
+          throw new RingsetError('FORBIDDEN', 'the ticket is not valid for sign-in')
         if (epoch !== account.factorSecrets?.epoch) throw new RingsetError('SECOND_FACTOR_REQUIRED')
         const user = userOf(parts, uid, account, issuedAtMs)
         // The ticket ends after the device is listed, so a sign-out finds one of the two.

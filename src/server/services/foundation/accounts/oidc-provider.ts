@@ -112,7 +112,7 @@ export class OidcProvider {
     const flow = keys
       .map(key => flowOf(key, secret))
       .find(one => [one.state, consoleState + one.state].includes(state))
-    if (flow === undefined) throw refused(new Error('the sign-in has begun in another browser'))
+    if (flow === undefined) throw refused(new Error('the sign-in was started in another browser'))
     const client = await this.client()
     if (this.#exchanges >= exchangesMax) {
       throw new RingsetError('OVERLOADED', 'too many users are signing in', { retryAfterMs: 1_000 })
@@ -235,8 +235,8 @@ async function exchange(
       name => callback.searchParams.getAll(name).length < 2
     ) && (issuer === null ? !needsIssuer : issuer === server.issuer)
   if (!isWellFormed || !callback.searchParams.get('code')) {
-    const error = callback.searchParams.get('error')?.slice(0, 64) ?? 'an invalid answer'
-    throw refused(new Error(`the provider has returned ${error}`))
+    const error = callback.searchParams.get('error')?.slice(0, 64) ?? 'an invalid response'
+    throw refused(new Error(`the provider returned ${error}`))
   }
   const known = new URL(callback)
   known.search = `${new URLSearchParams(
@@ -245,7 +245,7 @@ async function exchange(
   const grant = () => oidc.authorizationCodeGrant(client, known, checks)
   const tokens = await authenticated(client, grant).catch(error => {
     const code = error instanceof oidc.ResponseBodyError ? error.error : undefined
-    const cause = code === undefined ? error : new Error(`it has answered with ${code}`)
+    const cause = code === undefined ? error : new Error(`it returned ${code}`)
     throw code === 'invalid_grant' ? refused(cause) : unavailable(cause)
   })
   return { claims: await claimsOf(client, tokens), refreshToken: tokens.refresh_token }
@@ -345,11 +345,11 @@ export function notAdmitted(reason: string): RingsetError {
 }
 
 function refused(cause: unknown): RingsetError {
-  const text = 'the identity provider has not confirmed the sign-in'
+  const text = 'the identity provider did not confirm the sign-in'
   return new RingsetError('SIGN_IN_REFUSED', text, {}, cause)
 }
 
 function unavailable(cause: unknown): RingsetError {
-  const text = 'the identity provider does not respond as expected'
+  const text = 'the identity provider did not respond as expected'
   return new RingsetError('UNREACHABLE', text, {}, cause)
 }

@@ -20,7 +20,7 @@ export interface OidcOptions {
 const secret = z
   .string()
   .regex(/^[\w-]{32,128}$/)
-  .describe('Random text that the client keeps from the start of the sign-in to its end.')
+  .describe('A random string that the client keeps for the duration of the sign-in.')
 
 /** The address that the operator registers at the provider. */
 export function redirectUriOf({ publicUrl }: ClusterConfig['entry']): string {
@@ -64,7 +64,7 @@ export function addOidcRoutes(
       path: callbackPath,
       statuses: { 303: 'Redirects to the page.' },
       access: 'public',
-      summary: 'Redirects to the page, with the query of the provider after `#oidc=`'
+      summary: "Redirects to the page, with the provider's query string after `#oidc=`"
     },
     async ({ request, reply }) => {
       const { search, searchParams } = new URL(request.url, 'http://entry')
@@ -77,10 +77,10 @@ export function addOidcRoutes(
       method: 'POST',
       path: '/oidc/finish',
       access: 'public',
-      summary: 'Sign in with the answer of the identity provider',
+      summary: "Sign in with the identity provider's response",
       body: z.object({
         secret,
-        response: z.string().max(8_192).describe('The query that the provider has sent.')
+        response: z.string().max(8_192).describe('The query string sent by the provider.')
       }),
       answer: begunSignIn
     },

@@ -79,7 +79,7 @@ export class AuditLog {
   /** Runs a short action, and records its result. Also rejects with OVERLOADED. */
   async record<T>(facts: AuditFacts, action: () => Promise<T>): Promise<T> {
     if (facts.via === 'api' && this.#unstored.size >= unstoredOfKeysMax) {
-      throw new RingsetError('OVERLOADED', 'the audit log cannot store its entries')
+      throw new RingsetError('OVERLOADED', 'the audit log cannot be written')
     }
     const isKey = facts.via === 'api'
     // A key that is being refused must not fill the log of the node either.

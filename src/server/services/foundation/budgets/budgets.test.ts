@@ -55,7 +55,7 @@ describe('the budget of a user', () => {
     for (let i = 0; i < 100; i++) call('eve', `${i}`, twice)
     await pass(waitMaxMs + 10)
     expect(ended.filter(name => name.endsWith('RATE_LIMITED'))).toHaveLength(100 - userPacing.seats)
-    expect(() => budgets.admit('eve')).toThrow(/the limit on the work/)
+    expect(() => budgets.admit('eve')).toThrow(/the limit on request work/)
     await pass(5_000)
     expect(ended.filter(name => /^\d+$/.test(name))).toEqual(['0', '1', '2', '3'])
   })

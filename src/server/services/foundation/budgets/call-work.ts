@@ -39,7 +39,7 @@ const current = new AsyncLocalStorage<CallWork | undefined>()
 let lastNumber = 0
 
 /**
- * The work of one call of a user or a key. Code that runs within `run`, also after an `await`,
+ * The work of one call of a user or a key. Code that runs within `run`, even after an `await`,
  * finds it by `currentWork`. So an operation is charged and paced without knowing it (ADR 310).
  */
 export class CallWork implements Waiter {

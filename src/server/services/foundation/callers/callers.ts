@@ -73,7 +73,7 @@ export class Callers {
   /** Counts a request without a user. Throws RATE_LIMITED. */
   limitAddress({ ip }: Pick<Request, 'ip'>): void {
     // A socket that was reset before this has no address.
-    if (ip === undefined) throw new RingsetError('BAD_REQUEST', 'the connection has ended')
+    if (ip === undefined) throw new RingsetError('BAD_REQUEST', 'the connection was closed')
     this.#ofAddress.of(networkOf(ip)).take()
   }
 
@@ -197,4 +197,4 @@ export function bearerOf({ headers }: Pick<Request, 'headers'>): string {
   return /^Bearer (\S+)$/i.exec(headers.authorization ?? '')?.[1] ?? ''
 }
 
-export const consoleIsOff = () => new RingsetError('FORBIDDEN', '`console.enabled` is off')
+export const consoleIsOff = () => new RingsetError('FORBIDDEN', '`console.enabled` is false')

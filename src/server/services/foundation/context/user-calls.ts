@@ -131,7 +131,7 @@ export class UserCalls {
   }
 
   /**
-   * Resolves with true if a message would begin a conversation of two. Rejects with USER_UNKNOWN if
+   * Resolves with true if a message would begin a direct conversation. Rejects with USER_UNKNOWN if
    * the directory would refuse its recipient. `check` must come first, because it confines guests.
    */
   async checkRecipient(session: string): Promise<boolean> {
@@ -142,7 +142,7 @@ export class UserCalls {
     if (peer === uid) return true
     const { unknown } = await backend.request(peer, 'MAY_ADD', { by: uid, uids: [peer] })
     if (!unknown?.length) return true
-    throw new RingsetError('USER_UNKNOWN', `the directory does not know ${peer}`)
+    throw new RingsetError('USER_UNKNOWN', `${peer} was not found in the directory`)
   }
 
   /**

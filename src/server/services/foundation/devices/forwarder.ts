@@ -64,7 +64,7 @@ export class Forwarder {
       const stream = await this.#connect(gateway, protocol, isWanted)
       if (stream !== undefined) return stream
     }
-    throw new RingsetError('SET_UNAVAILABLE', "no gateway of the user's set is reachable")
+    throw new RingsetError('SET_UNAVAILABLE', "no gateway in the user's set is reachable")
   }
 
   /** Lets a gateway of this node forward requests of long polling. */

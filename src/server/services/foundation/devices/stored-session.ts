@@ -39,7 +39,7 @@ interface Opening {
 /** Throws DEVICE_REPLACED if a later program has polled with the name of this one. */
 export function checkPoller({ pollers = [] }: SessionHistory, poller: string | undefined): void {
   if (poller === undefined || !pollers.slice(0, -1).includes(poller)) return
-  throw new RingsetError('DEVICE_REPLACED', 'another program has begun with the same device name')
+  throw new RingsetError('DEVICE_REPLACED', 'another client connected with the same device name')
 }
 
 /** The stored sessions of all users, by uid and device. */

@@ -28,7 +28,7 @@ import { checkedHandle, checkedName, checkedStatus, nameFrom } from './names.ts'
 import { checkedPicture, type Picture, pictureLimits } from './pictures.ts'
 
 export const serviceLimits = {
-  /** Changes of the own profile. Each one is several writes in several sets. */
+  /** Changes of the user's own profile. Each one is several writes in several sets. */
   changesPerMinute: 20,
   /** A sign-in waits this long for its profile, which is then completed in the background. */
   signInWaitMs: 1_000,
@@ -58,7 +58,7 @@ const ownProfile = z
     mayInvite: z.boolean().optional(),
     mayManageGuests: z.boolean().optional(),
     teamName: text('Missing unless an administrator has set it.').optional(),
-    features: z.array(z.string()).meta({ description: 'The features that are on.' }).optional(),
+    features: z.array(z.string()).meta({ description: 'The enabled features.' }).optional(),
     refusesUnknownUsers: z.boolean(),
     namePrefix: text("The names of the user's groups and rooms must begin with it.")
   })
@@ -106,7 +106,7 @@ function addOwnProfile(context: EntryContext, options: DirectoryServiceOptions):
       method: 'GET',
       path: '/profile',
       access: 'guest',
-      summary: 'The own profile, created if it is missing, and what this sign-in may do',
+      summary: 'Get your own profile, created if it is missing, and what this sign-in may do',
       answer: ownProfile
     },
     async ({ caller }) => ({ ...(await own(caller, await directory.ensure({ uid: caller.uid }))) })
@@ -142,7 +142,7 @@ async function examined(
     const text = checks[name](given)
     // HANDLE_TAKEN would show which handles exist.
     if (isGuest && name === 'handle' && text !== before?.handle) {
-      throw new RingsetError('FORBIDDEN', 'a guest cannot change the handle')
+      throw new RingsetError('FORBIDDEN', 'a guest cannot change their handle')
     }
     result[name] = await examine({ field: `profile.${name}`, uid, place, text })
   }
@@ -235,7 +235,7 @@ class SignInProfiles {
       redirects: 3
     })
     if (status === 200) return checkedPicture(body)
-    throw new RingsetError('HTTP_FAILED', `the address of a picture has the status ${status}`)
+    throw new RingsetError('HTTP_FAILED', `the picture URL returned status ${status}`)
   }
 
   readonly #report = (error: unknown): void => {

@@ -114,7 +114,7 @@ export class Directory {
     return (await this.profile(uid).catch(() => undefined))?.name ?? uid
   }
 
-  /** May be `directoryLimits.cachedMs` old. Undefined also if the viewer must not see it. */
+  /** May be `directoryLimits.cachedMs` old. Also undefined if the viewer must not see it. */
   async profile(uid: string, viewer?: Viewer): Promise<Profile | undefined> {
     const stored = (await this.#maySee(viewer, uid)) ? await this.#cached(uid) : undefined
     return stored?.handle ? this.#shown(uid, stored, viewer) : undefined
@@ -238,7 +238,8 @@ export class Directory {
   async ensureBot(hints: NameHints, isListed: boolean): Promise<FullProfile> {
     checkUid(hints.uid)
     await this.#change(hints.uid, before => {
-      if (before && !before.isBot) throw new RingsetError('ACCOUNT_EXISTS', 'a person has this uid')
+      if (before && !before.isBot)
+        throw new RingsetError('ACCOUNT_EXISTS', 'this uid belongs to a person')
       return { ...(before ?? firstProfile(hints)), isBot: true, isListed }
     })
     return await this.ensure(hints)

@@ -42,10 +42,10 @@ const refused = (text: string): RingsetError => new RingsetError('BAD_PROFILE', 
 export function checkedName(given: string): string {
   const name = plainLine(given)
   if (!/[\p{L}\p{N}\p{S}]/u.test(name) || lengthOf(name) > nameLimits.name) {
-    throw refused(`a name has 1 to ${nameLimits.name} characters`)
+    throw refused(`a name must have 1 to ${nameLimits.name} characters`)
   }
   // `Ann @ann` would look like a name with its handle.
-  if (name.normalize('NFKC').includes('@')) throw refused('a name has no @')
+  if (name.normalize('NFKC').includes('@')) throw refused('a name must not contain @')
   return name
 }
 
@@ -53,7 +53,7 @@ export function checkedName(given: string): string {
 export function checkedStatus(given: string): string {
   const status = plainLine(given)
   if (lengthOf(status) <= nameLimits.status) return status
-  throw refused(`a status has at most ${nameLimits.status} characters`)
+  throw refused(`a status must have at most ${nameLimits.status} characters`)
 }
 
 /** The form in which handles are stored and compared. */
@@ -76,14 +76,14 @@ export function checkedHandle(given: string): string {
 
 function handleFault(handle: string): string | undefined {
   if (handle === '' || lengthOf(handle) > nameLimits.handle) {
-    return `has 1 to ${nameLimits.handle} characters`
+    return `must have 1 to ${nameLimits.handle} characters`
   }
   if (!handlePattern.test(handle) || /\p{Default_Ignorable_Code_Point}/u.test(handle)) {
-    return 'has letters and digits, with single dots, underscores or hyphens between them'
+    return 'must consist of letters and digits, with single dots, underscores or hyphens between them'
   }
   const scripts = similarScripts.filter(script => script.test(handle))
   const isMixed = scripts.length > 1 || (ofCommonScript.test(handle) && ofRareScript.test(handle))
-  return isMixed ? 'does not mix scripts such as Latin and Cyrillic' : undefined
+  return isMixed ? 'must not mix scripts such as Latin and Cyrillic' : undefined
 }
 
 /**

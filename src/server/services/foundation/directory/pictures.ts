@@ -26,12 +26,12 @@ export interface Picture {
 /** Throws BAD_PROFILE. */
 export function checkedPicture(given: Uint8Array): Picture {
   const bytes = Buffer.from(given)
-  if (bytes.length > pictureLimits.bytes) throw refused('has at most 32 KiB')
+  if (bytes.length > pictureLimits.bytes) throw refused('must be at most 32 KiB')
   const start = bytes.toString('latin1', 0, 16)
   const type = Object.entries(signatures).find(([, pattern]) => pattern.test(start))?.[0]
   const side = type && longestSide(bytes, type)
-  if (!type || !side) throw refused('is a PNG, JPEG or WebP file')
-  if (side > pictureLimits.sidePixels) throw refused('has at most 1,024 × 1,024 pixels')
+  if (!type || !side) throw refused('must be a PNG, JPEG or WebP file')
+  if (side > pictureLimits.sidePixels) throw refused('must be at most 1,024 × 1,024 pixels')
   return { id: pictureIdOf(bytes), type, bytes }
 }
 

@@ -102,7 +102,7 @@ export class ProfileStore {
     })
   }
 
-  /** Undefined also if the picture has changed since the profile was read. */
+  /** Also undefined if the picture has changed since the profile was read. */
   async picture(uid: string, { picture }: StoredProfile): Promise<Picture | undefined> {
     if (picture === undefined) return undefined
     const parts = await Promise.all(
@@ -207,7 +207,7 @@ export class ProfileStore {
       if (this.#holdsIn(prefix, holder, handle)) throw new RingsetError('HANDLE_TAKEN')
       if (!(await this.#fence(holder))) return false
     }
-    // Also an own claim is written: a concurrent removal of it must fail.
+    // Even the user's own claim is written: a concurrent removal of it must fail.
     return await this.#claims.put(owner, '', uid, { version: claim?.version ?? 0 })
   }
 

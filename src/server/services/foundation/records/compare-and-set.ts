@@ -17,7 +17,7 @@ export function compareAndSet<R>(attempt: () => Promise<R | typeof conflict>): P
   const settle = async (): Promise<R> => {
     const result = await attempt()
     if (result !== conflict) return result
-    collision = new RingsetError('OVERLOADED', 'too many concurrent changes of a record')
+    collision = new RingsetError('OVERLOADED', 'too many concurrent changes to a record')
     throw collision
   }
   return pRetry(settle, {

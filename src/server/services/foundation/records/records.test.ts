@@ -231,7 +231,7 @@ it('a clock that jumps ahead makes no task due, but an erasure continues', async
   expect(done).toEqual([owner])
 })
 
-it('local records are found over all sets, in pages, also after a move', async () => {
+it('local records are found over all sets, in pages, even after a move', async () => {
   const world = new RoutedRecords()
   const notes = world.records.collection({ name: 'local-note', scope: 'user', schema })
   const owners = [...uidsOf(world.view, 's1', 4), ...uidsOf(world.view, 's2', 3)]

@@ -193,7 +193,7 @@ export class Records {
     return found
   }
 
-  /** Rejects with TIMEOUT, also if the handler ignores its signal: its lane must continue. */
+  /** Rejects with TIMEOUT, even if the handler ignores its signal: its lane must continue. */
   #handle(collection: string, record: StoredRecord): Promise<void> {
     return new Promise((resolve, reject) => {
       const deadline = new AbortController()

@@ -24,8 +24,8 @@ export interface IndexEntry<T> {
 }
 
 /**
- * A collection that leads to users, and whose owners may be in any set. Each user has a copy of the
- * own entries. While the set of an owner is down, the other sets answer from these (ADR 176).
+ * A collection that leads to users, and whose owners may be in any set. Each user has a copy of
+ * their own entries. While the set of an owner is down, the other sets answer from these (ADR 176).
  */
 export class SharedIndex<T> {
   readonly entries: Collection<T>

@@ -4,7 +4,7 @@ import { admitJson, type ShapeLimits } from '@ringset/core/protocol/work/json-sh
 import { textOfBody } from '@ringset/net/body-text.ts'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 
-/** The schema of a route examines each value, also after the first mistake. */
+/** The schema of a route examines each value, even after the first mistake. */
 const bodyShape: ShapeLimits = { values: 512, depth: 16 }
 
 interface JsonSize {
@@ -29,7 +29,7 @@ export function readJsonBodies(scope: FastifyInstance, valuesMax = bodyShape.val
     })
     try {
       const value = parseExactJson(json)
-      if (hasLoneSurrogate(value)) throw new Error('a text has half of a surrogate pair')
+      if (hasLoneSurrogate(value)) throw new Error('a string contains an unpaired surrogate')
       return value
     } catch (error) {
       throw new RingsetError('BAD_REQUEST', (error as Error).message)

@@ -51,7 +51,7 @@ export function serveMethods(
       if (Object.keys(given).some(field => !fields.includes(field)))
         throw new RingsetError(
           'BAD_REQUEST',
-          `the only fields at this port are: ${fields.join(', ')}`
+          `the only fields accepted on this port are: ${fields.join(', ')}`
         )
       const request = (await complete?.(given, caller, http)) ?? given
       const idempotencyKey = http.headers[idempotencyHeader]?.toString()

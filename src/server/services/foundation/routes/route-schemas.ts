@@ -7,7 +7,7 @@ export const attemptKey = z
   .min(22)
   .max(128)
   .optional()
-  .describe('A random secret. With the same one, the request can be retried after a lost answer.')
+  .describe('A random secret. Reuse it to retry the request if the response is lost.')
 
 /** A field of each request that signs a user in. */
 export const deviceKey = z
@@ -15,7 +15,9 @@ export const deviceKey = z
   .min(16)
   .max(128)
   .optional()
-  .describe('A random secret that the device keeps. Guesses of others do not delay a known device.')
+  .describe(
+    'A random secret that the device keeps. Failed attempts by others do not delay a known device.'
+  )
 
 const failure = z.object({
   code: z.enum(httpCodes).describe('Stable name of the error; see docs/reference/errors.md.'),
@@ -26,7 +28,7 @@ const failure = z.object({
     .enum(['clock', 'isolated'])
     .optional()
     .describe(
-      '`clock`, with SECOND_FACTOR_REFUSED: the code belongs to another time. `isolated`, with SET_UNAVAILABLE: this server cannot reach the cluster, but another may.'
+      '`clock`, with SECOND_FACTOR_REFUSED: the code is not valid at this time. `isolated`, with SET_UNAVAILABLE: this server cannot reach the cluster, but another may.'
     ),
   retryAfterMs: z.int().optional().describe('The same request may succeed after this time.')
 })
@@ -41,7 +43,7 @@ export function answers(
     status,
     { description, ...body }
   ])
-  const refused = { description: 'The request has failed.', ...jsonSchema(failure) }
+  const refused = { description: 'The request failed.', ...jsonSchema(failure) }
   return {
     ...Object.fromEntries(successes),
     '4xx': refused,

@@ -42,7 +42,7 @@ const useStepMs = 60_000
 const uncheckedTokenMs = 60_000
 
 export const deviceSchema = z.object({
-  id: z.int().describe('Identifies the sign-in among those of the user.'),
+  id: z.int().describe("Identifies one of the user's sign-ins."),
   name: z.string().describe('Such as `Firefox, Windows`. Empty if it is unknown.'),
   address: z.string().describe('IP address of the last use. Empty if it is unknown.'),
   signedInAtMs: z.int(),
@@ -96,7 +96,7 @@ export class Devices {
   readonly #onChange: (uid: string) => void
   #recheck: Recheck = async () => ({})
 
-  /** @param onChange called when this entry point has begun or ended sign-ins of the user. */
+  /** @param onChange called when this entry point has created or revoked sign-ins of the user. */
   constructor(options: DeviceOptions, hooks: SignInHooks, onChange: (uid: string) => void) {
     const { records } = options
     this.#options = options
@@ -345,7 +345,7 @@ export class Devices {
     const access = await this.#options.accessOf(uid)
     const refusal = credentialRefusal({ uid, issuedAtMs: signInId, accountId }, this.#table, access)
     if (refusal === 'SET_UNAVAILABLE') throw refusalError(refusal)
-    // An ended sign-in must not cause writes, for example after the erasure of its user. A
+    // A revoked sign-in must not cause writes, for example after the erasure of its user. A
     // suspended one would work again, so its user must be able to end it.
     if (refusal !== undefined && refusal !== 'TENANT_SUSPENDED') return false
     await this.end(uid, [signInId])

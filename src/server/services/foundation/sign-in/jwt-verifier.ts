@@ -95,6 +95,6 @@ function refusalOf(error: unknown, remote: boolean): RingsetError {
   }
   const known = error instanceof errors.JOSEError && !providerFaults.includes(error.code)
   if (known || !remote) return new RingsetError('SIGN_IN_REFUSED', undefined, {}, error)
-  const text = 'the public keys of the identity provider could not be read'
+  const text = "the identity provider's public keys could not be read"
   return new RingsetError('UNREACHABLE', text, {}, error)
 }

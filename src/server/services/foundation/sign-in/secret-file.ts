@@ -7,6 +7,6 @@ const minBytes = 32
 export function readSecretFile(path: string): Buffer {
   const secret = Buffer.from(readKeyFile(path), 'utf8')
   if (secret.length >= minBytes) return secret
-  const text = `${path} has a secret of ${secret.length} bytes, at least ${minBytes} are needed`
+  const text = `${path} has a secret of ${secret.length} bytes, but at least ${minBytes} are required`
   throw new RingsetError('CONFIG_INVALID', text, { file: path })
 }

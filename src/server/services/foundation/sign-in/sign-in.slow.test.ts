@@ -149,7 +149,7 @@ describe('a service of the operator', () => {
     const login = `${await test.start({ signIn: 'webhook', webhook })}/v1/login`
     expect((await post(login, known)).body.uid).toBe('id-of-ann')
     for (const [user, fault] of [
-      ['x'.repeat(59), 'has 65 bytes, and the limit is 64'],
+      ['x'.repeat(59), 'is 65 bytes, but the limit is 64'],
       ['a\u3000b', 'contains the character U+3000']
     ]) {
       const body = { code: 'BAD_UID', message: `the uid from the sign-in service ${fault}` }
@@ -160,7 +160,7 @@ describe('a service of the operator', () => {
       expect(await post(login, { ...known, user }), user).toMatchObject(unavailable)
       expect(test.gauges.get('entry_sign_in_failing')).toBe(1)
     }
-    const reason = expect.stringMatching(/: it answered with status 200 without a uid$/)
+    const reason = expect.stringMatching(/: it returned status 200 without a uid$/)
     expect(test.logged).toContainEqual(expect.objectContaining({ event: 'entry_failed', reason }))
     expect(await post(login, { ...known, password: 'wrong' })).toMatchObject(refused)
     expect(test.gauges.get('entry_sign_in_failing')).toBe(0)

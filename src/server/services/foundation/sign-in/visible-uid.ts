@@ -39,12 +39,12 @@ function faultOf(uid: unknown): string | undefined {
   if (uid === '') return 'is empty'
   const sizeBytes = Buffer.byteLength(uid)
   if (sizeBytes > hardLimits.uidBytes) {
-    return `has ${sizeBytes} bytes, and the limit is ${hardLimits.uidBytes}`
+    return `is ${sizeBytes} bytes, but the limit is ${hardLimits.uidBytes}`
   }
   const code = misleading.exec(uid.replace(visibleJoiners, ''))?.[0].codePointAt(0)
   if (code !== undefined) {
     return `contains the character U+${code.toString(16).toUpperCase().padStart(4, '0')}`
   }
-  if (/^ | $| {2}/.test(uid)) return 'has a space that is not a single one between words'
-  return uid === uid.normalize('NFC') ? undefined : 'is not in the Unicode form NFC'
+  if (/^ | $| {2}/.test(uid)) return 'contains whitespace other than single spaces between words'
+  return uid === uid.normalize('NFC') ? undefined : 'is not NFC-normalized'
 }

@@ -46,11 +46,11 @@ export function webhookVerifier(settings: ClusterConfig['entry']['webhook']): Ve
       return { uid, claims: userClaims(fields) }
     }
     const wanted = status === 200 ? ' without a uid' : ''
-    return unavailable(new Error(`it answered with status ${status}${wanted}`))
+    return unavailable(new Error(`it returned status ${status}${wanted}`))
   }
 }
 
 function unavailable(cause: unknown): never {
-  const text = 'the service that verifies users does not respond as expected'
+  const text = 'the sign-in service did not respond as expected'
   throw new RingsetError('UNREACHABLE', text, {}, cause)
 }

@@ -54,7 +54,7 @@ async function leaveAndClear(
     .leave()
     .catch(ignoring('GROUP_NOT_FOUND'))
     .catch(async error => {
-      // While the group's set is down, the user could still read the copy in the own set.
+      // While the group's set is down, the user could still read the copy in their own set.
       await clearHistory(context, { uid, session, clearedTo: latest }, state)
       throw error
     })

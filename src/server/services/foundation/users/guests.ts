@@ -266,7 +266,7 @@ export class Guests {
 
   async #require(uid: string) {
     const stored = await this.#guests.get(uid, uid)
-    if (stored === undefined) throw new RingsetError('ACCOUNT_NOT_FOUND', `${uid} is no guest`)
+    if (stored === undefined) throw new RingsetError('ACCOUNT_NOT_FOUND', `${uid} is not a guest`)
     return stored
   }
 
@@ -337,5 +337,8 @@ export class Guests {
 function withGroups(listed: string[] | undefined, added: readonly string[]): string[] | undefined {
   const all = listed && [...new Set([...listed, ...added])]
   if (all === undefined || all.length <= guestLimits.addedGroups) return all
-  throw new RingsetError('BAD_REQUEST', `a new guest has at most ${guestLimits.addedGroups} groups`)
+  throw new RingsetError(
+    'BAD_REQUEST',
+    `a new guest can be invited to at most ${guestLimits.addedGroups} groups`
+  )
 }

@@ -33,7 +33,7 @@ export async function hasConversations(
   return (await Promise.all(reads)).some(({ conversations }) => conversations.length > 0)
 }
 
-/** All groups of a user, or all conversations of two. */
+/** All groups of a user, or all direct conversations. */
 export async function* conversationsOf(
   { asBackend }: ServiceContext,
   uid: string,

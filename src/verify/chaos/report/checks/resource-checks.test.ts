@@ -42,7 +42,7 @@ describe('the memory of nodes', () => {
     return { node, pid: 1, epochs: [], memory, answered: [], lastMs: 12_000 }
   }
 
-  it('is checked for each process, also without a fault', () => {
+  it('is checked for each process, even without a fault', () => {
     const grown = (one: number) => ({ faults: [], sights: [sights('a', one), sights('b', 0)] })
     expect(named('memory', grown(40))?.ok).toBe(true)
     expect(named('memory', grown(200))).toMatchObject({

@@ -38,7 +38,7 @@ describe('the page of a report', () => {
       'All 22 checks passed under 1 fault. All 1,100 acknowledged messages arrived once, in the same order on all devices.'
     )
     expect(longestWaitText(passed)).toBe(
-      'Longest wait: a waited 205\u00a0ms for the acknowledgement of a message to b, starting at 5.0 s (fault 1: kill s1-a, 5.0 to 6.0 s). None of the 2 users of the load waited more than a second.'
+      'Longest wait: a waited 205\u00a0ms for the acknowledgement of a message to b, starting at 5.0 s (fault 1: kill s1-a, 5.0 to 6.0 s). None of the 2 test users waited more than a second.'
     )
     const lossy = buildReport(facts({ judgement: oneAcknowledged().judge(), missing: ['x'] }))
     expect(verdictText(lossy)).toMatch(
@@ -82,8 +82,8 @@ describe('the page of a report', () => {
     const planned = 'fault 1: kill s1-a, 5.0 to 6.0 s'
     expect(causeOf({ samples })).toBe(`shortly after ${planned}`)
     expect(causeOf({ samples, deaths: died(11_000) })).toBe(`shortly after ${planned}`)
-    expect(causeOf({ samples, deaths: died(9_300) })).toBe('s1-c had died unexpectedly')
-    expect(causeOf({ deaths: died(5_000) })).toBe(`${planned}; s1-c had died unexpectedly`)
+    expect(causeOf({ samples, deaths: died(9_300) })).toBe('s1-c had crashed')
+    expect(causeOf({ deaths: died(5_000) })).toBe(`${planned}; s1-c had crashed`)
   })
 
   it('names each fault that overlaps the longest wait', () => {
@@ -120,7 +120,7 @@ describe('the page of a report', () => {
     history.add('c/d', 'ok', 'receive', null, { ...message, uid: 'c', device: 'd' })
     const report = buildReport(facts({ judgement: history.judge() }))
     expect(verdictText(report)).toMatch(
-      /failed \(1 delivery to wrong users, 1 delivery lost\): users received messages from conversations of others; .* First findings: recipients/
+      /failed \(1 delivery to wrong users, 1 delivery lost\): users received messages from other people's conversations; .* First findings: recipients/
     )
     expect(reportPage(report)).toContain('<dt>shown to wrong users</dt><dd>1</dd>')
   })

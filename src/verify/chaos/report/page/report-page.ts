@@ -30,9 +30,9 @@ export function reportPage(report: ChaosReport): string {
 ${report.notTested.map(text => html`<p>Not tested: ${text}</p>`)}
 <h2>Checks</h2>
 ${checksTable(report)}
-<h2>Figures</h2>
+<h2>Statistics</h2>
 ${factList(report)}
-<p>These figures and the timeline describe the users of the load. The check <code>service</code> tries the functions of the messenger afterwards, with other users and messages.</p>
+<p>These statistics and the timeline describe the load-generating users. The check <code>service</code> exercises the messaging features afterwards, with other users and messages.</p>
 ${impactTable(report)}
 ${pathTable(report)}
 <h2>Slowest messages</h2>
@@ -46,7 +46,7 @@ ${recoveryTable(report)}
 ${faultTable(report)}
 ${operationTable(report)}
 ${journeyList(report)}
-<footer>Created by ringset ${program.ringset} with Node ${program.node}. The load began at ${program.startedAt}. report.json contains all data of this page. <code>ringset chaos check history.jsonl</code> checks the history again.</footer>
+<footer>Created by ringset ${program.ringset} with Node ${program.node}. The load began at ${program.startedAt}. report.json contains all the data on this page. <code>ringset chaos check history.jsonl</code> checks the history again.</footer>
 </body></html>
 `.text
 }
@@ -118,7 +118,7 @@ function journeyList({ journeys }: ChaosReport): Markup | string {
     return html`<h3 id="message-${i + 1}">${summary}</h3><div class="wide">${sequenceDiagram(journey)}</div>${rest}\n`
   })
   return html`<h2>Single messages</h2>
-<p>An arrow is a packet at the time of its arrival, and a green one reports a commit. Dots are events at clients. Amber rows are faults, and grey rows are lines of logs. <code>ringset chaos follow FOLDER MESSAGE</code> shows any other message.</p>
+<p>An arrow is a packet at the time of its arrival, and a green one reports a commit. Dots are events at clients. Amber rows are faults, and grey rows are log lines. <code>ringset chaos follow FOLDER MESSAGE</code> shows any other message.</p>
 ${diagrams}`
 }
 
@@ -156,7 +156,7 @@ function faultTable({ faults, recoveries }: ChaosReport): Markup {
       `${from.toFixed(1)} to ${to.toFixed(1)} s`,
       html`${faultText(fault)}<p>${target}</p>`,
       own.map(({ set, electedMs, firstAckMs }) => {
-        if (!fault.inForce) return html`<p>${set}: the fault was never in force</p>`
+        if (!fault.inForce) return html`<p>${set}: the fault never took effect</p>`
         const elected = electedMs === null ? '' : `new leader ${duration(electedMs)}, `
         return html`<p>${set}: ${elected}first acknowledgement ${known(firstAckMs)}</p>`
       })

@@ -52,7 +52,7 @@ export type LoadUploader = () => Promise<{
 
 /** The uploads of all conversations. They continue while another conversation is open. */
 export class Uploads {
-  /** The files of messages that the user is still writing. */
+  /** The attachments of unsent drafts. */
   readonly attached = signal<readonly Upload[]>([])
   readonly waiting = signal<readonly WaitingMessage[]>([])
   isSentElsewhere: (message: WaitingMessage) => boolean = () => false
@@ -83,7 +83,7 @@ export class Uploads {
     if (files.length > room) throw new PageError(t.files.tooMany(maxFiles))
   }
 
-  /** Attaches the stored files of a message that the cluster has refused. */
+  /** Attaches the stored attachments of a message that the cluster has refused. */
   attachAgain(place: string, files: readonly Attachment[]): void {
     const added = files.map(stored => {
       const upload = new Upload(place, new File([], stored.name), stored)

@@ -112,7 +112,7 @@ export class People {
     }
   }
 
-  /** A guest cannot search the directory, and searches the members of the own groups instead. */
+  /** A guest cannot search the directory, and searches the members of their own groups instead. */
   async searchGroups(text: string): Promise<Profile[]> {
     const { searchMembers } = await import('./member-search.ts')
     return await searchMembers(
@@ -176,7 +176,7 @@ export class People {
     }
   }
 
-  /** A user who writes has joined, also if a cached profile says otherwise. */
+  /** A user who writes has joined, even if a cached profile says otherwise. */
   noteWriter(uid: string): void {
     const profile = Object.assign(this.#personOf(uid), { hasWritten: true }).profile.peek()
     if (profile) this.learn(profile)

@@ -17,7 +17,9 @@ const uniqueOf = (groups: readonly NamedGroup[]): NamedGroup[] => [
   ...new Map(groups.map(group => [group.name, group])).values()
 ]
 
-/** The groups that the user can name: the own ones, and the open ones that the page has seen. */
+/**
+ * The groups that the user can name: the user's own ones, and the open ones that the page has seen.
+ */
 export class Groups {
   /** While it is true, a better match may be unknown. */
   readonly isPending = signal(false)

@@ -148,7 +148,7 @@ interface TileProps {
     'uid' | 'stream' | 'video' | 'isMuted' | 'isConnected' | 'level'
   >
   readonly name: string
-  /** The id of the output device. Undefined for the own tile, which has no sound. */
+  /** The id of the output device. Undefined for the local tile, which has no sound. */
   readonly speaker?: string
 }
 

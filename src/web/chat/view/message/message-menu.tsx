@@ -167,7 +167,7 @@ function changesOf(chat: Chat, open: OpenConversation, item: MessageItem, msgid:
   ]
 }
 
-/** True for an own message within the time limit of edits and recalls. */
+/** True for the user's own message within the edit and recall window. */
 export function isChangeable({ client }: Chat, { own, atMs }: MessageItem): boolean {
   return own && Date.now() - atMs < (client.editWindowMs ?? Number.POSITIVE_INFINITY)
 }

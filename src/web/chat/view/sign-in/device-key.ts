@@ -2,7 +2,7 @@ import { localValues } from '../../model/browser-storage.ts'
 
 const storageKey = 'ringset device key'
 
-/** By this secret, entry points know the browser, also after a sign-out. It signs no one in. */
+/** By this secret, entry points know the browser, even after a sign-out. It signs no one in. */
 export function deviceKey(): string {
   const stored = localValues.get(storageKey)
   if (typeof stored === 'string') return stored

@@ -182,7 +182,7 @@ export class ChannelSender {
       const { slot, localMembers } = route
       const targetSets = route.targetSets.filter(setId => setId !== channel.targetSet)
       const wanted = targetSets.length < route.targetSets.length
-      // Redirect also if the target is on the route because it has become the session's home: the
+      // Also redirect if the target is on the route because it has become the session's home: the
       // member for whom the message was queued may have left it.
       const home = !isState(message) && env.table().owner(slot)?.setId === channel.targetSet
       const hasMemberElsewhere = targetSets.length > 0 || localMembers !== 0

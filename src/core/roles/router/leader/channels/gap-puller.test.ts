@@ -141,7 +141,7 @@ describe('copies to bring up to date with their home set', () => {
     expect(stage.tick(restMs)).toEqual([])
   })
 
-  it('are dropped also when an answer arrives later, and nothing of it is logged', () => {
+  it('are dropped even when an answer arrives later, and nothing of it is logged', () => {
     const stage = new Stage()
     const reported = caller()
     stage.puller.renew(stage.session(2, 'x'), reported)
@@ -250,7 +250,7 @@ describe('gaps', () => {
     expect(setsOf(stage.tick())).toEqual(['s3'])
   })
 
-  it('take turns, also when home sets that do not answer use all places', () => {
+  it('take turns, even when home sets that do not answer use all places', () => {
     const stage = new Stage()
     for (const slot of [2, 3, 4]) for (let i = 0; i < 12; i++) stage.gap(slot, `dead-${i}`)
     const seen = new Set<string>()

@@ -117,7 +117,7 @@ it('an aborted move leaves no copy, which a recall would not reach', () => {
   expect(world.rowsWith('s2', session)).toEqual([])
 })
 
-it('an amendment is refused with its reason, and a back end has no time limit', () => {
+it('an amendment is refused with its reason, and a back end has no edit window', () => {
   const world = new UserWorld({ editWindowMs: 100 })
   const { ann, bob, session } = world.pair('s1')
   world.send(ann, session, 'hello')

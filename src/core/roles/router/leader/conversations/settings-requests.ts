@@ -26,7 +26,7 @@ export function checkedKey({ kind, payload }: SettingsRequest): string {
   if (parts.type === 'p2p' && peer === undefined) throw new RingsetError('FORBIDDEN')
   const isBlock = kind === 'SETTINGS' ? payload.patch.blocked : payload.blocked
   if (isBlock === true && (peer === undefined || peer === uid)) {
-    throw new RingsetError('BAD_PACKET', 'only another user can be blocked')
+    throw new RingsetError('BAD_PACKET', 'users cannot block themselves')
   }
   return kind === 'SETTINGS' ? uid : (peer ?? parts.routingKey)
 }

@@ -122,7 +122,7 @@ describe.each(['s1', 's2'])('a block, with the home in %s', homeSet => {
     expect(withBlock).toEqual(without)
   })
 
-  it('keeps everything but a recall from the blocker, also after it has ended', () => {
+  it('keeps everything but a recall from the blocker, even after it has ended', () => {
     const { world, ann, bob, session } = blocked()
     world.change(ann, session, { blocked: true })
     expect(world.take('UNWATCH')).toMatchObject([{ payload: { uid: ann } }])
@@ -228,7 +228,7 @@ it('new conversations and groups are limited per hour over all sets, but not for
   expect([begin(13), create('c')]).toEqual([1, 'OK'])
 })
 
-it('a first message is stored also if an attempt before the count had no answer', () => {
+it('a first message is stored even if an attempt before the count had no answer', () => {
   const world = new UserWorld({ newConversationsPerHour: 10 })
   const { ann, session } = world.pair('s2')
   world.lead('s2', 2)

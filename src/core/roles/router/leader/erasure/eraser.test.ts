@@ -12,7 +12,7 @@ import { withTenant } from '#roles/arbiter/tenants/tenants.ts'
 const [ann, cid] = near
 const [bob, dan] = far
 
-test('an erasure reaches all copies, groups, rooms and settings, also if its leaders fail', () => {
+test('an erasure reaches all copies, groups, rooms and settings, even if its leaders fail', () => {
   const world = new GroupWorld()
   const { session: group } = world
   const direct = p2pSession(ann, bob)

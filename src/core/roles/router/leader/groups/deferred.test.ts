@@ -97,7 +97,7 @@ it('a message keeps the lifetime of its timer, also in a retry after a change', 
   expect(lifetime()).toBeUndefined()
 })
 
-it('a permit allows one message of its user, also after the window of deduplication', () => {
+it('a permit allows one message of its user, even after the window of deduplication', () => {
   const world = new World()
   const owner = world.name
   const key = keyIn(scheduleRecords.permit, '7')

@@ -234,13 +234,15 @@ export function checkChange({ uid, change }: PayloadOf<'GROUP_CHANGE'>): void {
   const refuse = (text: string): never => {
     throw new RingsetError('BAD_PACKET', text)
   }
-  if (action === 'request') refuse('a request to join is made with the action join')
-  if (uids.length > groupLimits.changeUsers) refuse('a change names at most 200 users')
+  if (action === 'request') refuse('use the join action to request membership')
+  if (uids.length > groupLimits.changeUsers) refuse('a change can include at most 200 users')
   if (action === 'create' && uid === '' && uids.length === 0) refuse('a group needs an owner')
-  if (action === 'role' && role === 'owner' && uids.length !== 1) refuse('a group has one owner')
-  if (controlCharacters.test(settings.title ?? '')) refuse('a title has no control characters')
+  if (action === 'role' && role === 'owner' && uids.length !== 1)
+    refuse('a group can have only one owner')
+  if (controlCharacters.test(settings.title ?? ''))
+    refuse('a title must not contain control characters')
   if (action === 'invite' && invite !== '' && invite.length < groupLimits.inviteMinBytes) {
-    refuse('the code of an invitation has at least 16 characters')
+    refuse('an invitation code must be at least 16 characters long')
   }
 }
 

@@ -168,7 +168,7 @@ describe('changes of a group', () => {
     expect(world().change(uid, action, fields as object)).toBe(expected)
   })
 
-  it('take effect once, also if a retry arrives after later changes', () => {
+  it('take effect once, even if a retry arrives after later changes', () => {
     const made = world()
     expect(made.change(owner, 'add', { uids: [cid] }, 900)).toBe('changed')
     expect(made.change(owner, 'add', { uids: [cid] }, 901)).toBe('unchanged')
@@ -280,7 +280,7 @@ describe('a user who is not a member', () => {
 })
 
 describe('the read state in a group', () => {
-  it('counts content and mentions after the cursor, the join and the own newest message', () => {
+  it("counts content and mentions after the cursor, the join and the user's own newest message", () => {
     const made = world()
     const mention = { ...plainHeader, mentions: [bob, bob, stranger] }
     const position = made.connect(bob)
@@ -449,7 +449,7 @@ describe('the budget for events', () => {
   })
 })
 
-it('the answer to READ is one state, also if a message of the reader follows it in the entry', () => {
+it('the answer to READ is one state, even if a message of the reader follows it in the entry', () => {
   const world = new GroupWorld()
   const { session, name } = world
   const { endpoint } = world.leader('s1')

@@ -44,10 +44,10 @@ export function checkGroupFields(sent: PayloadOf<'APPEND'>): void {
   const { thread, mentionsAll } = sent.header
   if (!thread && !mentionsAll) return
   if (!isGroup(sent.session) && (mentionsAll || thread?.broadcast)) {
-    throw new RingsetError('BAD_PACKET', 'only groups have broadcasts and @all')
+    throw new RingsetError('BAD_PACKET', 'broadcasts and @all are available only in groups')
   }
   if (mentionsAll && isThreadOnly(sent)) {
-    throw new RingsetError('BAD_PACKET', 'only a message of the main timeline can mention all')
+    throw new RingsetError('BAD_PACKET', '@all is allowed only in the main timeline')
   }
 }
 

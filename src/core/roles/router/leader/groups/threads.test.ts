@@ -102,7 +102,7 @@ describe('a thread', () => {
     }
   )
 
-  it('changes the version of its author also directly after an own reply elsewhere', () => {
+  it("changes the version of its author also directly after the user's own reply elsewhere", () => {
     const world = new ThreadWorld()
     world.reply(ann, { to: world.send(bob) as number })
     const before = world.listed(ann)!.state.threadsVersion!
@@ -128,7 +128,7 @@ describe('a thread', () => {
     expect(world.mark(bob, {})).toMatchObject({ following: true, unread: 2, mentions: 1 })
   })
 
-  it('shows each user only the replies of the own membership', () => {
+  it('shows each user only the replies of their own membership', () => {
     const world = new ThreadWorld()
     const first = world.reply(bob)
     expect(() => world.page(eve)).toThrow('NOT_MEMBER')
@@ -156,7 +156,7 @@ describe('a thread', () => {
   })
 
   it.for([false, true])(
-    'stays read after the recall of an own reply; mentioned: %s',
+    "stays read after the recall of the user's own reply; mentioned: %s",
     isMentioned => {
       const world = new ThreadWorld()
       world.mark(cid, { following: true })
@@ -171,7 +171,7 @@ describe('a thread', () => {
     }
   )
 
-  it('stays read when the timer of an own reply ends', () => {
+  it("stays read when the timer of the user's own reply ends", () => {
     const world = new ThreadWorld()
     world.mark(cid, { following: true })
     world.reply(bob)
@@ -287,7 +287,7 @@ it('a reply does not name the author of an archived root, in reads and in pushes
   expect(pushed.pages[0]!.messages).toEqual([reply('')])
 })
 
-it('an uncounted notice is not unread, also after the earlier ones have disappeared', () => {
+it('an uncounted notice is not unread, even after the earlier ones have disappeared', () => {
   const world = new ThreadWorld()
   const policy = { maxAgeMs: 1_000, maxCount: 0 }
   world.get(world.name, 'RETENTION', { uid: ann, session: world.session, version: 0, policy })

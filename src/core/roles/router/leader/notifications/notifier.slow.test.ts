@@ -331,25 +331,28 @@ describe('a group', () => {
     ['nothing', 'mentions', ['reply', 'broadcast', 'mention']],
     ['mentions', 'all', ['plain', 'reply', 'broadcast', 'mention']],
     ['all', 'nothing', []]
-  ] as const)('follows the default %s and the own level %s', ([ofUser, notify, expected]) => {
-    const { world, ann, bob } = group(1)
-    const root = world.send(bob, team, 'question') as number
-    world.call('PRIVACY', { uid: bob, version: 0, notify: ofUser })
-    if (notify) world.change(bob, team, { notify })
-    world.move(bob, 's1')
-    world.subscribe(bob)
-    const shown = Object.entries({
-      plain: {},
-      reply: { thread: { root, broadcast: false, author: '' } },
-      broadcast: { thread: { root, broadcast: true, author: '' } },
-      mention: { mentions: [bob] }
-    }).flatMap(([text, fields]) => {
-      const message = world.message(ann, team, text)
-      world.call('APPEND', { ...message, header: { ...message.header, ...fields } })
-      return world.notifications().map(({ content, unread }) => [`${content?.body}`, unread])
-    })
-    expect(shown).toEqual(expected.map((text, i) => [text, i + 1]))
-  })
+  ] as const)(
+    "follows the default %s and the user's own level %s",
+    ([ofUser, notify, expected]) => {
+      const { world, ann, bob } = group(1)
+      const root = world.send(bob, team, 'question') as number
+      world.call('PRIVACY', { uid: bob, version: 0, notify: ofUser })
+      if (notify) world.change(bob, team, { notify })
+      world.move(bob, 's1')
+      world.subscribe(bob)
+      const shown = Object.entries({
+        plain: {},
+        reply: { thread: { root, broadcast: false, author: '' } },
+        broadcast: { thread: { root, broadcast: true, author: '' } },
+        mention: { mentions: [bob] }
+      }).flatMap(([text, fields]) => {
+        const message = world.message(ann, team, text)
+        world.call('APPEND', { ...message, header: { ...message.header, ...fields } })
+        return world.notifications().map(({ content, unread }) => [`${content?.body}`, unread])
+      })
+      expect(shown).toEqual(expected.map((text, i) => [text, i + 1]))
+    }
+  )
 
   it('shows nothing in the quiet hours of the user', () => {
     const { world, ann, bob } = group(1)

@@ -20,7 +20,7 @@ const typicalRecordBytes = 512
 export function checkRecordNames(owner: string, keys: readonly string[]): void {
   const isOwner = owner !== '' && owner.isWellFormed() && !owner.includes(recordSeparator)
   if (isOwner && keys.every(key => /^[ -~]*$/.test(key))) return
-  throw new RingsetError('BAD_PACKET', 'an invalid owner or key of a record')
+  throw new RingsetError('BAD_PACKET', 'invalid record owner or key')
 }
 
 /** The steps of RECORDS_READ. The link has checked that a logic client may read the collection. */

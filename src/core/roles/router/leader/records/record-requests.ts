@@ -123,7 +123,7 @@ export class RecordRequests {
     const { owner, id, changes } = payload
     const keys = changes.map(({ key }) => key)
     checkRecordNames(owner, keys)
-    if (id === 0) throw new RingsetError('BAD_PACKET', 'the id of a write is not 0')
+    if (id === 0) throw new RingsetError('BAD_PACKET', 'a write id must not be 0')
     const adds = changes.some(({ content }) => content !== undefined)
     const refusal =
       admission.refusal(request, parts.env.table().slotOf(owner)) ??

@@ -150,6 +150,6 @@ function merged(positions: readonly ListPosition[]): ListPosition[] {
 export function placeOf(text: string): ListPosition | undefined {
   if (text === '') return undefined
   const found = /^(\d{1,16})\/(.+)$/s.exec(text)
-  if (found === null) throw new RingsetError('BAD_PACKET', 'an invalid position in the list')
+  if (found === null) throw new RingsetError('BAD_PACKET', 'invalid list cursor')
   return { atMs: Number(found[1]), session: found[2]! }
 }

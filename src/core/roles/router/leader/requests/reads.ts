@@ -481,7 +481,7 @@ export class Reads {
     keys: readonly string[],
     slotOf: (key: string) => number
   ): { code: ErrorCode | undefined; slot: number } {
-    if (keys.length === 0) throw new RingsetError('BAD_PACKET', 'an empty list of keys')
+    if (keys.length === 0) throw new RingsetError('BAD_PACKET', 'the key list is empty')
     const { machine, rows } = this.#parts
     let first = -1
     for (const key of keys) {

@@ -200,7 +200,7 @@ export class Requests {
     checkMessage(payload)
     checkGroupFields(payload)
     if (payload.header?.reminder && payload.session !== p2pSession(payload.uid, payload.uid))
-      throw new RingsetError('BAD_PACKET', 'a reminder belongs in the notes of its user')
+      throw new RingsetError('BAD_PACKET', "a reminder must be sent to the user's own notes")
     if (!this.#admit(from, request, route.slot)) return
     const noRoom = this.#with.admission.room()
     if (noRoom !== undefined) {
@@ -584,7 +584,7 @@ export class Requests {
   #onSequence(from: EndpointId, request: Packet<'SEQUENCE'>): void {
     const { name, count } = request.payload
     if (name === '' || count < 1 || count > sequenceCountMax) {
-      throw new RingsetError('BAD_PACKET', 'a sequence needs a name and a count in range')
+      throw new RingsetError('BAD_PACKET', 'a sequence request requires a name and a valid count')
     }
     if (this.#admit(from, request, this.#slotOf(name)))
       this.#with.sequences.onRequest(from, request)

@@ -74,7 +74,7 @@ describe('a stricter limit', () => {
     ])
   })
 
-  it('is never reported as larger than it is, also if the time ends after any slot', () => {
+  it('is never reported as larger than it is, even if the time ends after any slot', () => {
     const { retention, events, leader } = worldWithData()
     const { env, router } = leader()
     const startMs = env.nowMs()

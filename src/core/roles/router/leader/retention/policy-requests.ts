@@ -20,7 +20,7 @@ export function checkRetention({ uid, session, policy }: PayloadOf<'RETENTION'>)
     throw new RingsetError('FORBIDDEN')
   }
   if (policy !== undefined && policy.maxAgeMs > 0 && policy.maxAgeMs < retentionLimits.minAgeMs) {
-    throw new RingsetError('BAD_PACKET', 'messages stay for at least one second')
+    throw new RingsetError('BAD_PACKET', 'the retention period must be at least one second')
   }
 }
 

@@ -393,8 +393,8 @@ function isMarkedRecall(sent: Append): boolean {
 }
 
 /**
- * Returns a function that binds the files of a message to its msgid. The result is false if the
- * message may not have these files, and undefined if it has none.
+ * Returns a function that binds the attachments of a message to its msgid. The result is false if
+ * the message may not have these files, and undefined if it has none.
  */
 function attachment(
   state: RouterState,

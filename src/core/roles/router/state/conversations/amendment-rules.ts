@@ -22,7 +22,7 @@ interface Tables {
 
 /** What the leader knows about the sender of a message. */
 export interface SenderPermissions {
-  /** A back end has no time limit, and may recall and pin any message. */
+  /** A back end has no edit window, and may recall and pin any message. */
   readonly isBackEnd: boolean
   /** The time within which a message may be edited or recalled; 0 = no limit. */
   readonly editWindowMs: number

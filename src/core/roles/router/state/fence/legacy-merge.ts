@@ -64,7 +64,7 @@ export const legacyMergeCommands = {
     }
   }),
 
-  /** Appends messages that were set aside to their sessions, unless these have them again. */
+  /** Appends messages that diverged to their sessions, unless these have them again. */
   appendSetAside: command({
     number: 235,
     layout: struct({

@@ -69,7 +69,7 @@ export class MessageAttachments {
       this.#write(fileRecords.message, key, undefined)
   }
 
-  /** Binds the files of a message to its new msgid, unless they are lost or being deleted. */
+  /** Binds the attachments of a message to its new msgid, unless they are lost or being deleted. */
   reattach(message: Message, msgid: number): void {
     const isKept = (id: string): boolean => this.#read(fileRecords.file, id)?.state === 'attached'
     const ids = message.header?.files?.filter(isKept) ?? []

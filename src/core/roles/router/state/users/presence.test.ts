@@ -98,7 +98,7 @@ describe('presence', () => {
     expect(harness.apply(register(table, 'ann', again))).toEqual([{ replaced: [newPhone] }])
   })
 
-  it('ends the oldest connections of a class above its limit, also when that was lowered', () => {
+  it('ends the oldest connections of a class above its limit, even when that was lowered', () => {
     const harness = home()
     const web = (id: number): Route => route({ deviceId: `w${id}`, class: 'web', connId: id })
     const phone = route({ connId: 99 })

@@ -17,7 +17,7 @@ interface class Api {
 
   final ApiCall _call;
 
-  /// Describes the key of the call, and names the features that are on.
+  /// Describes the caller's key, and lists the enabled features.
   Future<GetKeyResponse> getKey() => _call('get-key', {
   }, GetKeyResponse.fromJson, hasEffects: false);
 
@@ -48,7 +48,7 @@ interface class Api {
     if (data case final value?) 'data': base64Encode(value),
   }, (_) {}, hasEffects: true);
 
-  /// Erases a message of any sender and any age for all members.
+  /// Erases a message for all members, regardless of its sender and age.
   ///
   /// * [to]: The other user.
   /// * [group]: The name of a group.
@@ -140,14 +140,14 @@ interface class Api {
   /// * [group]: The name of a group.
   /// * [session]: The id of a conversation.
   /// * [afterMsgid]: Returns the oldest messages after this one; 0 for the beginning. To continue,
-  /// pass the last msgid of the answer, until an answer has no messages.
+  /// pass the last msgid of the response, until a response has no messages.
   /// * [beforeMsgid]: Returns the newest messages before this one. To continue, pass the first
-  /// msgid of the answer.
-  /// * [limit]: 1 to 200; default 50. An answer may have fewer messages if they are large.
+  /// msgid of the response.
+  /// * [limit]: 1 to 200; default 50. A response may have fewer messages if they are large.
   /// * [thread]: Returns only this root and the replies in its thread.
-  /// * [pageToken]: `nextPageToken` of the previous answer, or empty for the first page. It
-  /// replaces the value of `afterMsgid` or `beforeMsgid`. With this field, a page may have no
-  /// messages and a next one.
+  /// * [pageToken]: `nextPageToken` of the previous response, or empty for the first page. It
+  /// replaces the value of `afterMsgid` or `beforeMsgid`. With this field, a page may be empty
+  /// even if more pages follow.
   Future<ListMessagesResponse> listMessages({
     String? to,
     String? group,
@@ -168,7 +168,7 @@ interface class Api {
     if (pageToken case final value?) 'pageToken': value,
   }, ListMessagesResponse.fromJson, hasEffects: false);
 
-  /// Returns a short-lived address from which a file of a message can be downloaded with GET.
+  /// Returns a short-lived URL from which an attachment can be downloaded with GET.
   ///
   /// * [session]: The conversation of the message.
   /// * [id]: The id of the file or thumbnail.
@@ -184,9 +184,9 @@ interface class Api {
   /// a tenant gets only the conversations within the tenant.
   ///
   /// * [limit]: 1 to 1,000; default 50.
-  /// * [pageToken]: `nextPageToken` of the previous answer.
+  /// * [pageToken]: `nextPageToken` of the previous response.
   /// * [knownChecksum]: The sum of the `checksum` of the conversations that the caller has. If the
-  /// page has the same sum, the answer omits its conversations.
+  /// page has the same sum, the response omits its conversations.
   Future<ListConversationsResponse> listConversations({
     int? limit,
     String? pageToken,
@@ -256,7 +256,7 @@ interface class Api {
     if (thread case final value?) 'thread': value,
   }, ReadState.fromJson, hasEffects: true);
 
-  /// Makes a user follow a thread, or ends that.
+  /// Follows or unfollows a thread on behalf of a user.
   ///
   /// * [group]: The name of the group.
   /// * [session]: The id of its conversation.
@@ -283,9 +283,9 @@ interface class Api {
   /// * [text]: A plain text of at most 64 KiB.
   /// * [content]: A text with mentions, files or other parts.
   /// * [atMs]: The time, at most 366 days ahead.
-  /// * [localTime]: Instead of `atMs`: a time on the clocks of `timeZone`, such as
-  /// `2027-03-28T09:00`. A time that daylight saving time skips moves forward by the gap. Of a
-  /// repeated time, the first one counts.
+  /// * [localTime]: Instead of `atMs`: a local time in `timeZone`, such as `2027-03-28T09:00`. A
+  /// time that daylight saving time skips moves forward by the gap. For an ambiguous time, the
+  /// earlier one is used.
   /// * [timeZone]: With `localTime`: a name such as `Europe/Berlin`.
   /// * [id]: With a user's token: the id of the new item, of 1 to 64 letters, digits, `_` and `-`.
   /// A call with an id that is in use has no effect.
@@ -316,9 +316,9 @@ interface class Api {
   /// * [text]: What the reminder says.
   /// * [about]: The message to which it refers. The reminder has none of its text.
   /// * [atMs]: The time, at most 366 days ahead.
-  /// * [localTime]: Instead of `atMs`: a time on the clocks of `timeZone`, such as
-  /// `2027-03-28T09:00`. A time that daylight saving time skips moves forward by the gap. Of a
-  /// repeated time, the first one counts.
+  /// * [localTime]: Instead of `atMs`: a local time in `timeZone`, such as `2027-03-28T09:00`. A
+  /// time that daylight saving time skips moves forward by the gap. For an ambiguous time, the
+  /// earlier one is used.
   /// * [timeZone]: With `localTime`: a name such as `Europe/Berlin`.
   /// * [id]: With a user's token: the id of the new item, of 1 to 64 letters, digits, `_` and `-`.
   /// A call with an id that is in use has no effect.
@@ -338,21 +338,21 @@ interface class Api {
     if (id case final value?) 'id': value,
   }, ScheduledId.fromJson, hasEffects: true);
 
-  /// Lists the reminders and scheduled messages of a user that wait or have failed. A key with a
-  /// tenant gets only those within the tenant.
+  /// Lists a user's pending and failed reminders and scheduled messages. A key with a tenant gets
+  /// only those within the tenant.
   Future<ListScheduledResponse> listScheduled() => _call('list-scheduled', {
   }, ListScheduledResponse.fromJson, hasEffects: false);
 
-  /// Changes the time or the content of a reminder or a scheduled message. One that has failed
-  /// waits again. If it is too late, the problem is `ALREADY_SENT`.
+  /// Changes the time or the content of a reminder or a scheduled message. A failed item is
+  /// rescheduled. If it is too late, the problem is `ALREADY_SENT`.
   ///
   /// * [id]: Its id.
-  /// * [text]: Replaces the whole content by a plain text.
+  /// * [text]: Replaces the whole content with plain text.
   /// * [content]: Replaces the content of a message.
   /// * [atMs]: The time, at most 366 days ahead.
-  /// * [localTime]: Instead of `atMs`: a time on the clocks of `timeZone`, such as
-  /// `2027-03-28T09:00`. A time that daylight saving time skips moves forward by the gap. Of a
-  /// repeated time, the first one counts.
+  /// * [localTime]: Instead of `atMs`: a local time in `timeZone`, such as `2027-03-28T09:00`. A
+  /// time that daylight saving time skips moves forward by the gap. For an ambiguous time, the
+  /// earlier one is used.
   /// * [timeZone]: With `localTime`: a name such as `Europe/Berlin`.
   Future<void> updateScheduled({
     required String id,
@@ -380,9 +380,9 @@ interface class Api {
     'id': id,
   }, (_) {}, hasEffects: true);
 
-  /// Finds the messages that a user may read and that contain all words, the newest first. Words
-  /// match as a whole, without case and accents; Chinese matches anywhere. A key with a tenant
-  /// gets only messages of conversations within the tenant.
+  /// Finds the messages that a user may read and that contain all words, the newest first. Whole
+  /// words match, ignoring case and accents; Chinese matches anywhere. A key with a tenant gets
+  /// only messages of conversations within the tenant.
   ///
   /// * [words]: At most 256 bytes, with at least one letter or digit. May be empty with `from` or
   /// `hasFiles`.
@@ -390,7 +390,7 @@ interface class Api {
   /// * [group]: Only this group.
   /// * [session]: Only the conversation with this id.
   /// * [limit]: 1 to 100; default 20.
-  /// * [pageToken]: `nextPageToken` of the previous answer.
+  /// * [pageToken]: `nextPageToken` of the previous response.
   /// * [from]: Only the messages of this uid.
   /// * [hasFiles]: Only messages with files.
   /// * [sinceMs]: Only messages from this time on.
@@ -447,9 +447,9 @@ interface class Api {
   /// counts as one further call for each 500 members.
   ///
   /// * [group]: Its name.
-  /// * [pageToken]: `nextPageToken` of the previous answer.
+  /// * [pageToken]: `nextPageToken` of the previous response.
   /// * [pageSize]: The page ends soon after this number of members: 1 to 5,000; default 5,000.
-  /// * [prefix]: The beginning of the uid, in any case.
+  /// * [prefix]: A uid prefix; case-insensitive.
   /// * [uids]: Only these users; at most 200.
   /// * [only]: `admins` includes the owner. One of `admins`, `bots`.
   Future<ListGroupMembersResponse> listGroupMembers({
@@ -531,7 +531,7 @@ interface class Api {
     if (uids.isNotEmpty) 'uids': uids,
   }, GroupChange.fromJson, hasEffects: true);
 
-  /// Lets a user join by the rules of the group.
+  /// Lets a user join according to the group's rules.
   ///
   /// * [group]: The name of the group.
   /// * [invitation]: The code of an invitation.
@@ -567,7 +567,7 @@ interface class Api {
     'role': role,
   }, GroupChange.fromJson, hasEffects: true);
 
-  /// Forbids members to write.
+  /// Prevents members from posting.
   ///
   /// * [group]: The name of the group.
   /// * [uids]: The members.
@@ -607,7 +607,7 @@ interface class Api {
     if (expiresAtMs case final value?) 'expiresAtMs': value,
   }, Invitation.fromJson, hasEffects: true);
 
-  /// Makes the code of the invitation invalid.
+  /// Revokes the invitation code.
   ///
   /// * [group]: Its name.
   Future<GroupChange> revokeGroupInvitation({
@@ -616,7 +616,7 @@ interface class Api {
     'group': group,
   }, GroupChange.fromJson, hasEffects: true);
 
-  /// Ends a group. Its members can still read their history.
+  /// Dissolves a group. Its members can still read their history.
   ///
   /// * [group]: Its name.
   Future<GroupChange> dissolveGroup({

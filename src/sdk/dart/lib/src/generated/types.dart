@@ -8,7 +8,7 @@ import '../value.dart';
 /// An object of JSON.
 typedef Json = Map<String, Object?>;
 
-/// A file of a message, as its sender describes it.
+/// An attachment, as described by its sender.
 final class Attachment with Value {
   /// Creates a value from its fields.
   const Attachment({
@@ -48,19 +48,19 @@ final class Attachment with Value {
   /// Its size.
   final int? sizeBytes;
 
-  /// Of a picture or a video, in pixels.
+  /// For a picture or a video, in pixels.
   final int? width;
 
-  /// Of a picture or a video, in pixels.
+  /// For a picture or a video, in pixels.
   final int? height;
 
-  /// Of a video or a recording.
+  /// For a video or a recording.
   final int? durationMs;
 
   /// True for a voice message.
   final bool? voice;
 
-  /// A small picture that stands for the file.
+  /// A thumbnail of the file.
   final Thumbnail? thumbnail;
 
   /// The JSON form of the server API.
@@ -112,22 +112,22 @@ final class Content with Value {
     preview: json['preview'] == null ? null : LinkPreview.fromJson(json['preview'] as Json),
   );
 
-  /// With a `customType`: what applications show that do not know the type.
+  /// With a `customType`: fallback text for applications that do not support the type.
   final String? text;
 
   /// At most 100 uids. In a group, each of these members gets an unread mention.
   final List<String> mentions;
 
-  /// The msgid of the message that this one answers.
+  /// The msgid of the message that this one replies to.
   final int? replyTo;
 
   /// The original of a forwarded message, as the sender states it.
   final Forwarded? forwarded;
 
-  /// A type of the application, such as `poll`; at most 64 bytes.
+  /// An application-defined type, such as `poll`; at most 64 bytes.
   final String? customType;
 
-  /// Data of the application: at most 1,000 values in 8 levels. Bytes are returned as base64. Send
+  /// Application data: at most 1,000 values in 8 levels. Bytes are returned as base64. Send
   /// integers above 2^53 − 1 as strings: as numbers they are refused.
   final Json? fields;
 
@@ -218,7 +218,7 @@ final class Conversation with Value {
   /// Its id.
   final String session;
 
-  /// The other user, in a conversation of two.
+  /// The other user, in a direct conversation.
   final String? peer;
 
   /// The name of the group.
@@ -236,10 +236,10 @@ final class Conversation with Value {
   /// The newest message, if the member sees one.
   final Message? latest;
 
-  /// In a conversation of two: the read cursor of the other member.
+  /// In a direct conversation: the read cursor of the other member.
   final int peerReadTo;
 
-  /// In a conversation of two: a device of the other member has the messages up to this msgid.
+  /// In a direct conversation: a device of the other member has the messages up to this msgid.
   final int peerDeliveredTo;
 
   /// The newest msgid that the member may know. It may be that of a change.
@@ -254,7 +254,7 @@ final class Conversation with Value {
   /// What the member has set.
   final ConversationSettings settings;
 
-  /// Whether the other user has begun the conversation, and the member has not accepted it yet.
+  /// Whether the other user started the conversation, and the member has not accepted it yet.
   final bool isRequest;
 
   /// In a group: the relation of the user to it. One of `none`, `requested`, `member`, `left`,
@@ -304,8 +304,8 @@ final class Conversation with Value {
   Json get properties => toJson();
 }
 
-/// What one member has set for a conversation. In a request, absent fields stay as they are. An
-/// answer omits those that have their default.
+/// What one member has set for a conversation. In a request, absent fields stay as they are. A
+/// response omits those that have their default.
 final class ConversationSettings with Value {
   /// Creates a value from its fields.
   const ConversationSettings({
@@ -344,10 +344,10 @@ final class ConversationSettings with Value {
   /// The member does not get the messages up to this msgid any more. It cannot be undone.
   final int? clearedTo;
 
-  /// In a conversation of two: the other user is blocked.
+  /// In a direct conversation: the other user is blocked.
   final bool? blocked;
 
-  /// In a conversation of two: the member has accepted the request.
+  /// In a direct conversation: the member has accepted the request.
   final bool? accepted;
 
   /// The JSON form of the server API.
@@ -365,7 +365,7 @@ final class ConversationSettings with Value {
   Json get properties => toJson();
 }
 
-/// Something that has happened in a conversation of the user, also by the user.
+/// An event in one of the user's conversations, including the user's own actions.
 final class Event with Value {
   /// Creates a value from its fields.
   const Event({
@@ -434,13 +434,13 @@ final class Event with Value {
   /// `include`.
   final int msgid;
 
-  /// The user who has caused it. Empty for a back end or the cluster. For `profile`: its user.
+  /// The user who caused it. Empty for a back end or the cluster. For `profile`: its user.
   final String from;
 
-  /// When it has happened.
+  /// When it happened.
   final int atMs;
 
-  /// In a conversation of two: the other member.
+  /// In a direct conversation: the other member.
   final String? peer;
 
   /// In a group: its name.
@@ -482,7 +482,8 @@ final class Event with Value {
   /// For `conversation`: absent if it is not in the list of the user.
   final Conversation? conversation;
 
-  /// For an own `message`, with `conversations`: the `clientId` with which it was sent.
+  /// For a `message` that the user sent, with `conversations`: the `clientId` with which it was
+  /// sent.
   final int? clientId;
 
   /// For `typing`: false if the user has stopped. Otherwise show it for 5 s.
@@ -537,7 +538,7 @@ final class FileAddress with Value {
   /// A signed URL of an entry point or of the S3 store.
   final String url;
 
-  /// The end of its validity.
+  /// When the token expires.
   final int expiresAtMs;
 
   /// The JSON form of the server API.
@@ -613,7 +614,7 @@ final class GetKeyResponse with Value {
   /// Absent if the key may use all names.
   final String? tenant;
 
-  /// With a tenant: the beginning of every uid, group and room that the key may use.
+  /// With a tenant: the prefix of every uid, group and room that the key may use.
   final String? prefix;
 
   /// Absent if the key does not expire.
@@ -622,7 +623,7 @@ final class GetKeyResponse with Value {
   /// The rate limit at each server.
   final int callsPerSecond;
 
-  /// The features that are on, out of `calls`, `directorySearch`, `disappearingMessages`, `files`,
+  /// The enabled features, out of `calls`, `directorySearch`, `disappearingMessages`, `files`,
   /// `linkPreviews` and `push`. Later versions may add names.
   final List<String> features;
 
@@ -677,7 +678,7 @@ final class Group with Value {
   /// The id of its conversation.
   final String session;
 
-  /// Has all its fields.
+  /// All fields are set.
   final GroupSettings settings;
 
   /// Empty if the group is dissolved.
@@ -689,13 +690,13 @@ final class Group with Value {
   /// The time of its creation.
   final int createdAtMs;
 
-  /// Whether it has ended.
+  /// Whether the group was dissolved.
   final bool dissolved;
 
   /// The users who wait for approval.
   final List<String> requests;
 
-  /// The present invitation. Only for a key that also has the scope `groups:write`.
+  /// The current invitation. Only for a key that also has the scope `groups:write`.
   final Invitation? invitation;
 
   /// The msgid of its newest change.
@@ -736,7 +737,7 @@ final class GroupChange with Value {
   /// The msgid of the change in the conversation of the group.
   final int msgid;
 
-  /// False if the group was already so.
+  /// False if nothing changed.
   final bool changed;
 
   /// The JSON form of the server API.
@@ -849,8 +850,8 @@ final class GroupSettings with Value {
   /// Who may mention all members at once. Default: `admins`. One of `members`, `admins`.
   final String? alerting;
 
-  /// The time between two messages of a member who is no admin or bot. Default: `off`. One of
-  /// `off`, `10s`, `30s`, `1m`, `5m`, `15m`, `1h`.
+  /// The minimum interval between a member's messages; admins and bots are exempt. Default: `off`.
+  /// One of `off`, `10s`, `30s`, `1m`, `5m`, `15m`, `1h`.
   final String? slowMode;
 
   /// Who may read without joining. `anyone` has an effect only while the group is `open` and
@@ -929,7 +930,7 @@ final class JoinGroupResponse with Value {
   Json get properties => toJson();
 }
 
-/// What a web page says about itself.
+/// Metadata of a web page.
 final class LinkPreview with Value {
   /// Creates a value from its fields.
   const LinkPreview({
@@ -1259,16 +1260,16 @@ final class Message with Value {
   /// The reactions of the members.
   final List<Reaction> reactions;
 
-  /// Of a reply: the msgid of the root of its thread. Unlike `content.thread`, it was checked.
+  /// For a reply: the msgid of the root of its thread. Unlike `content.thread`, it was checked.
   final int? thread;
 
-  /// Of a reply: whether the main timeline shows it too.
+  /// For a reply: whether the main timeline shows it too.
   final bool? broadcast;
 
-  /// Of the root of a thread.
+  /// Only for the root of a thread.
   final Replies? replies;
 
-  /// When its timer ends. A client that stores it deletes it then, also without a network.
+  /// When its timer expires. A client that stores it deletes it then, even while offline.
   final int? disappearsAtMs;
 
   /// The JSON form of the server API.
@@ -1457,7 +1458,7 @@ final class ReadState with Value {
   /// The msgid of the read cursor. It never decreases.
   final int readTo;
 
-  /// The number of messages of others after it.
+  /// The number of messages from others after it.
   final int unread;
 
   /// The JSON form of the server API.
@@ -1652,7 +1653,7 @@ final class SentMessage with Value {
   /// The id of the conversation.
   final String session;
 
-  /// Rises with each message and each change in the conversation.
+  /// Increases with each message and each change in the conversation.
   final int msgid;
 
   /// When the cluster accepted the message.
@@ -1685,7 +1686,7 @@ final class SyncResponse with Value {
     isCurrent: json['isCurrent'] == null ? null : json['isCurrent'] as bool,
   );
 
-  /// In the order of each conversation. Empty if the time has passed.
+  /// In the order of each conversation. Empty if the wait timed out.
   final List<Event> events;
 
   /// For `since`. It is opaque, and has at most 2,000 ASCII characters.

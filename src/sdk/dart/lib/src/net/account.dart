@@ -148,7 +148,7 @@ final class Account {
       if (RegExp(r'^[!-~]+$').hasMatch(token)) return token;
       throw const FormatException('it is not a token');
     } catch (error) {
-      final text = 'the application has provided no token: $error';
+      final text = 'the application did not provide a token: $error';
       throw RingsetException(ErrorCode.unreachable, text, mayRetry: true, cause: error);
     }
   }

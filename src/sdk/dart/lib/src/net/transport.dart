@@ -34,7 +34,7 @@ final class Server with Value {
   static String _withoutSlash(String url) {
     final uri = Uri.tryParse(url);
     if (uri == null || !isHttp(uri)) {
-      throw invalidArgument('the address of a server begins with https:// or http://, not: $url');
+      throw invalidArgument('a server URL must start with https:// or http://, not: $url');
     }
     return '$uri'.replaceFirst(RegExp(r'/+$'), '');
   }
@@ -188,7 +188,7 @@ final class Transport {
       if (error is! IOException && error is! OSError && error is! FormatException) rethrow;
       throw RingsetException(
         ErrorCode.unreachable,
-        'no valid answer from ${uri.origin}: $error',
+        'no valid response from ${uri.origin}: $error',
         mayRetry: true,
         mayBeDone: attempt.isSent,
         cause: error,
@@ -303,7 +303,7 @@ final class _Attempt {
     _timer?.cancel();
     if (_failure.isCompleted) return;
     _timer = Timer(_timeout, () {
-      const text = 'the server did not answer in time';
+      const text = 'the server did not respond in time';
       fail(RingsetException(ErrorCode.timeout, text, mayRetry: true, mayBeDone: isSent));
     });
   }
@@ -313,7 +313,7 @@ Future<Object?> _decode(Stream<List<int>> content) {
   var sizeBytes = 0;
   List<int> counted(List<int> bytes) => (sizeBytes += bytes.length) <= _answerBytesMax
       ? bytes
-      : throw const FormatException('the answer is too large');
+      : throw const FormatException('the response is too large');
   return content.map(counted).transform(utf8.decoder.fuse(json.decoder)).single;
 }
 
@@ -334,7 +334,7 @@ Future<RingsetException> _refusal(HttpAnswer response, Stream<List<int>> content
         503 => ErrorCode.overloaded,
         _ => ErrorCode.unreachable,
       },
-      'the answer has the status $status, and is not from ringset',
+      'the response has status $status, and is not from ringset',
       mayRetry: status != 413,
       mayBeDone: status >= 500,
       retryAfter: retryAfter,
@@ -361,7 +361,7 @@ T readAnswer<T>(Object? answer, T Function(Json) read) {
     if (error is! TypeError && error is! FormatException) rethrow;
     throw RingsetException(
       ErrorCode.unreachable,
-      'the answer is not one of ringset 2.2 or later: $error',
+      'the response is not from ringset 2.2 or later: $error',
       mayRetry: true,
       mayBeDone: true,
       cause: error,

@@ -96,7 +96,8 @@ extension Answers on Replica {
     }
   }
 
-  /// The event of an own message may come before the answer to its request, or replace a lost one.
+  /// The event of the user's own message may come before the answer to its request, or replace a
+  /// lost one.
   void _removeSent(Event event) {
     if (outbox.rows.isEmpty) return;
     outbox.removeWhere(

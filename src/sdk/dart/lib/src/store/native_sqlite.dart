@@ -178,7 +178,7 @@ final class NativeSqlite implements Finalizable {
     return switch (code) {
       _busy => RingsetException(
         ErrorCode.dataLocked,
-        '$message; another client has the store',
+        '$message; another client is using the store',
         mayRetry: true,
       ),
       _corrupt || _notADatabase => RingsetException(ErrorCode.storeDamaged, message),

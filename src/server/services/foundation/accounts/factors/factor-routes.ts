@@ -24,13 +24,16 @@ const state = z.object({
   needsProof: z.boolean().describe('Whether `prove` must come before all other calls.'),
   isRequired: z.boolean().describe('Whether the account must have a factor.'),
   recoveryCodesLeft: z.int(),
-  recoveryCodes: z.array(z.string()).describe('Only those that this call has created.'),
+  recoveryCodes: z.array(z.string()).describe('Only the codes created by this call.'),
   totp: z.object({ secret: z.string(), uri: z.string() }).describe('For a new authenticator app.'),
   passkeyOrigins: z
     .array(z.string())
-    .describe('A passkey works only on the page that has added it.'),
-  passkeyCreation: z.looseObject({}).optional().describe('If the page can have passkeys.'),
-  passkeyRequest: z.looseObject({}).optional().describe('If the user has a passkey for the page.')
+    .describe('A passkey works only on the site where it was registered.'),
+  passkeyCreation: z.looseObject({}).optional().describe('Present if the page supports passkeys.'),
+  passkeyRequest: z
+    .looseObject({})
+    .optional()
+    .describe('Present if the user has a passkey for the page.')
 })
 
 /** The calls with a ticket. Each one responds with the state after it. */
@@ -59,7 +62,7 @@ export function addFactorRoutes(routes: ServiceRoutes, factors: Factors): void {
   add('state', 'The second factors of the account', withTicket, noCodes)
   add(
     'prove',
-    'Present a passkey, the code of an app, or a recovery code',
+    'Present a passkey, an authenticator code, or a recovery code',
     withProof,
     (step, body) => factors.prove(step, body).then(noCodes)
   )

@@ -98,7 +98,7 @@ it.each(['none', 'invited', 'accepted'])(
   }
 )
 
-it('a guest gets only tokens of a guest, also while the set does not respond', async () => {
+it('a guest gets only tokens of a guest, even while the set does not respond', async () => {
   test.guests.add('gus')
   const { renewal } = await join('gus')
   const { notBeforeMs } = test

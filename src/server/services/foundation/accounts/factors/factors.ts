@@ -81,7 +81,7 @@ export class Factors {
     throw new RingsetError('SECOND_FACTOR_REQUIRED', undefined, { ticket })
   }
 
-  /** Rejects with TICKET_EXPIRED, also after a new password, a sign-out or a ban. */
+  /** Rejects with TICKET_EXPIRED, even after a new password, a sign-out or a ban. */
   async open(secret: string, request: Step['request'], attempt?: string): Promise<Step> {
     const ticket = await this.tickets.open(secret, attempt)
     const { owner: uid, value } = ticket
@@ -279,12 +279,14 @@ function requireProof(account: Account, ticket: Ticket): void {
 function withFactor(account: Account, factor: Factor): Account {
   const factors = [...(account.factors ?? []).filter(({ id }) => id !== factor.id), factor]
   if (factors.length <= factorsMax) return { ...account, factors }
-  throw new RingsetError('BAD_REQUEST', `an account has at most ${factorsMax} second factors`)
+  throw new RingsetError('BAD_REQUEST', `an account can have at most ${factorsMax} second factors`)
 }
 
 /** @param skewed see `skewedStep`. */
 function refuse(skewed?: number): never {
   if (skewed === undefined) throw new RingsetError('SECOND_FACTOR_REFUSED')
-  const text = 'the code belongs to another time: check the clock of the device with the app'
+  const text =
+    'the code is not valid at this time: check the clock on the device that runs the ' +
+    'authenticator app'
   throw new RingsetError('SECOND_FACTOR_REFUSED', text, { reason: 'clock' })
 }

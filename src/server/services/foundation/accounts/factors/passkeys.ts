@@ -65,14 +65,14 @@ export async function verifyNewPasskey(
       !['none', 'packed'].includes(attestation.get('fmt')) ||
       attestation.get('attStmt').get('x5c')
     ) {
-      throw new Error('the passkey has an attestation')
+      throw new Error('passkey attestation is not supported')
     }
     const { registrationInfo } = await verifyRegistrationResponse({
       ...expected(origin, challenge),
       response,
       supportedAlgorithmIDs: algorithms
     })
-    if (registrationInfo === undefined) throw new Error('the signature is wrong')
+    if (registrationInfo === undefined) throw new Error('the signature is invalid')
     const { id, counter, publicKey: key } = registrationInfo.credential
     const publicKey = Buffer.from(key).toString('base64url')
     if (id.length + publicKey.length > passkeyLengthMax) throw new Error('the passkey is too large')
@@ -97,7 +97,7 @@ export async function verifyPasskey(
       response: given as AuthenticationResponseJSON,
       credential: { ...passkey, publicKey }
     })
-    if (!verified) throw new Error('the signature is wrong')
+    if (!verified) throw new Error('the signature is invalid')
     return { ...passkey, counter: authenticationInfo.newCounter }
   } catch (cause) {
     throw new RingsetError('SECOND_FACTOR_REFUSED', undefined, {}, cause)

@@ -121,7 +121,7 @@ export const DoneSchema: GenMessage<Done> = /*@__PURE__*/
  */
 export type Change = Message$1<"ringset.api.v1.Change"> & {
   /**
-   * False if it was already so.
+   * False if nothing changed.
    *
    * @generated from field: bool changed = 1;
    */
@@ -185,7 +185,7 @@ export type GetKeyResponse = Message$1<"ringset.api.v1.GetKeyResponse"> & {
   tenant?: string | undefined;
 
   /**
-   * With a tenant: the beginning of every uid, group and room that the key may use.
+   * With a tenant: the prefix of every uid, group and room that the key may use.
    *
    * @generated from field: optional string prefix = 4;
    */
@@ -206,7 +206,7 @@ export type GetKeyResponse = Message$1<"ringset.api.v1.GetKeyResponse"> & {
   callsPerSecond: number;
 
   /**
-   * The features that are on, out of `calls`, `directorySearch`, `disappearingMessages`, `files`,
+   * The enabled features, out of `calls`, `directorySearch`, `disappearingMessages`, `files`,
    * `linkPreviews` and `push`. Later versions may add names.
    *
    * @generated from field: repeated string features = 7;
@@ -263,7 +263,7 @@ export type IssueTokenResponse = Message$1<"ringset.api.v1.IssueTokenResponse"> 
   token: string;
 
   /**
-   * The end of its validity.
+   * When the token expires.
    *
    * @generated from field: uint64 expires_at_ms = 2;
    */
@@ -284,7 +284,7 @@ export const IssueTokenResponseSchema: GenMessage<IssueTokenResponse> = /*@__PUR
  */
 export type Content = Message$1<"ringset.api.v1.Content"> & {
   /**
-   * With a `customType`: what applications show that do not know the type.
+   * With a `customType`: fallback text for applications that do not support the type.
    *
    * @generated from field: string text = 1;
    */
@@ -298,7 +298,7 @@ export type Content = Message$1<"ringset.api.v1.Content"> & {
   mentions: string[];
 
   /**
-   * The msgid of the message that this one answers.
+   * The msgid of the message that this one replies to.
    *
    * @generated from field: optional uint64 reply_to = 3;
    */
@@ -312,15 +312,15 @@ export type Content = Message$1<"ringset.api.v1.Content"> & {
   forwarded?: Forwarded | undefined;
 
   /**
-   * A type of the application, such as `poll`; at most 64 bytes.
+   * An application-defined type, such as `poll`; at most 64 bytes.
    *
    * @generated from field: optional string custom_type = 5;
    */
   customType?: string | undefined;
 
   /**
-   * Data of the application: at most 1,000 values in 8 levels. Bytes are returned as base64.
-   * Send integers above 2^53 − 1 as strings: as numbers they are refused.
+   * Application data: at most 1,000 values in 8 levels. Bytes are returned as base64. Send integers
+   * above 2^53 − 1 as strings: as numbers they are refused.
    *
    * @generated from field: optional google.protobuf.Struct fields = 6;
    */
@@ -370,7 +370,7 @@ export const ContentSchema: GenMessage<Content> = /*@__PURE__*/
   messageDesc(file_ringset_api_v1_api, 7);
 
 /**
- * What a web page says about itself.
+ * Metadata of a web page.
  *
  * @generated from message ringset.api.v1.LinkPreview
  */
@@ -405,7 +405,7 @@ export const LinkPreviewSchema: GenMessage<LinkPreview> = /*@__PURE__*/
   messageDesc(file_ringset_api_v1_api, 8);
 
 /**
- * A file of a message, as its sender describes it.
+ * An attachment, as described by its sender.
  *
  * @generated from message ringset.api.v1.Attachment
  */
@@ -439,21 +439,21 @@ export type Attachment = Message$1<"ringset.api.v1.Attachment"> & {
   sizeBytes: bigint;
 
   /**
-   * Of a picture or a video, in pixels.
+   * For a picture or a video, in pixels.
    *
    * @generated from field: optional uint32 width = 5;
    */
   width?: number | undefined;
 
   /**
-   * Of a picture or a video, in pixels.
+   * For a picture or a video, in pixels.
    *
    * @generated from field: optional uint32 height = 6;
    */
   height?: number | undefined;
 
   /**
-   * Of a video or a recording.
+   * For a video or a recording.
    *
    * @generated from field: optional uint64 duration_ms = 7;
    */
@@ -467,7 +467,7 @@ export type Attachment = Message$1<"ringset.api.v1.Attachment"> & {
   voice?: boolean | undefined;
 
   /**
-   * A small picture that stands for the file.
+   * A thumbnail of the file.
    *
    * @generated from field: optional ringset.api.v1.Thumbnail thumbnail = 9;
    */
@@ -531,7 +531,7 @@ export const ThumbnailSchema: GenMessage<Thumbnail> = /*@__PURE__*/
   messageDesc(file_ringset_api_v1_api, 10);
 
 /**
- * Names a file of a message.
+ * Identifies an attachment.
  *
  * @generated from message ringset.api.v1.GetFileAddressRequest
  */
@@ -572,7 +572,7 @@ export type FileAddress = Message$1<"ringset.api.v1.FileAddress"> & {
   url: string;
 
   /**
-   * The end of its validity.
+   * When the token expires.
    *
    * @generated from field: uint64 expires_at_ms = 2;
    */
@@ -902,8 +902,8 @@ export type StreamMessageRequest = Message$1<"ringset.api.v1.StreamMessageReques
   index: number;
 
   /**
-   * Is appended to the text; at most 16,384 characters. An empty piece keeps the stream open.
-   * In JSON, a piece may end with the first half of a surrogate pair that the next one completes.
+   * Appended to the text; at most 16,384 characters. An empty piece keeps the stream open. In JSON,
+   * a piece may end with the first half of a surrogate pair that the next one completes.
    *
    * @generated from field: string text = 7;
    */
@@ -973,7 +973,7 @@ export const StreamMessageResponseSchema: GenMessage<StreamMessageResponse> = /*
  */
 export type CreateUploadRequest = Message$1<"ringset.api.v1.CreateUploadRequest"> & {
   /**
-   * The sender of the message that will have the file.
+   * The sender of the message that the file will be attached to.
    *
    * @generated from field: string from = 1;
    */
@@ -1030,7 +1030,7 @@ export const CreateUploadRequestSchema: GenMessage<CreateUploadRequest> = /*@__P
   messageDesc(file_ringset_api_v1_api, 23);
 
 /**
- * A file that waits for its content.
+ * An upload whose content has not been sent yet.
  *
  * @generated from message ringset.api.v1.Upload
  */
@@ -1058,7 +1058,7 @@ export const UploadSchema: GenMessage<Upload> = /*@__PURE__*/
   messageDesc(file_ringset_api_v1_api, 24);
 
 /**
- * People of another system.
+ * People from another system.
  *
  * @generated from message ringset.api.v1.ImportUsersRequest
  */
@@ -1100,7 +1100,7 @@ export const ImportUsersRequestSchema: GenMessage<ImportUsersRequest> = /*@__PUR
   messageDesc(file_ringset_api_v1_api, 25);
 
 /**
- * A person or a bot of another system.
+ * A person or a bot from another system.
  *
  * @generated from message ringset.api.v1.SourceUser
  */
@@ -1170,7 +1170,7 @@ export const SourceUserSchema: GenMessage<SourceUser> = /*@__PURE__*/
   messageDesc(file_ringset_api_v1_api, 26);
 
 /**
- * The users for the people.
+ * The user that each person maps to.
  *
  * @generated from message ringset.api.v1.ImportUsersResponse
  */
@@ -1240,7 +1240,7 @@ export const ImportedUserSchema: GenMessage<ImportedUser> = /*@__PURE__*/
   messageDesc(file_ringset_api_v1_api, 28);
 
 /**
- * A conversation of another system.
+ * A conversation from another system.
  *
  * @generated from message ringset.api.v1.ImportConversationRequest
  */
@@ -1317,7 +1317,7 @@ export type ImportConversationRequest = Message$1<"ringset.api.v1.ImportConversa
   dryRun: boolean;
 
   /**
-   * Those of the members who have left the conversation. They never stay in a group that is in use.
+   * The members who have left the conversation. They never stay in a group that is in use.
    *
    * @generated from field: repeated string former = 11;
    */
@@ -1331,14 +1331,14 @@ export type ImportConversationRequest = Message$1<"ringset.api.v1.ImportConversa
   firstPosition?: bigint | undefined;
 
   /**
-   * That of the last one. If it is already imported, the call changes nothing.
+   * The position of the last message. If it is already imported, the call changes nothing.
    *
    * @generated from field: optional uint64 last_position = 13;
    */
   lastPosition?: bigint | undefined;
 
   /**
-   * The number of its messages. Without it, a limit of retention by count keeps a later import out
+   * The number of its messages. Without it, a count-based retention limit keeps a later import out
    * of the conversation.
    *
    * @generated from field: optional uint64 message_count = 14;
@@ -1367,7 +1367,7 @@ export type ImportedConversation = Message$1<"ringset.api.v1.ImportedConversatio
   session: string;
 
   /**
-   * That of the last imported message; 0 for none.
+   * The position of the last imported message; 0 for none.
    *
    * @generated from field: uint64 position = 2;
    */
@@ -1501,8 +1501,8 @@ export type ImportMessagesRequest = Message$1<"ringset.api.v1.ImportMessagesRequ
   last: boolean;
 
   /**
-   * At most 2,000 ascending positions that the caller skips as imported. The answer has a loss with
-   * the code MESSAGE_NOT_FOUND for each one that no run has sent.
+   * At most 2,000 ascending positions that the caller skips as imported. The response reports a
+   * loss with the code MESSAGE_NOT_FOUND for each one that no run has sent.
    *
    * @generated from field: repeated uint64 skipped = 7;
    */
@@ -1517,13 +1517,13 @@ export const ImportMessagesRequestSchema: GenMessage<ImportMessagesRequest> = /*
   messageDesc(file_ringset_api_v1_api, 32);
 
 /**
- * A message of another system.
+ * A message from another system.
  *
  * @generated from message ringset.api.v1.SourceMessage
  */
 export type SourceMessage = Message$1<"ringset.api.v1.SourceMessage"> & {
   /**
-   * Rises within the conversation, and is the same in each run. For example, a time in
+   * Increases within the conversation, and is the same in each run. For example, a time in
    * microseconds.
    *
    * @generated from field: uint64 position = 1;
@@ -1552,7 +1552,7 @@ export type SourceMessage = Message$1<"ringset.api.v1.SourceMessage"> & {
   text: string;
 
   /**
-   * The uids whose handles the text has after an `@`.
+   * The uids of the users who are @-mentioned in the text.
    *
    * @generated from field: repeated string mentions = 5;
    */
@@ -1594,7 +1594,7 @@ export type SourceMessage = Message$1<"ringset.api.v1.SourceMessage"> & {
   pinned: boolean;
 
   /**
-   * Of at most 2,000 users.
+   * From at most 2,000 users.
    *
    * @generated from field: repeated ringset.api.v1.SourceReaction reactions = 11;
    */
@@ -1729,7 +1729,8 @@ export const ForwardedSchema: GenMessage<Forwarded> = /*@__PURE__*/
   messageDesc(file_ringset_api_v1_api, 37);
 
 /**
- * A new message. It has one of `to`, `group` and `session`, and one of `text`, `content` and `data`.
+ * A new message. It has one of `to`, `group` and `session`, and one of `text`, `content` and
+ * `data`.
  *
  * @generated from message ringset.api.v1.SendMessageRequest
  */
@@ -1756,21 +1757,21 @@ export type SendMessageRequest = Message$1<"ringset.api.v1.SendMessageRequest"> 
   group?: string | undefined;
 
   /**
-   * The id of a conversation, as other answers and events have it.
+   * The id of a conversation, as returned in other responses and events.
    *
    * @generated from field: optional string session = 4;
    */
   session?: string | undefined;
 
   /**
-   * A plain text. By default, a message has at most 64 KiB.
+   * Plain text. By default, a message has at most 64 KiB.
    *
    * @generated from field: optional string text = 5;
    */
   text?: string | undefined;
 
   /**
-   * A text with mentions, a reply or data of the application.
+   * A text with mentions, a reply or application data.
    *
    * @generated from field: optional ringset.api.v1.Content content = 6;
    */
@@ -1793,14 +1794,14 @@ export type SendMessageRequest = Message$1<"ringset.api.v1.SendMessageRequest"> 
 
   /**
    * A random number from 1 to 2^52 − 1 that replaces the header `Idempotency-Key`. The sender's
-   * devices find it in the event of the message, which may arrive before this answer.
+   * devices find it in the event of the message, which may arrive before this response.
    *
    * @generated from field: optional uint64 client_id = 9;
    */
   clientId?: bigint | undefined;
 
   /**
-   * The message has waited, as in the outbox of an offline device, so it does not mark the earlier
+   * The message was queued, as in the outbox of an offline device, so it does not mark the earlier
    * messages as read. A retry with `clientId` may add it.
    *
    * @generated from field: optional bool deferred = 10;
@@ -1879,8 +1880,8 @@ export type ScheduleMessageRequest = Message$1<"ringset.api.v1.ScheduleMessageRe
   atMs?: bigint | undefined;
 
   /**
-   * Instead of `atMs`: a time on the clocks of `timeZone`, such as `2027-03-28T09:00`. A time that
-   * daylight saving time skips moves forward by the gap. Of a repeated time, the first one counts.
+   * Instead of `atMs`: a local time in `timeZone`, such as `2027-03-28T09:00`. A time that daylight
+   * saving time skips moves forward by the gap. For an ambiguous time, the earlier one is used.
    *
    * @generated from field: optional string local_time = 8;
    */
@@ -1944,8 +1945,8 @@ export type CreateReminderRequest = Message$1<"ringset.api.v1.CreateReminderRequ
   atMs?: bigint | undefined;
 
   /**
-   * Instead of `atMs`: a time on the clocks of `timeZone`, such as `2027-03-28T09:00`. A time that
-   * daylight saving time skips moves forward by the gap. Of a repeated time, the first one counts.
+   * Instead of `atMs`: a local time in `timeZone`, such as `2027-03-28T09:00`. A time that daylight
+   * saving time skips moves forward by the gap. For an ambiguous time, the earlier one is used.
    *
    * @generated from field: optional string local_time = 5;
    */
@@ -2163,7 +2164,7 @@ export type UpdateScheduledRequest = Message$1<"ringset.api.v1.UpdateScheduledRe
   id: string;
 
   /**
-   * Replaces the whole content by a plain text.
+   * Replaces the whole content with plain text.
    *
    * @generated from field: optional string text = 3;
    */
@@ -2184,8 +2185,8 @@ export type UpdateScheduledRequest = Message$1<"ringset.api.v1.UpdateScheduledRe
   atMs?: bigint | undefined;
 
   /**
-   * Instead of `atMs`: a time on the clocks of `timeZone`, such as `2027-03-28T09:00`. A time that
-   * daylight saving time skips moves forward by the gap. Of a repeated time, the first one counts.
+   * Instead of `atMs`: a local time in `timeZone`, such as `2027-03-28T09:00`. A time that daylight
+   * saving time skips moves forward by the gap. For an ambiguous time, the earlier one is used.
    *
    * @generated from field: optional string local_time = 6;
    */
@@ -2248,7 +2249,7 @@ export type SentMessage = Message$1<"ringset.api.v1.SentMessage"> & {
   session: string;
 
   /**
-   * Rises with each message and each change in the conversation.
+   * Increases with each message and each change in the conversation.
    *
    * @generated from field: uint64 msgid = 2;
    */
@@ -2563,28 +2564,28 @@ export type Message = Message$1<"ringset.api.v1.Message"> & {
   reactions: Reaction[];
 
   /**
-   * Of a reply: the msgid of the root of its thread. Unlike `content.thread`, it was checked.
+   * For a reply: the msgid of the root of its thread. Unlike `content.thread`, it was checked.
    *
    * @generated from field: optional uint64 thread = 20;
    */
   thread?: bigint | undefined;
 
   /**
-   * Of a reply: whether the main timeline shows it too.
+   * For a reply: whether the main timeline shows it too.
    *
    * @generated from field: optional bool broadcast = 21;
    */
   broadcast?: boolean | undefined;
 
   /**
-   * Of the root of a thread.
+   * Only for the root of a thread.
    *
    * @generated from field: optional ringset.api.v1.Replies replies = 22;
    */
   replies?: Replies | undefined;
 
   /**
-   * When its timer ends. A client that stores it deletes it then, also without a network.
+   * When its timer expires. A client that stores it deletes it then, even while offline.
    *
    * @generated from field: optional uint64 disappears_at_ms = 23;
    */
@@ -2872,21 +2873,21 @@ export type ListMessagesRequest = Message$1<"ringset.api.v1.ListMessagesRequest"
 
   /**
    * Returns the oldest messages after this one; 0 for the beginning. To continue, pass the last
-   * msgid of the answer, until an answer has no messages.
+   * msgid of the response, until a response has no messages.
    *
    * @generated from field: optional uint64 after_msgid = 5;
    */
   afterMsgid?: bigint | undefined;
 
   /**
-   * Returns the newest messages before this one. To continue, pass the first msgid of the answer.
+   * Returns the newest messages before this one. To continue, pass the first msgid of the response.
    *
    * @generated from field: optional uint64 before_msgid = 6;
    */
   beforeMsgid?: bigint | undefined;
 
   /**
-   * 1 to 200; default 50. An answer may have fewer messages if they are large.
+   * 1 to 200; default 50. A response may have fewer messages if they are large.
    *
    * @generated from field: optional uint32 limit = 7;
    */
@@ -2900,8 +2901,8 @@ export type ListMessagesRequest = Message$1<"ringset.api.v1.ListMessagesRequest"
   thread?: bigint | undefined;
 
   /**
-   * `nextPageToken` of the previous answer, or empty for the first page. It replaces the value of
-   * `afterMsgid` or `beforeMsgid`. With this field, a page may have no messages and a next one.
+   * `nextPageToken` of the previous response, or empty for the first page. It replaces the value of
+   * `afterMsgid` or `beforeMsgid`. With this field, a page may be empty even if more pages follow.
    *
    * @generated from field: optional string page_token = 9;
    */
@@ -3006,7 +3007,7 @@ export type SearchMessagesRequest = Message$1<"ringset.api.v1.SearchMessagesRequ
   limit?: number | undefined;
 
   /**
-   * `nextPageToken` of the previous answer.
+   * `nextPageToken` of the previous response.
    *
    * @generated from field: optional string page_token = 7;
    */
@@ -3097,7 +3098,7 @@ export type ExportUserRequest = Message$1<"ringset.api.v1.ExportUserRequest"> & 
   uid: string;
 
   /**
-   * `nextPageToken` of the previous answer.
+   * `nextPageToken` of the previous response.
    *
    * @generated from field: optional string page_token = 2;
    */
@@ -3120,8 +3121,8 @@ export const ExportUserRequestSchema: GenMessage<ExportUserRequest> = /*@__PURE_
   messageDesc(file_ringset_api_v1_api, 66);
 
 /**
- * A page of an export. It may be empty although more pages follow. docs/operate/user-data.md describes the
- * objects, which are those of `ringset user export`.
+ * A page of an export. It may be empty although more pages follow. docs/operate/user-data.md
+ * describes the objects, which are those of `ringset user export`.
  *
  * @generated from message ringset.api.v1.ExportUserResponse
  */
@@ -3163,7 +3164,8 @@ export type ExportUserResponse = Message$1<"ringset.api.v1.ExportUserResponse"> 
   nextPageToken?: string | undefined;
 
   /**
-   * A set is down. This page lacks its rooms, and may lack the newest messages of its conversations.
+   * A set is down. This page lacks its rooms, and may lack the newest messages of its
+   * conversations.
    *
    * @generated from field: bool is_partial = 6;
    */
@@ -3240,7 +3242,7 @@ export type ListConversationsRequest = Message$1<"ringset.api.v1.ListConversatio
   limit?: number | undefined;
 
   /**
-   * `nextPageToken` of the previous answer.
+   * `nextPageToken` of the previous response.
    *
    * @generated from field: optional string page_token = 3;
    */
@@ -3248,7 +3250,7 @@ export type ListConversationsRequest = Message$1<"ringset.api.v1.ListConversatio
 
   /**
    * The sum of the `checksum` of the conversations that the caller has. If the page has the same
-   * sum, the answer omits its conversations.
+   * sum, the response omits its conversations.
    *
    * @generated from field: optional uint64 known_checksum = 4;
    */
@@ -3311,7 +3313,7 @@ export type Conversation = Message$1<"ringset.api.v1.Conversation"> & {
   session: string;
 
   /**
-   * The other user, in a conversation of two.
+   * The other user, in a direct conversation.
    *
    * @generated from field: optional string peer = 2;
    */
@@ -3353,14 +3355,14 @@ export type Conversation = Message$1<"ringset.api.v1.Conversation"> & {
   latest?: Message | undefined;
 
   /**
-   * In a conversation of two: the read cursor of the other member.
+   * In a direct conversation: the read cursor of the other member.
    *
    * @generated from field: uint64 peer_read_to = 8;
    */
   peerReadTo: bigint;
 
   /**
-   * In a conversation of two: a device of the other member has the messages up to this msgid.
+   * In a direct conversation: a device of the other member has the messages up to this msgid.
    *
    * @generated from field: uint64 peer_delivered_to = 9;
    */
@@ -3395,7 +3397,7 @@ export type Conversation = Message$1<"ringset.api.v1.Conversation"> & {
   settings?: ConversationSettings | undefined;
 
   /**
-   * Whether the other user has begun the conversation, and the member has not accepted it yet.
+   * Whether the other user started the conversation, and the member has not accepted it yet.
    *
    * @generated from field: bool is_request = 14;
    */
@@ -3452,8 +3454,8 @@ export const ConversationSchema: GenMessage<Conversation> = /*@__PURE__*/
   messageDesc(file_ringset_api_v1_api, 71);
 
 /**
- * What one member has set for a conversation. In a request, absent fields stay as they are. An
- * answer omits those that have their default.
+ * What one member has set for a conversation. In a request, absent fields stay as they are. A
+ * response omits those that have their default.
  *
  * @generated from message ringset.api.v1.ConversationSettings
  */
@@ -3494,14 +3496,14 @@ export type ConversationSettings = Message$1<"ringset.api.v1.ConversationSetting
   clearedTo?: bigint | undefined;
 
   /**
-   * In a conversation of two: the other user is blocked.
+   * In a direct conversation: the other user is blocked.
    *
    * @generated from field: optional bool blocked = 6;
    */
   blocked?: boolean | undefined;
 
   /**
-   * In a conversation of two: the member has accepted the request.
+   * In a direct conversation: the member has accepted the request.
    *
    * @generated from field: optional bool accepted = 7;
    */
@@ -3565,7 +3567,7 @@ export const UpdateConversationRequestSchema: GenMessage<UpdateConversationReque
   messageDesc(file_ringset_api_v1_api, 73);
 
 /**
- * A signal of typing. It has one of `to`, `group` and `session`.
+ * A typing indicator. It has one of `to`, `group` and `session`.
  *
  * @generated from message ringset.api.v1.SendTypingRequest
  */
@@ -3684,7 +3686,7 @@ export type ReadState = Message$1<"ringset.api.v1.ReadState"> & {
   readTo: bigint;
 
   /**
-   * The number of messages of others after it.
+   * The number of messages from others after it.
    *
    * @generated from field: uint32 unread = 2;
    */
@@ -3769,7 +3771,7 @@ export type SyncRequest = Message$1<"ringset.api.v1.SyncRequest"> & {
   device: string;
 
   /**
-   * `next` of the last answer whose events are processed. Without it, the device continues at the
+   * `next` of the last response whose events are processed. Without it, the device continues at the
    * position that it has presented last.
    *
    * @generated from field: optional string since = 3;
@@ -3807,7 +3809,7 @@ export type SyncRequest = Message$1<"ringset.api.v1.SyncRequest"> & {
 
   /**
    * A random name, in the form of `device`, that a program chooses at each start. When another one
-   * has begun with the same device, the calls of this one fail with DEVICE_REPLACED.
+   * connects with the same device, the calls of this one fail with DEVICE_REPLACED.
    *
    * @generated from field: optional string poller = 8;
    */
@@ -3821,7 +3823,8 @@ export type SyncRequest = Message$1<"ringset.api.v1.SyncRequest"> & {
   watch: string[];
 
   /**
-   * Replaces most messages of the large groups that are not in `shown` by events of the type `skip`.
+   * Replaces most messages of the large groups that are not in `shown` by events of the type
+   * `skip`.
    *
    * @generated from field: bool passive = 10;
    */
@@ -3849,7 +3852,7 @@ export const SyncRequestSchema: GenMessage<SyncRequest> = /*@__PURE__*/
  */
 export type SyncResponse = Message$1<"ringset.api.v1.SyncResponse"> & {
   /**
-   * In the order of each conversation. Empty if the time has passed.
+   * In the order of each conversation. Empty if the wait timed out.
    *
    * @generated from field: repeated ringset.api.v1.Event events = 1;
    */
@@ -3878,7 +3881,7 @@ export const SyncResponseSchema: GenMessage<SyncResponse> = /*@__PURE__*/
   messageDesc(file_ringset_api_v1_api, 79);
 
 /**
- * Something that has happened in a conversation of the user, also by the user.
+ * An event in one of the user's conversations, including the user's own actions.
  *
  * @generated from message ringset.api.v1.Event
  */
@@ -3891,7 +3894,8 @@ export type Event = Message$1<"ringset.api.v1.Event"> & {
    * cannot continue at its position, so events of any conversation may be missing.
    * Only on request: `conversation`: the present state of a conversation. `update`: the present
    * state of the message `target`. `outdated`: any conversation may have changed, so read the list
-   * again. `skip`: a passive device does not get a range of messages. `typing`, `presence`, `profile`.
+   * again. `skip`: a passive device does not get a range of messages. `typing`, `presence`,
+   * `profile`.
    *
    * @generated from field: string type = 1;
    */
@@ -3912,21 +3916,21 @@ export type Event = Message$1<"ringset.api.v1.Event"> & {
   msgid: bigint;
 
   /**
-   * The user who has caused it. Empty for a back end or the cluster. For `profile`: its user.
+   * The user who caused it. Empty for a back end or the cluster. For `profile`: its user.
    *
    * @generated from field: string from = 4;
    */
   from: string;
 
   /**
-   * When it has happened.
+   * When it happened.
    *
    * @generated from field: uint64 at_ms = 5;
    */
   atMs: bigint;
 
   /**
-   * In a conversation of two: the other member.
+   * In a direct conversation: the other member.
    *
    * @generated from field: optional string peer = 6;
    */
@@ -4020,7 +4024,8 @@ export type Event = Message$1<"ringset.api.v1.Event"> & {
   conversation?: Conversation | undefined;
 
   /**
-   * For an own `message`, with `conversations`: the `clientId` with which it was sent.
+   * For a `message` that the user sent, with `conversations`: the `clientId` with which it was
+   * sent.
    *
    * @generated from field: optional uint64 client_id = 19;
    */
@@ -4300,7 +4305,7 @@ export type FindProfilesRequest = Message$1<"ringset.api.v1.FindProfilesRequest"
   handle?: string | undefined;
 
   /**
-   * `nextPageToken` of the previous answer.
+   * `nextPageToken` of the previous response.
    *
    * @generated from field: optional string page_token = 4;
    */
@@ -4398,7 +4403,7 @@ export type UpdateProfileRequest = Message$1<"ringset.api.v1.UpdateProfileReques
   status?: string | undefined;
 
   /**
-   * PNG, JPEG or WebP of at most 32 KiB. No bytes remove the picture.
+   * PNG, JPEG or WebP of at most 32 KiB. An empty value removes the picture.
    *
    * @generated from field: optional bytes picture = 5;
    */
@@ -4447,7 +4452,7 @@ export const UpdateProfileResponseSchema: GenMessage<UpdateProfileResponse> = /*
  */
 export type Device = Message$1<"ringset.api.v1.Device"> & {
   /**
-   * As the client has stated it.
+   * As reported by the client.
    *
    * @generated from field: string device_id = 1;
    */
@@ -4511,7 +4516,7 @@ export const UserRequestSchema: GenMessage<UserRequest> = /*@__PURE__*/
  */
 export type PageRequest = Message$1<"ringset.api.v1.PageRequest"> & {
   /**
-   * `nextPageToken` of the previous answer.
+   * `nextPageToken` of the previous response.
    *
    * @generated from field: optional string page_token = 1;
    */
@@ -4665,7 +4670,7 @@ export type Activation = Message$1<"ringset.api.v1.Activation"> & {
   groups: GroupOwner[];
 
   /**
-   * False if a set is down. The cluster does the rest when it is back.
+   * False if a set is down. The cluster completes the remaining steps when it recovers.
    *
    * @generated from field: bool is_complete = 3;
    */
@@ -4784,7 +4789,7 @@ export type TeamLink = Message$1<"ringset.api.v1.TeamLink"> & {
   used: number;
 
   /**
-   * The end of its validity.
+   * When the token expires.
    *
    * @generated from field: uint64 expires_at_ms = 5;
    */
@@ -4952,7 +4957,7 @@ export type InviteGuestRequest = Message$1<"ringset.api.v1.InviteGuestRequest"> 
   groups: string[];
 
   /**
-   * The end of the access, within ten years. Absent or 0: none.
+   * When access expires, within ten years. Absent or 0: never.
    *
    * @generated from field: optional uint64 until_ms = 4;
    */
@@ -4994,7 +4999,7 @@ export type UpdateGuestRequest = Message$1<"ringset.api.v1.UpdateGuestRequest"> 
   uid: string;
 
   /**
-   * The new end of the access, within ten years. 0: none. Absent: unchanged.
+   * The new expiry time, within ten years. 0: none. Absent: unchanged.
    *
    * @generated from field: optional uint64 until_ms = 2;
    */
@@ -5029,7 +5034,7 @@ export type DemoteMemberRequest = Message$1<"ringset.api.v1.DemoteMemberRequest"
   uid: string;
 
   /**
-   * The end of the access, within ten years. Absent or 0: none.
+   * When access expires, within ten years. Absent or 0: never.
    *
    * @generated from field: optional uint64 until_ms = 2;
    */
@@ -5107,7 +5112,7 @@ export const ListGuestsResponseSchema: GenMessage<ListGuestsResponse> = /*@__PUR
   messageDesc(file_ringset_api_v1_api, 109);
 
 /**
- * A user who sees only the own groups and their members.
+ * A user who sees only their own groups and their members.
  *
  * @generated from message ringset.api.v1.Guest
  */
@@ -5127,7 +5132,7 @@ export type Guest = Message$1<"ringset.api.v1.Guest"> & {
   name: string;
 
   /**
-   * `invited`: has not signed in yet. `expired`: the access has ended.
+   * `invited`: has not signed in yet. `expired`: the access has expired.
    *
    * @generated from field: string state = 3;
    */
@@ -5141,7 +5146,7 @@ export type Guest = Message$1<"ringset.api.v1.Guest"> & {
   sinceMs: bigint;
 
   /**
-   * The end of the access; 0 for none.
+   * When access expires; 0 for never.
    *
    * @generated from field: uint64 until_ms = 5;
    */
@@ -5232,7 +5237,7 @@ export type AccountLink = Message$1<"ringset.api.v1.AccountLink"> & {
   code: string;
 
   /**
-   * The end of its validity.
+   * When the token expires.
    *
    * @generated from field: uint64 expires_at_ms = 3;
    */
@@ -5246,7 +5251,7 @@ export type AccountLink = Message$1<"ringset.api.v1.AccountLink"> & {
   mailed?: boolean | undefined;
 
   /**
-   * Why it has not.
+   * The reason, if it was not accepted.
    *
    * @generated from field: optional string mail_error = 5;
    */
@@ -5260,7 +5265,7 @@ export type AccountLink = Message$1<"ringset.api.v1.AccountLink"> & {
   texted?: boolean | undefined;
 
   /**
-   * Why it has not.
+   * The reason, if it was not accepted.
    *
    * @generated from field: optional string sms_error = 15;
    */
@@ -5281,7 +5286,7 @@ export const AccountLinkSchema: GenMessage<AccountLink> = /*@__PURE__*/
  */
 export type ListCallsRequest = Message$1<"ringset.api.v1.ListCallsRequest"> & {
   /**
-   * `nextPageToken` of the previous answer.
+   * `nextPageToken` of the previous response.
    *
    * @generated from field: optional string page_token = 1;
    */
@@ -5416,7 +5421,7 @@ export const GetCallServersRequestSchema: GenMessage<GetCallServersRequest> = /*
   messageDesc(file_ringset_api_v1_api, 116);
 
 /**
- * The servers of calls.
+ * The state of the call servers.
  *
  * @generated from message ringset.api.v1.CallServers
  */
@@ -5457,8 +5462,8 @@ export type CallServers = Message$1<"ringset.api.v1.CallServers"> & {
   problems: string[];
 
   /**
-   * For each of them: why it cannot mix telephones. Empty if it can, if it has another problem, or
-   * if no key has the scope `calls:dial`.
+   * For each of them: why it cannot host phone conferences. Empty if it can, if it has another
+   * problem, or if no key has the scope `calls:dial`.
    *
    * @generated from field: repeated string mixer_problems = 6;
    */
@@ -5558,13 +5563,13 @@ export const EndCallResponseSchema: GenMessage<EndCallResponse> = /*@__PURE__*/
   messageDesc(file_ringset_api_v1_api, 120);
 
 /**
- * The telephones to join.
+ * The phone numbers to connect.
  *
  * @generated from message ringset.api.v1.DialConferenceRequest
  */
 export type DialConferenceRequest = Message$1<"ringset.api.v1.DialConferenceRequest"> & {
   /**
-   * A user of `calls.phone.users`, who has one call to telephones at a time. The notes of this user
+   * A user of `calls.phone.users`, who can have one phone call at a time. The notes of this user
    * get the notices of the call.
    *
    * @generated from field: string uid = 1;
@@ -5587,7 +5592,7 @@ export type DialConferenceRequest = Message$1<"ringset.api.v1.DialConferenceRequ
   ringSeconds?: number | undefined;
 
   /**
-   * The limit of the call, including the ringing. At most, and by default,
+   * The maximum duration of the call, including the ringing. At most, and by default,
    * `calls.phone.maxDurationMs`. At least `ringSeconds`, plus the session timeout of Janus, plus 7.
    *
    * @generated from field: optional uint32 max_duration_seconds = 4;
@@ -5672,7 +5677,7 @@ export type GetStatisticsRequest = Message$1<"ringset.api.v1.GetStatisticsReques
   tenant?: string | undefined;
 
   /**
-   * With `csv`, the answer has `csv` instead of `days`. Default `json`.
+   * With `csv`, the response has `csv` instead of `days`. Default `json`.
    *
    * @generated from field: optional string format = 5;
    */
@@ -5687,7 +5692,7 @@ export const GetStatisticsRequestSchema: GenMessage<GetStatisticsRequest> = /*@_
   messageDesc(file_ringset_api_v1_api, 123);
 
 /**
- * The daily figures of the cluster, a set or a tenant.
+ * The daily statistics of the cluster, a set or a tenant.
  *
  * @generated from message ringset.api.v1.Statistics
  */
@@ -5700,7 +5705,7 @@ export type Statistics = Message$1<"ringset.api.v1.Statistics"> & {
   days: DayStatistics[];
 
   /**
-   * The same as a table of RFC 4180, with a header. An unknown figure is an empty cell.
+   * The same as a CSV table (RFC 4180), with a header. An unknown value is an empty cell.
    *
    * @generated from field: optional string csv = 2;
    */
@@ -5714,14 +5719,14 @@ export type Statistics = Message$1<"ringset.api.v1.Statistics"> & {
   activeUsersError: number;
 
   /**
-   * The sets with figures in these days. Empty for a key with a tenant.
+   * The sets with data in these days. Empty for a key with a tenant.
    *
    * @generated from field: repeated string sets = 4;
    */
   sets: string[];
 
   /**
-   * A set has not answered, so the figures that it stores are missing.
+   * A set did not respond, so its statistics are missing.
    *
    * @generated from field: bool is_partial = 5;
    */
@@ -5736,7 +5741,7 @@ export const StatisticsSchema: GenMessage<Statistics> = /*@__PURE__*/
   messageDesc(file_ringset_api_v1_api, 124);
 
 /**
- * The figures of one day. An absent figure is unknown, for example because the cluster was down.
+ * The statistics of one day. An absent value is unknown, for example because the cluster was down.
  *
  * @generated from message ringset.api.v1.DayStatistics
  */
@@ -5784,7 +5789,7 @@ export type DayStatistics = Message$1<"ringset.api.v1.DayStatistics"> & {
   messages?: bigint | undefined;
 
   /**
-   * The most connections at one time. Several sets are added up every five minutes.
+   * Peak concurrent connections. Several sets are added up every five minutes.
    *
    * @generated from field: optional uint32 peak_connections = 7;
    */
@@ -5805,7 +5810,7 @@ export type DayStatistics = Message$1<"ringset.api.v1.DayStatistics"> & {
   fileBytes?: bigint | undefined;
 
   /**
-   * The day has not ended, or a part of its figures may be missing.
+   * The day has not ended, or some of its data may be missing.
    *
    * @generated from field: bool is_partial = 10;
    */
@@ -6107,15 +6112,15 @@ export type GroupSettings = Message$1<"ringset.api.v1.GroupSettings"> & {
   alerting?: string | undefined;
 
   /**
-   * The time between two messages of a member who is no admin or bot. Default: `off`.
+   * The minimum interval between a member's messages; admins and bots are exempt. Default: `off`.
    *
    * @generated from field: optional string slow_mode = 10;
    */
   slowMode?: string | undefined;
 
   /**
-   * Who may read without joining. `anyone` has an effect only while the group is `open` and `active`
-   * with the history `all`. Default: `members`.
+   * Who may read without joining. `anyone` has an effect only while the group is `open` and
+   * `active` with the history `all`. Default: `members`.
    *
    * @generated from field: optional string reading = 11;
    */
@@ -6185,7 +6190,7 @@ export type GroupChange = Message$1<"ringset.api.v1.GroupChange"> & {
   msgid: bigint;
 
   /**
-   * False if the group was already so.
+   * False if nothing changed.
    *
    * @generated from field: bool changed = 2;
    */
@@ -6241,7 +6246,7 @@ export type Group = Message$1<"ringset.api.v1.Group"> & {
   session: string;
 
   /**
-   * Has all its fields.
+   * All fields are set.
    *
    * @generated from field: ringset.api.v1.GroupSettings settings = 3;
    */
@@ -6269,7 +6274,7 @@ export type Group = Message$1<"ringset.api.v1.Group"> & {
   createdAtMs: bigint;
 
   /**
-   * Whether it has ended.
+   * Whether the group was dissolved.
    *
    * @generated from field: bool dissolved = 7;
    */
@@ -6283,7 +6288,7 @@ export type Group = Message$1<"ringset.api.v1.Group"> & {
   requests: string[];
 
   /**
-   * The present invitation. Only for a key that also has the scope `groups:write`.
+   * The current invitation. Only for a key that also has the scope `groups:write`.
    *
    * @generated from field: optional ringset.api.v1.Invitation invitation = 9;
    */
@@ -6318,7 +6323,7 @@ export type ListGroupMembersRequest = Message$1<"ringset.api.v1.ListGroupMembers
   group: string;
 
   /**
-   * `nextPageToken` of the previous answer.
+   * `nextPageToken` of the previous response.
    *
    * @generated from field: optional string page_token = 2;
    */
@@ -6332,7 +6337,7 @@ export type ListGroupMembersRequest = Message$1<"ringset.api.v1.ListGroupMembers
   pageSize?: number | undefined;
 
   /**
-   * The beginning of the uid, in any case.
+   * A uid prefix; case-insensitive.
    *
    * @generated from field: optional string prefix = 4;
    */
@@ -6801,7 +6806,7 @@ export const SendRoomMessageRequestSchema: GenMessage<SendRoomMessageRequest> = 
  */
 export type SentRoomMessage = Message$1<"ringset.api.v1.SentRoomMessage"> & {
   /**
-   * Rises with each message of the room, in steps of any size.
+   * Increases with each message of the room, in steps of any size.
    *
    * @generated from field: uint64 id = 1;
    */
@@ -7004,7 +7009,7 @@ export type UpdateRoomRequest = Message$1<"ringset.api.v1.UpdateRoomRequest"> & 
   ban: string[];
 
   /**
-   * Users whose ban ends.
+   * Users to unban.
    *
    * @generated from field: repeated string unban = 5;
    */
@@ -8527,8 +8532,8 @@ export const RemoveWebhookRequestSchema: GenMessage<RemoveWebhookRequest> = /*@_
  * The API of ringset for back ends, and for the clients of users and bots.
  *
  * **Calls.** Each method is `POST /v1/NAME` with a JSON object, and also a gRPC method. Send a key
- * as `Authorization: Bearer rsk_…`; `ringset app key create` makes one. Unknown fields are refused.
- * Times are milliseconds since 1970.
+ * as `Authorization: Bearer rsk_…`; `ringset app key create` creates one. Unknown fields are
+ * refused. Times are milliseconds since 1970.
  *
  * **Clients.** Some methods also accept the connect token of a user, or the key of a bot. They then
  * act as that user, with the permissions and rate limits of a user, and the field that names the
@@ -8538,19 +8543,19 @@ export const RemoveWebhookRequestSchema: GenMessage<RemoveWebhookRequest> = /*@_
  * 1 to 64 bytes, without control characters. A key with a tenant may use only names with the prefix
  * of that tenant. A conversation is named by a member and one of `to`, `group` and `session`.
  *
- * **Errors** have the form of RFC 9457. Compare `code`, never a text. If `outcome` is `unknown`, the
- * call may have taken effect. If `retry` is true, retry it after `Retry-After` seconds. With
- * gRPC, the trailers `ringset-code`, `ringset-outcome` and `retry-after` have these values.
+ * **Errors** follow RFC 9457. Compare `code`, never the message. If `outcome` is `unknown`, the
+ * call may have taken effect. If `retry` is true, retry it after `Retry-After` seconds. With gRPC,
+ * the trailers `ringset-code`, `ringset-outcome` and `retry-after` carry these values.
  *
  * **Retries.** With the header `Idempotency-Key`, a retried change takes effect once. The cluster
  * remembers the keys of messages for a day by default, and always the last 255 of a sender in a
- * conversation, even after failures. In addition, a server remembers its answers for up to a day.
+ * conversation, even after failures. In addition, a server remembers its responses for up to a day.
  *
  * @generated from service ringset.api.v1.ServerApi
  */
 export const ServerApi: GenService<{
   /**
-   * Describes the key of the call, and names the features that are on.
+   * Describes the caller's key, and lists the enabled features.
    *
    * @generated from rpc ringset.api.v1.ServerApi.GetKey
    */
@@ -8561,7 +8566,7 @@ export const ServerApi: GenService<{
   },
   /**
    * Creates a token with which a client connects as a user. The client can do everything that the
-   * user can. The token stays valid if the key is revoked; `SignOutUser` ends it.
+   * user can. The token stays valid if the key is revoked; `SignOutUser` revokes it.
    *
    * @generated from rpc ringset.api.v1.ServerApi.IssueToken
    */
@@ -8583,8 +8588,8 @@ export const ServerApi: GenService<{
   },
   /**
    * Sends up to 500 messages. Each succeeds or fails separately, so examine `results`. Messages to
-   * one conversation keep their order. Each counts for the rate limit. After a failure, retry the
-   * whole call with the same `Idempotency-Key`, or give each message a `key`: only the missing
+   * one conversation keep their order. Each counts towards the rate limit. After a failure, retry
+   * the whole call with the same `Idempotency-Key`, or give each message a `key`: only the missing
    * messages are sent.
    *
    * @generated from rpc ringset.api.v1.ServerApi.SendMessages
@@ -8605,7 +8610,7 @@ export const ServerApi: GenService<{
     output: typeof DoneSchema;
   },
   /**
-   * Erases a message of any sender and any age for all members.
+   * Erases a message for all members, regardless of its sender and age.
    *
    * @generated from rpc ringset.api.v1.ServerApi.RecallMessage
    */
@@ -8666,7 +8671,7 @@ export const ServerApi: GenService<{
     output: typeof ListMessagesResponseSchema;
   },
   /**
-   * Returns a short-lived address from which a file of a message can be downloaded with GET.
+   * Returns a short-lived URL from which an attachment can be downloaded with GET.
    *
    * @generated from rpc ringset.api.v1.ServerApi.GetFileAddress
    */
@@ -8718,7 +8723,7 @@ export const ServerApi: GenService<{
     output: typeof ReadStateSchema;
   },
   /**
-   * Makes a user follow a thread, or ends that.
+   * Follows or unfollows a thread on behalf of a user.
    *
    * @generated from rpc ringset.api.v1.ServerApi.FollowThread
    */
@@ -8749,8 +8754,8 @@ export const ServerApi: GenService<{
     output: typeof ScheduledIdSchema;
   },
   /**
-   * Lists the reminders and scheduled messages of a user that wait or have failed. A key with a
-   * tenant gets only those within the tenant.
+   * Lists a user's pending and failed reminders and scheduled messages. A key with a tenant gets
+   * only those within the tenant.
    *
    * @generated from rpc ringset.api.v1.ServerApi.ListScheduled
    */
@@ -8760,8 +8765,8 @@ export const ServerApi: GenService<{
     output: typeof ListScheduledResponseSchema;
   },
   /**
-   * Changes the time or the content of a reminder or a scheduled message. One that has failed waits
-   * again. If it is too late, the problem is `ALREADY_SENT`.
+   * Changes the time or the content of a reminder or a scheduled message. A failed item is
+   * rescheduled. If it is too late, the problem is `ALREADY_SENT`.
    *
    * @generated from rpc ringset.api.v1.ServerApi.UpdateScheduled
    */
@@ -8782,9 +8787,9 @@ export const ServerApi: GenService<{
     output: typeof DoneSchema;
   },
   /**
-   * Waits for the events of a device of a user, and returns them with a position. Presenting that
-   * position in the next call confirms them. A retried call loses nothing, at any server. The user
-   * is online meanwhile. See docs/build/http-client.md.
+   * Waits for a device's events, and returns them with a position. Presenting that position in the
+   * next call confirms them. A retried call loses nothing, at any server. The user is online
+   * meanwhile. See docs/build/http-client.md.
    *
    * @generated from rpc ringset.api.v1.ServerApi.Sync
    */
@@ -8794,8 +8799,8 @@ export const ServerApi: GenService<{
     output: typeof SyncResponseSchema;
   },
   /**
-   * Calls a handler of the operator as a user, and returns its result. A refusal of the handler is
-   * the problem `HANDLER_REFUSED`. See docs/build/handlers.md.
+   * Calls a handler of the operator as a user, and returns its result. A rejection by the handler
+   * is reported as the problem `HANDLER_REFUSED`. See docs/build/handlers.md.
    *
    * @generated from rpc ringset.api.v1.ServerApi.Request
    */
@@ -8805,9 +8810,9 @@ export const ServerApi: GenService<{
     output: typeof HandlerResultSchema;
   },
   /**
-   * Finds the messages that a user may read and that contain all words, the newest first. Words
-   * match as a whole, without case and accents; Chinese matches anywhere. A key with a tenant gets
-   * only messages of conversations within the tenant.
+   * Finds the messages that a user may read and that contain all words, the newest first. Whole
+   * words match, ignoring case and accents; Chinese matches anywhere. A key with a tenant gets only
+   * messages of conversations within the tenant.
    *
    * @generated from rpc ringset.api.v1.ServerApi.SearchMessages
    */
@@ -8817,7 +8822,7 @@ export const ServerApi: GenService<{
     output: typeof SearchMessagesResponseSchema;
   },
   /**
-   * Returns the online state and the connected devices of up to 500 users, also of users who hide
+   * Returns the online state and the connected devices of up to 500 users, including users who hide
    * their state from their contacts.
    *
    * @generated from rpc ringset.api.v1.ServerApi.GetUsers
@@ -8828,8 +8833,8 @@ export const ServerApi: GenService<{
     output: typeof GetUsersResponseSchema;
   },
   /**
-   * Lists the users who have a profile or a conversation, in no useful order. A user who gets the
-   * first conversation during the listing may appear twice.
+   * Lists the users who have a profile or a conversation, in no particular order. A user who gets
+   * the first conversation during the listing may appear twice.
    *
    * @generated from rpc ringset.api.v1.ServerApi.ListUsers
    */
@@ -8921,8 +8926,8 @@ export const ServerApi: GenService<{
     output: typeof ChangeSchema;
   },
   /**
-   * For a person who has left: bans the user, labels the profile, refuses messages of users to
-   * this one, and transfers the user's groups to active members. The messages stay.
+   * For a person who has left: bans the user, labels the profile, refuses new messages to the user,
+   * and transfers the user's groups to active members. The messages are kept.
    *
    * @generated from rpc ringset.api.v1.ServerApi.DeactivateUser
    */
@@ -9008,8 +9013,8 @@ export const ServerApi: GenService<{
     output: typeof SetAccountRoleResponseSchema;
   },
   /**
-   * Creates a link with which a limited number of people create accounts without a role. It ends
-   * at the latest with the key.
+   * Creates a link with which a limited number of people create accounts without a role. It expires
+   * no later than the key.
    *
    * @generated from rpc ringset.api.v1.ServerApi.CreateTeamLink
    */
@@ -9029,7 +9034,7 @@ export const ServerApi: GenService<{
     output: typeof ListTeamLinksResponseSchema;
   },
   /**
-   * Ends a team link. Its accounts stay.
+   * Revokes a team link. Accounts created with it are not affected.
    *
    * @generated from rpc ringset.api.v1.ServerApi.RevokeTeamLink
    */
@@ -9051,7 +9056,7 @@ export const ServerApi: GenService<{
   /**
    * Creates the built-in account of a guest, who sees only the given groups and their members. For
    * a guest who has not used the link yet, it replaces the link and the expiry. It also needs the
-   * scope `groups:write`. With OpenID Connect, `uid` is an e-mail address, and the answer has no
+   * scope `groups:write`. With OpenID Connect, `uid` is an e-mail address, and the response has no
    * code: the user who first signs in with that address becomes the guest.
    *
    * @generated from rpc ringset.api.v1.ServerApi.InviteGuest
@@ -9072,7 +9077,7 @@ export const ServerApi: GenService<{
     output: typeof ListGuestsResponseSchema;
   },
   /**
-   * Changes the expiry of a guest, also after it has passed, or adds the guest to further groups.
+   * Changes the expiry of a guest, even after it has passed, or adds the guest to further groups.
    *
    * @generated from rpc ringset.api.v1.ServerApi.UpdateGuest
    */
@@ -9124,8 +9129,8 @@ export const ServerApi: GenService<{
     output: typeof BotSecretsSchema;
   },
   /**
-   * Ends the key and the webhook of a bot, and removes it from its groups. Its messages stay.
-   * Its uid is retired, so a new bot needs another one. Its handle becomes free.
+   * Revokes a bot's key and webhook, and removes it from its groups. Its messages stay. Its uid is
+   * retired, so a new bot needs another one. Its handle becomes free.
    *
    * @generated from rpc ringset.api.v1.ServerApi.DeleteBot
    */
@@ -9178,8 +9183,8 @@ export const ServerApi: GenService<{
     output: typeof UploadSchema;
   },
   /**
-   * Finds or creates the users for people of another system. Like the next two methods, it notifies
-   * no one, and a retry changes nothing. See docs/operate/import.md.
+   * Finds or creates the users for people from another system. Like the next two methods, it
+   * notifies no one, and a retry changes nothing. See docs/operate/import.md.
    *
    * @generated from rpc ringset.api.v1.ServerApi.ImportUsers
    */
@@ -9189,7 +9194,7 @@ export const ServerApi: GenService<{
     output: typeof ImportUsersResponseSchema;
   },
   /**
-   * Prepares a conversation for `ImportMessages`, and returns how far its import has come.
+   * Prepares a conversation for `ImportMessages`, and returns its import progress.
    *
    * @generated from rpc ringset.api.v1.ServerApi.ImportConversation
    */
@@ -9230,7 +9235,7 @@ export const ServerApi: GenService<{
     output: typeof GroupSchema;
   },
   /**
-   * Lists all groups, also dissolved ones, in no useful order.
+   * Lists all groups, including dissolved ones, in no particular order.
    *
    * @generated from rpc ringset.api.v1.ServerApi.ListGroups
    */
@@ -9301,7 +9306,7 @@ export const ServerApi: GenService<{
     output: typeof GroupChangeSchema;
   },
   /**
-   * Lets a user join by the rules of the group.
+   * Lets a user join according to the group's rules.
    *
    * @generated from rpc ringset.api.v1.ServerApi.JoinGroup
    */
@@ -9331,7 +9336,7 @@ export const ServerApi: GenService<{
     output: typeof GroupChangeSchema;
   },
   /**
-   * Forbids members to write.
+   * Prevents members from posting.
    *
    * @generated from rpc ringset.api.v1.ServerApi.MuteGroupMembers
    */
@@ -9361,7 +9366,7 @@ export const ServerApi: GenService<{
     output: typeof InvitationSchema;
   },
   /**
-   * Makes the code of the invitation invalid.
+   * Revokes the invitation code.
    *
    * @generated from rpc ringset.api.v1.ServerApi.RevokeGroupInvitation
    */
@@ -9371,7 +9376,7 @@ export const ServerApi: GenService<{
     output: typeof GroupChangeSchema;
   },
   /**
-   * Ends a group. Its members can still read their history.
+   * Dissolves a group. Its members can still read their history.
    *
    * @generated from rpc ringset.api.v1.ServerApi.DissolveGroup
    */
@@ -9402,7 +9407,7 @@ export const ServerApi: GenService<{
     output: typeof CallServersSchema;
   },
   /**
-   * Ends the call of a place for all its members.
+   * Ends the call in a conversation or room for all participants.
    *
    * @generated from rpc ringset.api.v1.ServerApi.EndCall
    */
@@ -9423,8 +9428,8 @@ export const ServerApi: GenService<{
     output: typeof DialedConferenceSchema;
   },
   /**
-   * Returns the figures of each day, for up to two years. A key with a tenant gets those of its
-   * tenant. Each 30 days count as a further call for the rate limit.
+   * Returns daily statistics for up to two years. A key with a tenant gets those of its tenant.
+   * Each 30 days count as a further call for the rate limit.
    *
    * @generated from rpc ringset.api.v1.ServerApi.GetStatistics
    */
@@ -9445,8 +9450,8 @@ export const ServerApi: GenService<{
     output: typeof SentSmsSchema;
   },
   /**
-   * Sends a message to the present listeners of a room, also of a read-only one. Rooms need no
-   * creation.
+   * Sends a message to a room's current listeners, even if it is read-only. Rooms are created
+   * implicitly.
    *
    * @generated from rpc ringset.api.v1.ServerApi.SendRoomMessage
    */
@@ -9733,7 +9738,7 @@ export const values: GenExtension<FieldOptions, string> = /*@__PURE__*/
   extDesc(file_ringset_api_v1_api, 2);
 
 /**
- * In a request, the most items of a list, or the most values of a `Struct`. Each has this option.
+ * In a request, the maximum number of items in a list or values in a `Struct`. Required for both.
  *
  * @generated from extension: uint32 max_items = 50003;
  */

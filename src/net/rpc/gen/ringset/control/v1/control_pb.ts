@@ -232,8 +232,8 @@ export type StatusResponse = Message<"ringset.control.v1.StatusResponse"> & {
   epoch: bigint;
 
   /**
-   * The nodes of the configuration, and those of the routing table that the node has asked for their
-   * addresses. A client finds all nodes by asking these in turn.
+   * The nodes of the configuration, and those of the routing table that the node has asked for
+   * their addresses. A client finds all nodes by asking these in turn.
    *
    * @generated from field: repeated ringset.control.v1.NodeAddress nodes = 10;
    */
@@ -578,7 +578,7 @@ export const BackupStateSchema: GenMessage<BackupState> = /*@__PURE__*/
   messageDesc(file_ringset_control_v1_control, 8);
 
 /**
- * Asks a node to examine the store for files and the repository now.
+ * Asks a node to examine the file store and the repository now.
  *
  * @generated from message ringset.control.v1.CheckPromisesRequest
  */
@@ -790,7 +790,8 @@ export type ReadHistoryResponse = Message<"ringset.control.v1.ReadHistoryRespons
   points: HistoryPoint[];
 
   /**
-   * For the sets that the node leads: the share of each busy slot in the recent messages of its set.
+   * For the sets that the node leads: the share of each busy slot in the recent messages of its
+   * set.
    *
    * @generated from field: map<string, double> slot_shares = 2;
    */
@@ -805,7 +806,7 @@ export const ReadHistoryResponseSchema: GenMessage<ReadHistoryResponse> = /*@__P
   messageDesc(file_ringset_control_v1_control, 16);
 
 /**
- * The figures of a node in one period.
+ * The metrics of a node in one period.
  *
  * @generated from message ringset.control.v1.HistoryPoint
  */
@@ -1738,7 +1739,7 @@ export const WriteFileResponseSchema: GenMessage<WriteFileResponse> = /*@__PURE_
   messageDesc(file_ringset_control_v1_control, 45);
 
 /**
- * Requests the owner of the store for files.
+ * Requests the owner of the file store.
  *
  * @generated from message ringset.control.v1.GetFileStoreRequest
  */
@@ -1753,7 +1754,7 @@ export const GetFileStoreRequestSchema: GenMessage<GetFileStoreRequest> = /*@__P
   messageDesc(file_ringset_control_v1_control, 46);
 
 /**
- * The store for files.
+ * The file store.
  *
  * @generated from message ringset.control.v1.GetFileStoreResponse
  */
@@ -1788,7 +1789,7 @@ export const GetFileStoreResponseSchema: GenMessage<GetFileStoreResponse> = /*@_
   messageDesc(file_ringset_control_v1_control, 47);
 
 /**
- * Requests that the cluster owns its store for files.
+ * Requests that the cluster owns its file store.
  *
  * @generated from message ringset.control.v1.TakeFileStoreRequest
  */
@@ -3562,7 +3563,7 @@ export const ReplayEventsResponseSchema: GenMessage<ReplayEventsResponse> = /*@_
   messageDesc(file_ringset_control_v1_control, 99);
 
 /**
- * Asks for the events that are set aside.
+ * Asks for the events that are dead-lettered.
  *
  * @generated from message ringset.control.v1.ListRefusedEventsRequest
  */
@@ -3583,7 +3584,7 @@ export const ListRefusedEventsRequestSchema: GenMessage<ListRefusedEventsRequest
   messageDesc(file_ringset_control_v1_control, 100);
 
 /**
- * The events that are set aside.
+ * The events that are dead-lettered.
  *
  * @generated from message ringset.control.v1.ListRefusedEventsResponse
  */
@@ -3611,7 +3612,7 @@ export const ListRefusedEventsResponseSchema: GenMessage<ListRefusedEventsRespon
   messageDesc(file_ringset_control_v1_control, 101);
 
 /**
- * An event that is set aside.
+ * An event that is dead-lettered.
  *
  * @generated from message ringset.control.v1.RefusedEvent
  */
@@ -3660,7 +3661,7 @@ export const RefusedEventSchema: GenMessage<RefusedEvent> = /*@__PURE__*/
   messageDesc(file_ringset_control_v1_control, 102);
 
 /**
- * Names events that are set aside.
+ * Names events that are dead-lettered.
  *
  * @generated from message ringset.control.v1.ResolveRefusedEventsRequest
  */
@@ -4353,7 +4354,7 @@ export type HandlerFigures = Message<"ringset.control.v1.HandlerFigures"> & {
   version: string;
 
   /**
-   * The time that the figures cover, at most 30 s.
+   * The time that the metrics cover, at most 30 s.
    *
    * @generated from field: uint32 for_ms = 4;
    */
@@ -7202,7 +7203,7 @@ export const SetFaultsResponseSchema: GenMessage<SetFaultsResponse> = /*@__PURE_
  */
 export type FailProcessRequest = Message<"ringset.control.v1.FailProcessRequest"> & {
   /**
-   * True: the process ends without any cleanup. False: its event loop stops.
+   * True: the process exits without any cleanup. False: its event loop stops.
    *
    * @generated from field: bool crash = 1;
    */
@@ -7479,8 +7480,8 @@ export const ReplayRevocationsResponseSchema: GenMessage<ReplayRevocationsRespon
   messageDesc(file_ringset_control_v1_control, 203);
 
 /**
- * Connections use TLS 1.3 and need the certificate of an admin or a node; see docs/operate/security.md.
- * An error has its ringset code in the trailing metadata `ringset-code`.
+ * Connections use TLS 1.3 and need the certificate of an admin or a node; see
+ * docs/operate/security.md. An error has its ringset code in the trailing metadata `ringset-code`.
  *
  * The same port serves `ringset.api.v1.ServerApi`, for users, accounts, groups and rooms.
  *
@@ -7509,7 +7510,7 @@ export const NodeControl: GenService<{
     output: typeof WatchResponseSchema;
   },
   /**
-   * Returns the figures of this node in the last hour.
+   * Returns the metrics of this node in the last hour.
    *
    * @generated from rpc ringset.control.v1.NodeControl.ReadHistory
    */
@@ -7741,7 +7742,7 @@ export const NodeControl: GenService<{
     output: typeof CloseSnapshotResponseSchema;
   },
   /**
-   * Returns a piece of a file of a message from the store. The calls for files need a node with
+   * Returns a piece of an attachment from the store. The calls for files need a node with
    * an entry point.
    *
    * @generated from rpc ringset.control.v1.NodeControl.ReadFile
@@ -7762,7 +7763,7 @@ export const NodeControl: GenService<{
     output: typeof CheckFilesResponseSchema;
   },
   /**
-   * Names some files of messages from each set.
+   * Names some attachments from each set.
    *
    * @generated from rpc ringset.control.v1.NodeControl.SampleFiles
    */
@@ -7783,7 +7784,7 @@ export const NodeControl: GenService<{
     output: typeof WriteFileResponseSchema;
   },
   /**
-   * Returns the store for files and its owner.
+   * Returns the file store and its owner.
    *
    * @generated from rpc ringset.control.v1.NodeControl.GetFileStore
    */
@@ -7793,7 +7794,7 @@ export const NodeControl: GenService<{
     output: typeof GetFileStoreResponseSchema;
   },
   /**
-   * Makes the cluster the owner of its store for files, unless an unrelated cluster owns it.
+   * Makes the cluster the owner of its file store, unless an unrelated cluster owns it.
    *
    * @generated from rpc ringset.control.v1.NodeControl.TakeFileStore
    */
@@ -7926,8 +7927,8 @@ export const NodeControl: GenService<{
     output: typeof PlaceReplicaResponseSchema;
   },
   /**
-   * Continues the arbiter group with the arbiter of this node as its only voter, after the permanent
-   * loss of its majority or its data. Responds when that is durable.
+   * Continues the arbiter group with the arbiter of this node as its only voter, after the
+   * permanent loss of its majority or its data. Responds when that is durable.
    *
    * @generated from rpc ringset.control.v1.NodeControl.RecoverArbiters
    */
@@ -7949,7 +7950,7 @@ export const NodeControl: GenService<{
   },
   /**
    * Starts a drain: a gateway of this node sends its clients to the other gateways of its set.
-   * Responds when the drain has started. It lasts until it is cancelled or the process ends.
+   * Responds when the drain has started. It lasts until it is cancelled or the process exits.
    *
    * @generated from rpc ringset.control.v1.NodeControl.DrainTransfer
    */

@@ -1,0 +1,10 @@
+// Rejects retired phrases in docs, comments and strings: `npm run prose`.
+import { readText, writtenFiles } from './files.ts'
+import { findRetiredPhrases } from './retired-phrases.ts'
+
+for (const path of writtenFiles().filter(path => !/retired-phrases|LICENSE/.test(path))) {
+  for (const { line, phrase, replacement } of findRetiredPhrases(path, readText(path))) {
+    process.stderr.write(`${path}:${line}: instead of "${phrase}", write: ${replacement}\n`)
+    process.exitCode = 1
+  }
+}
