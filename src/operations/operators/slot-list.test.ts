@@ -27,7 +27,7 @@ describe('a list of slots', () => {
       '0..1024',
       '1.5'
     ]) {
-      expect(() => readSlots(text), text).toThrow(/^It must be/)
+      expect(() => readSlots(text), text).toThrow(/^It must (be|list) /)
     }
   })
 
