@@ -64,11 +64,11 @@ it('a release waits for every kind of test, and these also run each night', () =
   }
 })
 
-it('each release from 2.1.0 on begins with its breaking changes and its security fixes', () => {
+it('each release begins with its breaking changes and its security fixes', () => {
   const releases = readText('CHANGELOG.md').split(/^## /m).slice(1)
   const recent = releases.slice(
     0,
-    releases.findIndex(text => text.startsWith('2.0.0'))
+    releases.findIndex(text => text.startsWith('Earlier releases'))
   )
   expect(recent.length).toBeGreaterThan(1)
   for (const text of recent) {

@@ -1,6 +1,6 @@
 /*
  * The settings of a group. Packets, commands, rows, SDK validation and CLI options are derived from
- * this file: see "A setting of groups" in docs/internals/extending.md.
+ * this file: see "Add a group setting" in docs/internals/extending.md.
  */
 
 import { oldestLevel } from './table/feature-level.ts'

@@ -55,7 +55,7 @@ const mediaServer = z.strictObject({
 
 const phone = z.strictObject({
   trunk: line(260, {
-    about: '`HOST` or `HOST:PORT` of the [SIP trunk](../operate/calls.md#telephones).',
+    about: '`HOST` or `HOST:PORT` of the [SIP trunk](../operate/calls.md#phone-calls).',
     tradeOff: 'Phone calls incur charges. They are disabled unless this is set.'
   }),
   user: line(64, {

@@ -33,7 +33,7 @@ const optionalMeta = (note: FieldNote) => ({ ...meta('text', note), optional: tr
 
 /**
  * Marks all fields of a section as a cluster-wide setting: `ringset config set`
- * changes it while the nodes run. See "A limit" in docs/internals/extending.md.
+ * changes it while the nodes run. See "Add a limit" in docs/internals/extending.md.
  */
 export const settable = <T extends z.ZodType>(schema: T): T =>
   schema.meta({ ...schema.meta(), settable: true })

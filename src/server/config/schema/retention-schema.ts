@@ -30,7 +30,7 @@ const tenant = z.strictObject({
 
 const quota = z.strictObject({
   tenant: id({
-    about: 'A tenant with a [storage quota](../operate/retention.md#the-quota-of-a-tenant).',
+    about: 'A tenant with a [storage quota](../operate/retention.md#tenant-quotas).',
     tradeOff: 'Other tenants have no quota.'
   }),
   storedBytes: bytes({

@@ -1,4 +1,4 @@
-/** The page as an app: see "As an app" in docs/use/chat-page.md. */
+/** The page as an app: see "Install the app" in docs/use/chat-page.md. */
 import { computed, effect } from '@preact/signals'
 import { language } from '../language/language.ts'
 import type { Account } from '../model/account.ts'

@@ -1,5 +1,5 @@
 /// <reference lib="webworker" />
-/** The service worker: see "As an app" in docs/use/chat-page.md. */
+/** The service worker: see "Install the app" in docs/use/chat-page.md. */
 import { type PushPayload, readPush } from '@ringset/sdk/client'
 import { loadLanguage } from '../language/language.ts'
 import { pathOf, placeOfSession } from '../model/destination.ts'
