@@ -141,8 +141,8 @@ describe('rows that are held', () => {
     for (let i = 0; i < 1_000; i++) harness.held.add(`m${i}`, Buffer.from('m'))
     expect(harness.write()?.applied).toBeUndefined()
     expect(harness.stored.size).toBe(1_000)
-    for (let i = 0; i < 2_048; i++) harness.held.put(`r${i}`, Buffer.from('r'))
-    for (let slice = 0; slice < 8; slice++) harness.begin()
+    for (let i = 0; i < 16_384; i++) harness.held.put(`r${i}`, Buffer.from('r'))
+    for (let slice = 0; slice < 16; slice++) harness.begin()
     expect(harness.write()).toMatchObject({ applied: 1 })
     expect(harness.write()).toBeUndefined()
     expect(harness.write(membership)).toMatchObject({ applied: 1, membership })
@@ -216,19 +216,33 @@ describe('rows that are held', () => {
     expect(seen).toEqual(['c', 'd', 'b'])
   })
 
+  it.each([
+    ['beyond the range', { after: 'due/1', before: 'due/5' }, 'due/7', false],
+    ['within the range', { after: 'due/1', before: 'due/5' }, 'due/3', true],
+    ['within the range in UTF-8 order', { after: 'a/\uff00', before: 'a0' }, 'a/😀', true],
+    ['that the filter rejects', { after: '', before: 'z', filter: () => false }, 'row', false],
+    ['that the filter selects', { after: '', before: 'z', filter: () => true }, 'row', true]
+  ])('are written for a scan only if it needs them: a row %s', (_, range, key, isWritten) => {
+    const harness = new Harness()
+    harness.applied = 1
+    harness.live(key, 'changed')
+    harness.held.whenStored(() => {}, { ...range, maxBytes: 1 })
+    expect(harness.begin() !== undefined).toBe(isWritten)
+  })
+
   it('are encoded in slices if they are many, and include the changes meanwhile', () => {
     const harness = new Harness()
     harness.applied = 1
-    for (let i = 0; i < 2_048; i++) harness.live(`${i}`, 'first')
+    for (let i = 0; i < 16_384; i++) harness.live(`${i}`, 'first')
     let write: ReplicaWrite | undefined
     while (write === undefined) {
       const { encodings, wakes } = harness
       harness.live('2047', `${++harness.applied}`)
       write = harness.begin()
-      expect(harness.encodings - encodings).toBeLessThanOrEqual(256)
+      expect(harness.encodings - encodings).toBeLessThanOrEqual(1_024)
       expect(harness.wakes - wakes).toBe(write ? 0 : 1)
     }
-    expect(write.rows!.size).toBe(2_048)
+    expect(write.rows!.size).toBe(16_384)
     expect(`${write.rows!.get('2047')}`).toBe(`${write.applied}`)
   })
 

@@ -30,7 +30,7 @@ const addedHeldBytes = 256 * 1024
  */
 const pauseMs = 500
 const changedHeldMs = 10_000
-const changedHeldMax = 2_048
+const changedHeldMax = 16_384
 /**
  * Entries that change no rows advance the stored applied index only with the next row change, or
  * once this many have accumulated.
@@ -42,15 +42,12 @@ const encodedAtOnce = 256
  * The encoding of one write takes at most this many turns. A busy process has long turns, and must
  * not fall behind its changes.
  */
-const encodingTurnsMax = 8
+const encodingTurnsMax = 16
 
 interface Reader {
   readonly read: () => void
-  /**
-   * The common prefix of all keys that the reader reads. It is undefined if the reader also needs
-   * the applied index.
-   */
-  readonly prefix: string | undefined
+  /** Undefined if the reader needs all rows and the applied index. */
+  readonly range: RowRange | undefined
 }
 
 /** A write that the store is preparing. It contains all rows as of this index. */
@@ -133,7 +130,7 @@ export class HeldRows implements Rows {
    * @param range only these rows are read. If none of them is held, nothing has to be written.
    */
   whenStored(read: () => void, range?: RowRange): void {
-    this.#newReaders.push({ read, prefix: range && commonPrefix(range.after, range.before) })
+    this.#newReaders.push({ read, range })
   }
 
   /**
@@ -174,14 +171,22 @@ export class HeldRows implements Rows {
 
   #admitReaders(): void {
     for (const reader of this.#newReaders.splice(0)) {
-      if (reader.prefix === undefined || this.#holdsAny(reader.prefix)) this.#readers.push(reader)
+      if (reader.range === undefined || this.#holdsAny(reader.range)) this.#readers.push(reader)
       else reader.read()
     }
   }
 
-  #holdsAny(prefix: string): boolean {
-    if (hasPrefix(this.#added, prefix) || hasPrefix(this.#changed, prefix)) return true
-    return this.#writing !== undefined && hasPrefix(this.#writing, prefix)
+  #holdsAny({ after, before, filter }: RowRange): boolean {
+    const prefix = commonPrefix(after, before)
+    // Otherwise JavaScript may order a key and a bound differently than the database does.
+    const isComparable = !/[\ud800-\uffff]/.test(after + before)
+    for (const rows of [this.#added, this.#changed, this.#writing]) {
+      for (const key of rows?.keys() ?? []) {
+        const isWithin = key.startsWith(prefix) && (!isComparable || (key > after && key < before))
+        if (isWithin && (filter?.(key) ?? true)) return true
+      }
+    }
+    return false
   }
 
   #takeAdded(): Map<string, Buffer> {
@@ -276,11 +281,6 @@ export class HeldRows implements Rows {
     for (const { read } of readers) read()
     if (this.#readers.length + this.#newReaders.length > 0) this.#wake()
   }
-}
-
-function hasPrefix(rows: ReadonlyMap<string, unknown>, prefix: string): boolean {
-  for (const key of rows.keys()) if (key.startsWith(prefix)) return true
-  return false
 }
 
 function encoded(value: Buffer | LiveRow | undefined): Buffer | undefined {

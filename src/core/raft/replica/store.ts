@@ -95,6 +95,12 @@ export interface RowRange {
    * that one's. A replica then does not write its held rows first.
    */
   readonly isContinued?: boolean
+  /**
+   * Selects the keys that the caller uses. The page also contains other rows, but they may be
+   * stale, so a scan for rare rows does not force a checkpoint. It is called for each unwritten
+   * key in the range, until it selects one.
+   */
+  readonly filter?: (key: string) => boolean
 }
 
 /**

@@ -102,7 +102,9 @@ export class RecordRequests {
       this.#ports.proposer.refuse(from, request, refusal)
       return
     }
-    const range = { after, before: groupPrefix, maxBytes: scanPageBytes }
+    const kind = `/${recordRows.name}/`
+    const filter = (rowKey: string) => rowKey.includes(kind) && rowKey.includes(key)
+    const range = { after, before: groupPrefix, maxBytes: scanPageBytes, filter }
     parts.readRows(range, page => {
       const rows = page.rows.slice(0, recordLimits.page)
       const more = page.more || rows.length < page.rows.length

@@ -103,9 +103,15 @@ export class Expiry {
     const before = `${schedulePrefix.slice(0, -1)}0`
     term.nextMs = Number.POSITIVE_INFINITY
     term.open++
-    readRows({ after, before, maxBytes: pageBytes }, ({ rows, more }) => {
+    const wallMs = this.#ports.clock.wallMs()
+    // A row that is not due yet needs no checkpoint: its key says when to read again.
+    const filter = (key: string): boolean => {
+      const { dueMs } = readScheduleKey(key)
+      if (dueMs > wallMs) term.nextMs = Math.min(term.nextMs, dueMs)
+      return dueMs <= wallMs
+    }
+    readRows({ after, before, maxBytes: pageBytes, filter }, ({ rows, more }) => {
       term.open--
-      const wallMs = this.#ports.clock.wallMs()
       const found = rows.map(([key]) => readScheduleKey(key))
       term.queue = found.filter(({ dueMs }) => dueMs <= wallMs).reverse()
       const next = found[term.queue.length] ?? (more ? found.at(-1) : undefined)
