@@ -83,10 +83,10 @@ async function compare(options: Options): Promise<void> {
       process.stderr.write(`Round ${round + 1} of ${options.rounds}, ${row.name}: `)
       const result = await run(row, options, stop)
       row.runs.push(result)
-      const { saturated, steady } = result
-      const otherPercent = Math.max(saturated.otherPercent, steady.otherPercent)
+      const { contacts, random, steady } = result
+      const otherPercent = Math.max(contacts.otherPercent, random.otherPercent, steady.otherPercent)
       console.error(
-        `${grouped(saturated.perSecond)} messages/s, other work ${grouped(otherPercent)} % CPU`
+        `${grouped(contacts.perSecond)} and ${grouped(random.perSecond)} messages/s, other work ${grouped(otherPercent)} % CPU`
       )
     }
   }
@@ -94,7 +94,7 @@ async function compare(options: Options): Promise<void> {
 }
 
 await new Command('npm run compare --')
-  .description('Compares the build in dist/ with NATS JetStream and ejabberd, in about 8 minutes.')
+  .description('Compares the build in dist/ with NATS JetStream and ejabberd, in about 20 minutes.')
   .addOption(
     new Option('--only <names...>', 'the contenders (default: all)').choices(
       Object.keys(contenders)

@@ -20,6 +20,8 @@ export interface Service {
   connect(user: number, onMessage: (text: string) => void): Promise<Send>
   /** How often the servers have refused a message so far, which its client then had to retry. */
   refusals(): Promise<number>
+  /** How many delivery receipts it has stored so far, if it defers them and counts them. */
+  receipts?(): Promise<number>
   /** Counts the stored messages, where storing them depends on our configuration. */
   stored?(): Promise<number>
 }

@@ -9,16 +9,20 @@ export interface Row extends Pick<Contender, 'name' | 'guarantee'> {
   readonly runs: readonly RunResult[]
 }
 
-type Column = readonly [title: string, phase: 'steady' | 'saturated', figure: keyof PhaseResult]
+type Column = readonly [
+  title: string,
+  phase: 'steady' | 'contacts' | 'random',
+  figure: keyof PhaseResult
+]
 
 const stats = [
   ['p50, ms', 'p50Ms'],
   ['p99, ms', 'p99Ms'],
-  ['p99.9, ms', 'p999Ms'],
   ['longest wait, ms', 'maxMs'],
   ['refusals', 'refusals'],
-  ['CPU of servers, %', 'serversPercent'],
-  ['CPU of driver, %', 'driverPercent']
+  ['receipts stored, %', 'receiptsPercent'],
+  ['server CPU per message, µs', 'cpuMicros'],
+  ['driver CPU, %', 'driverPercent']
 ] as const
 
 /** Above this share of a core, other work on the machine distorts the result. */
@@ -28,16 +32,21 @@ const otherPercentMax = 25
 export function report(rows: readonly Row[], load: Load): string {
   const columnsOf = (phase: Column[1]) =>
     stats.map(([title, figure]): Column => [title, phase, figure])
-  const throughput: Column = ['messages/s', 'saturated', 'perSecond']
+  const saturated = (title: string, phase: Column[1]) =>
+    table(`${title}, ${load.inFlight} in flight`, rows, [
+      ['messages/s', phase, 'perSecond'],
+      ...columnsOf(phase)
+    ])
   const summary: Column[] = [
-    ['saturated: messages/s', 'saturated', 'perSecond'],
-    ['longest wait, ms', 'saturated', 'maxMs'],
+    ['ten contacts: messages/s', 'contacts', 'perSecond'],
+    ['random recipients: messages/s', 'random', 'perSecond'],
     [`at ${load.rate}/s: p99, ms`, 'steady', 'p99Ms'],
     ['CPU, % of a core', 'steady', 'serversPercent']
   ]
   const withGuarantees = rows.map(row => ({ ...row, name: `**${row.name}**: ${row.guarantee}` }))
   return [
-    table(`saturated, ${load.inFlight} in flight`, rows, [throughput, ...columnsOf('saturated')]),
+    saturated('ten contacts', 'contacts'),
+    saturated('random recipients', 'random'),
     table(`at ${load.rate} messages/s`, rows, columnsOf('steady')),
     conditions(rows, load),
     table('system: an acknowledged message is', withGuarantees, summary, values =>
@@ -64,6 +73,7 @@ function spread(values: readonly number[]): string {
 }
 
 function shown(value: number): string {
+  if (Number.isNaN(value)) return '–'
   return value < 10 ? `${Number(value.toFixed(1))}` : grouped(Number(value.toPrecision(3)))
 }
 
@@ -77,7 +87,11 @@ function conditions(rows: readonly Row[], { users, seconds }: Load): string {
     return count > 0 ? `${name} delivered ${counted(count, 'duplicate')}` : []
   })
   const otherPercent = Math.max(
-    ...all.flatMap(run => [run.steady.otherPercent, run.saturated.otherPercent])
+    ...all.flatMap(run => [
+      run.steady.otherPercent,
+      run.contacts.otherPercent,
+      run.random.otherPercent
+    ])
   )
   const verdict = otherPercent > otherPercentMax ? ': **repeat this on a quiet machine**' : ''
   return [

@@ -52,6 +52,10 @@ async function start(program: string, sandbox: Sandbox): Promise<Service> {
       if (status === undefined) throw new Error(`Node ${id} does not respond.`)
       return status
     })
+  const total = async (counters: readonly string[]) =>
+    (await statuses())
+      .flatMap(({ metrics }) => counters.map(name => metrics[name] ?? 0))
+      .reduce((sum, count) => sum + count)
   const addresses = [...gatewayAddresses(config).keys()]
   const clients: { close(): Promise<unknown> }[] = []
   sandbox.defer(() => closeAll(clients))
@@ -66,9 +70,7 @@ async function start(program: string, sandbox: Sandbox): Promise<Service> {
       })
       return (to, text) => client.send({ to: userName(to) }, text)
     },
-    refusals: async () =>
-      (await statuses())
-        .flatMap(({ metrics }) => refusalCounters.map(name => metrics[name] ?? 0))
-        .reduce((sum, count) => sum + count)
+    refusals: () => total(refusalCounters),
+    receipts: () => total(['router_receipt_writes_total'])
   }
 }

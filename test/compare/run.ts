@@ -25,16 +25,25 @@ export interface PhaseResult extends LatencySummary, CpuUsage {
   readonly perSecond: number
   /** Includes the warm-up, so that refusals at the beginning of a burst count. */
   readonly refusals: number
+  /** CPU time of the servers for each message. */
+  readonly cpuMicros: number
+  /** Stored receipts for each 100 messages; NaN if the contender has never counted one. */
+  readonly receiptsPercent: number
 }
 
 export interface RunResult {
+  /** A fixed rate, with ten contacts for each user. */
   readonly steady: PhaseResult
-  readonly saturated: PhaseResult
+  /** Saturation, with ten contacts for each user. */
+  readonly contacts: PhaseResult
+  /** Saturation, with random recipients. Many of these messages start a conversation. */
+  readonly random: PhaseResult
   readonly messages: number
   readonly duplicates: number
 }
 
 const signInsAtOnce = 20
+const below = (count: number): number => Math.floor(Math.random() * count)
 
 /** Starts a contender, measures it, and removes it. Rejects unless all messages have arrived. */
 export async function run(
@@ -65,26 +74,30 @@ async function measure(contender: Contender, load: Load, sandbox: Sandbox): Prom
   await signInAll(senders.keys(), connect, undefined, signInsAtOnce)
 
   // A failed message ends the run and stays pending, so that no loop sends another one for it.
-  const exchange = () =>
+  const exchange = (reach: number) =>
     new Promise(resolve => {
-      const from = Math.floor(Math.random() * users)
-      const to = (from + 1 + Math.floor(Math.random() * (users - 1))) % users
+      const from = below(users)
+      const distance = 1 + below(Math.min(reach, users - 1))
+      const to = (from + (below(2) === 0 ? distance : users - distance)) % users
       const { id, text, arrival } = ledger.add(to)
       Promise.all([senders[from]!(to, text, id), arrival]).then(resolve, sandbox.fail)
     })
-  const traffic = { service, ledger, load, exchange }
-  const steady = await phase(traffic, warmUp, { perSecond: rate })
-  const saturated = await phase(traffic, warmUp, { inFlight })
+  // The users form a ring. A user's contacts are the five neighbours on either side.
+  const toContacts = { service, ledger, load, exchange: () => exchange(5) }
+  const toAnyone = { ...toContacts, exchange: () => exchange(users) }
+  const steady = await phase(toContacts, warmUp, { perSecond: rate })
+  const contacts = await phase(toContacts, warmUp, { inFlight })
+  const random = await phase(toAnyone, warmUp, { inFlight })
   const stored = (await service.stored?.()) ?? ledger.sent
   if (stored !== ledger.sent) throw new Error(`${stored} of ${ledger.sent} messages were stored.`)
-  return { steady, saturated, messages: ledger.sent, duplicates: ledger.duplicates }
+  return { steady, contacts, random, messages: ledger.sent, duplicates: ledger.duplicates }
 }
 
 interface Traffic {
   readonly service: Service
   readonly ledger: Ledger
   readonly load: Load
-  /** Sends a message between two random users, and waits for its acknowledgement and arrival. */
+  /** Sends a message between two users, and waits for its acknowledgement and arrival. */
   exchange(): Promise<unknown>
 }
 
@@ -96,9 +109,11 @@ async function phase(
   const latencies = new LatencyRecorder()
   let readCpu: (() => CpuUsage) | undefined
   let cpu: CpuUsage | undefined
+  const receipts: Partial<Record<'start' | 'end', Promise<number> | undefined>> = {}
   const onWindow = async (edge: 'start' | 'end'): Promise<void> => {
     if (edge === 'start') readCpu = startCpuMeter(service.pids)
     else cpu = readCpu!()
+    receipts[edge] = service.receipts?.()
   }
   // Messages that finish after the measured period count too: the slowest ones are among them.
   const operation: Operation = async (_n, _worker, dueMs) => {
@@ -117,5 +132,10 @@ async function phase(
     throw new Error(`${problem} ${load.timeout} s after the load has ended.`)
   }
   const refusals = (await service.refusals()) - refusalsBefore
-  return { ...latencies.summary(), ...cpu!, perSecond: result.perSecond, refusals }
+  const { perSecond } = result
+  const [before = 0, after = 0] = await Promise.all([receipts.start, receipts.end])
+  const receiptsPercent =
+    after > 0 ? (100 * (after - before)) / (perSecond * load.seconds) : Number.NaN
+  const cpuMicros = (10_000 * cpu!.serversPercent) / perSecond
+  return { ...latencies.summary(), ...cpu!, perSecond, refusals, cpuMicros, receiptsPercent }
 }

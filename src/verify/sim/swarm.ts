@@ -68,6 +68,8 @@ export type FaultKind =
  */
 export interface Swarm extends ClusterShape {
   readonly tickMs: number
+  /** Replaces `slotCount` in a world with many sets and no faults. No seed draws it. */
+  readonly slots?: number
   readonly users: number
   /** Share of users with a second device. */
   readonly secondDevices: number

@@ -161,6 +161,7 @@ const coreHelp: Readonly<Record<string, string>> = {
   storage_filtered_reads_total: 'Rows that were known to be absent, without a read.',
   storage_blocking_reads_total: 'Table reads that blocked the event loop.',
   storage_evicted_indexes_total: 'Table indexes evicted from the cache.',
+  router_receipt_writes_total: 'On a leader: delivery receipts written to the log.',
   router_uncached_messages_total: 'On a leader: messages that have waited for rows to be read.',
   storage_damaged_files: 'Damaged files that were found since the data directory was created.',
   storage_repair_pending: '1 while a damaged file is not repaired.',

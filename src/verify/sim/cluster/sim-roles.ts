@@ -211,7 +211,7 @@ function addArbiter(process: NodeProcess, plan: PlanOf<'arbiter'>, identity: Ide
       keeper.view().epoch > 0
         ? undefined
         : {
-            slotCount,
+            slotCount: process.world.swarm.slots ?? slotCount,
             tenants: process.world.swarm.tenants ? [simTenant] : [],
             sets: topology.firstSets.map(set => {
               return { id: set, zone: 'default', weight: 1, routers: topology.foundersOf(set) }

@@ -302,6 +302,7 @@ export class Receipts {
       position: member,
       msgid
     })
+    this.#ports.parts.env.metrics.count('router_receipt_writes_total')
     this.#ports.proposals.own(() => {
       if (isStored()) this.#forget(receipt)
       done()
