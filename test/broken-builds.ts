@@ -2,11 +2,12 @@ import { spawn } from 'node:child_process'
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { fileURLToPath, pathToFileURL } from 'node:url'
+import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import type { ChaosReport } from '@ringset/verify/chaos/report/report.ts'
 import { findScenario } from '@ringset/verify/chaos/scenario-files.ts'
-import { compileModules } from '../cmd/packaging/compile-modules.ts'
+import type { Plugin } from 'rolldown'
+import { buildProgram } from '../cmd/packaging/build-program.ts'
 import { type BrokenBuild, brokenBuilds } from './broken-build/builds.ts'
 
 /**
@@ -35,6 +36,22 @@ const folder = join(root, 'test/broken-build')
 /** Raised by Ctrl-C: the drill clears up what it started, then this what it built. */
 const stop = new AbortController()
 
+/** The end of an import specifier → the file in `folder` that replaces the module. */
+const replacements = Object.entries({
+  '@ringset/core/raft': 'replica.ts',
+  '@ringset/core/roles/transfer': 'transfer.ts',
+  '/create-table-keeper.ts': 'create-table-keeper.ts'
+})
+
+/** Only `src/server/node` gets the replacements, because they import the originals. */
+const replaceModules: Plugin = {
+  name: 'broken-modules',
+  resolveId(specifier, importer) {
+    const file = replacements.find(([end]) => specifier.endsWith(end))?.[1]
+    return file && importer?.includes('/src/server/node/') ? join(folder, file) : null
+  }
+}
+
 function wholeNumber(option: 'healthy' | 'jobs', least: number): number {
   const value = Number(values[option])
   if (Number.isInteger(value) && value >= least) return value
@@ -56,18 +73,13 @@ async function drill(scenario: string, seed: number, name: string): Promise<Dril
   const startedMs = performance.now()
   const directory = mkdtempSync(join(tmpdir(), 'ringset-broken-'))
   const words = ['chaos', 'run', ...scenarioWords(scenario), '--seed', `${seed}`]
-  const preload = pathToFileURL(join(built, 'test/broken-build/preload.js')).href
   let kept = false
   try {
     const child = spawn(
       process.execPath,
-      [join(built, 'cmd/ringset.js'), ...words, '--report', directory, '--json'],
+      [join(built, 'ringset.js'), ...words, '--report', directory, '--json'],
       {
-        env: {
-          ...process.env,
-          NODE_OPTIONS: `--import ${preload}`,
-          RINGSET_BROKEN_BUILD: name
-        },
+        env: { ...process.env, RINGSET_BROKEN_BUILD: name },
         stdio: ['ignore', 'ignore', 'pipe'],
         timeout: patienceMs,
         signal: stop.signal,
@@ -233,7 +245,7 @@ const chosen = brokenBuilds.filter(
 )
 
 try {
-  await compileModules('test/broken-build/tsconfig.json', built)
+  await buildProgram(built, [replaceModules])
   row(['broken rule', 'drill', 'seed', 'seconds', 'checks that failed'])
   const scenarios = [...new Set(chosen.map(build => build.scenario))]
   const bad = healthyRuns > 0 ? await runHealthy(scenarios) : await runBroken(scenarios, chosen)

@@ -3,6 +3,7 @@ topic: processes
 about: Gateways are killed repeatedly.
 seconds: 30
 workload: { users: 60, secondDevices: 0.5 }
+arbiters: 1
 faults:
   - { do: kill, target: transfer of any, every: 6, seconds: 2 }
 # The lease of a gateway lasts 10 s.

@@ -12,7 +12,6 @@ const unused = ['@grpc/proto-loader', 'bufferutil', 'kerberos', 'supports-color'
 const external = [
   // They find native code by their own location.
   'level',
-  'msgpackr',
   'pg',
   // Large, and only the renewal of certificates loads it.
   'acme-client',
@@ -56,7 +55,10 @@ const plainExports: Plugin = {
  * start, because Node takes longer to find hundreds of modules than to compile them. Returns the
  * folders of the libraries.
  */
-export async function buildProgram(dir: string): Promise<string[]> {
+export async function buildProgram(
+  dir: string,
+  plugins: readonly Plugin[] = []
+): Promise<string[]> {
   const { build } = await import('rolldown')
   const shared = {
     cwd: root,
@@ -74,6 +76,7 @@ export async function buildProgram(dir: string): Promise<string[]> {
       input,
       external,
       plugins: [
+        ...plugins,
         plainExports,
         selfContained({ installed, unused, searching }),
         recordSources(sources, root)

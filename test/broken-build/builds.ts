@@ -16,6 +16,8 @@ import {
   exitsLate,
   movesSlowly,
   offlineWhileNodeDead,
+  slowElections,
+  slowWhileGatewayDown,
   slowWhileNodeDead
 } from './outage-defects.ts'
 
@@ -60,6 +62,7 @@ export const brokenBuilds: readonly BrokenBuild[] = [
   build('minority-partition', 'commits-alone', ['loss', 'reassigned', 'session-log']),
   build('one-way-partition', 'deaf-leads-on', ['first-ack']),
   build('leader-kill', 'channel-skips', ['loss', 'contiguity', 'settled']),
+  build('leader-kill', 'slow-elections', ['first-ack'], slowElections),
   build('arbiter-down', 'election-needs-arbiter', ['liveness'], electionNeedsArbiter),
   build('leader-kill', 'offline-while-node-dead', ['presence'], offlineWhileNodeDead),
   {
@@ -71,7 +74,7 @@ export const brokenBuilds: readonly BrokenBuild[] = [
     alsoFails: ['attempts']
   },
   build('transfer-crash', 'endless-lease', ['wrong-online'], endlessLease),
-  build('gateway-alone.yaml', 'slow-while-others-return', ['connected'], slowWhileNodeDead),
+  build('gateway-alone.yaml', 'slow-while-others-return', ['connected'], slowWhileGatewayDown),
   { ...build('few-moves.yaml', 'slow-moves', ['sealed'], movesSlowly), alsoFails: ['converged'] },
   build('brief-zone-drain.yaml', 'slow-in-drain', ['drained'], delaysAcknowledgements),
   build('disk-error', 'exits-late', ['fail-stop'], exitsLate),

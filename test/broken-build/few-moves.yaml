@@ -1,6 +1,7 @@
 name: few-moves
 seconds: 40
 untilDone: true
+arbiters: 1
 workload: { users: 12, messagesPerSecond: 20 }
 faults:
   - { do: moveSlots, slots: 2, at: 1 }

@@ -38,9 +38,35 @@ export function electionNeedsArbiter(): Tampering {
   }
 }
 
+/** Routers wait 900 ms after the loss of a peer before they start an election. */
+export function slowElections(): Tampering {
+  let lostAtMs = Number.NEGATIVE_INFINITY
+  const connected = new Set<string>()
+  const { onPeer } = Router.prototype as Role
+  Router.prototype.onPeer = function (peer: string, up: boolean, refused: boolean) {
+    if (up) connected.add(peer)
+    else if (connected.delete(peer)) lostAtMs = performance.now()
+    onPeer.call(this, peer, up, refused)
+  }
+  return reachingCore(neverCampaigns(() => performance.now() - lostAtMs < 900))
+}
+
 export const offlineWhileNodeDead = (): Tampering => reportsOffline(whileNodeDead())
 
 export const slowWhileNodeDead = (): Tampering => delaysAcknowledgements(whileNodeDead())
+
+/** Gateways acknowledge late while the routing table lists another gateway as down. */
+export function slowWhileGatewayDown(): Tampering {
+  let isActive = (): boolean => false
+  return {
+    ...delaysAcknowledgements(() => isActive()),
+    keeper(keeper) {
+      const gateways = () => keeper.view().table?.sets.flatMap(set => set.transfers) ?? []
+      isActive = () => gateways().some(({ state }) => state === 'down')
+      return keeper
+    }
+  }
+}
 
 /** Gateways drop new connections while any node is dead. */
 export function closedWhileNodeDead(): Tampering {
@@ -91,6 +117,10 @@ export function movesSlowly(): Tampering {
 /** A process lingers for ten seconds after a fatal error. */
 export function exitsLate(): Tampering {
   const { exit } = process
-  process.exit = code => (code ? setTimeout(exit, 10_000, code) : exit(code)) as never
+  let hasFailed = false
+  process.exit = code => {
+    hasFailed ||= Boolean(code)
+    return (hasFailed ? setTimeout(exit, 10_000, code) : exit(code)) as never
+  }
   return {}
 }

@@ -2,11 +2,14 @@ import { PeerNetwork } from '@ringset/net/peers/peer-network.ts'
 import type { PacketRoute, Site, Tampering } from '../../src/verify/sim/tampering.ts'
 import { buildNamed } from './builds.ts'
 
+/** Only the nodes of a drill are broken, not the drill itself. */
+const isNode = process.argv[2] === 'node'
+
 /**
  * Name of the defect in this process. It is also logged, so that the test can verify that the
  * defect was active.
  */
-const { RINGSET_BROKEN_BUILD: name = '' } = process.env
+const name = isNode ? (process.env.RINGSET_BROKEN_BUILD ?? '') : ''
 
 /** The part of a simulated process that mutants use. */
 const self = {

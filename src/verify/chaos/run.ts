@@ -145,6 +145,11 @@ class ChaosRun {
       roll,
       signal,
       onEvent: event => this.#reportEvent(event),
+      onHit: ({ ledGroups, nodes }) => {
+        if (scenario.expect.firstAckMs === undefined) return
+        const lost = nodes.flatMap(node => gatewaysOn(node, arena.cluster.config))
+        for (const set of ledGroups) this.#workload?.probe(set, lost)
+      },
       beforeFault: ended => this.#program?.beforeFault(ended)
     })
     // Must be last: they poll the cluster until `end`.

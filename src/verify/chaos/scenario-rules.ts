@@ -85,8 +85,9 @@ export function violations(written: unknown, cluster: ClusterKind): Violation[] 
   const faults = (Array.isArray(file.faults) ? file.faults : []).map(asObject)
   const sets = valid(file, 'sets')
   const layout = valid(file, 'layout')
+  const arbiters = valid(file, 'arbiters') ?? 3
   const isKnown = cluster === 'temporary' && sets !== undefined && layout !== undefined
-  const names = isKnown ? { ...plannedNames({ sets, layout }), layout } : undefined
+  const names = isKnown ? { ...plannedNames({ sets, layout, arbiters }), layout } : undefined
   return [
     ...faults.flatMap((fault, i) => [
       ...faultViolations(fault, ['faults', i]),

@@ -156,6 +156,8 @@ export const scenarioSchema = z.strictObject({
   /** Adds faults that the seed chooses: see `withRandomFaults`. */
   randomFaults: z.boolean().default(false),
   sets: z.number().int().min(1).max(8).default(2),
+  /** One arbiter is enough unless a fault hits it, and leaves a small machine more CPU time. */
+  arbiters: z.literal([1, 3]).default(3),
   /**
    * `together`: gateways and logics run on the nodes of routers.
    * `apart`: logics run in their own processes.

@@ -1,5 +1,5 @@
 import { cpus } from 'node:os'
-import { pause } from '@ringset/core/base/wait.ts'
+import { pause, waitUntil } from '@ringset/core/base/wait.ts'
 import type { Workload } from './workload.ts'
 
 /** What a rate has cost. */
@@ -17,7 +17,7 @@ export interface RateRange {
 }
 
 /** A process that starts after a fault needs a whole core, which is half of a small machine. */
-const busyShareMax = 0.6
+const busyShareMax = 0.5
 /** Shorter waits vary by more than `slowerTimes` without a queue. */
 const promptMs = 50
 const slowerTimes = 3
@@ -68,6 +68,12 @@ export async function strainAt(workload: Workload, rate: number): Promise<Strain
   const samples = workload.samples().slice(first)
   const waitsMs = Float64Array.from(samples, ({ ackedMs, dueMs }) => (ackedMs || nowMs) - dueMs)
   return { busyShare, ackMs: waitsMs.sort()[waitsMs.length >> 1] ?? stepMs }
+}
+
+/** Waits until the CPUs have room for a recovery, for two seconds at most. */
+export async function waitForSpareCpu(signal: AbortSignal): Promise<void> {
+  const hasRoom = async () => (await busyShareOver(stepMs / 2)) <= busyShareMax
+  await waitUntil(hasRoom, { timeoutMs: 1.5 * stepMs, intervalMs: 0, signal })
 }
 
 /** The share of the next `ms` in which the CPUs of this machine are in use. */

@@ -49,6 +49,11 @@ export class ConnectionLog {
     return this.#gateways.get(device)?.sinceMs
   }
 
+  /** The gateway of a device, or undefined if it is not connected. */
+  gatewayOf(device: string): string | undefined {
+    return this.#gateways.get(device)?.transfer
+  }
+
   /** The connection has ended, or an attempt to open another one has failed. */
   lost(device: string): void {
     const open = this.#open.get(device)

@@ -73,15 +73,19 @@ export class Driver {
       for (let count = 0; dueMs <= nowMs && count < startsPerTurn; count++) {
         const operation = start(dueMs)
         dueMs += 1_000 / (perSecond * this.factor)
-        if (operation === undefined) continue
-        this.#underWay.add(operation)
-        void operation.finally(() => this.#underWay.delete(operation))
+        if (operation !== undefined) this.track(operation)
       }
       timer = setTimeout(turn, Math.max(1, dueMs - performance.now()))
     }
     let timer: NodeJS.Timeout | undefined
     this.signal.addEventListener('abort', () => clearTimeout(timer))
     turn()
+  }
+
+  /** Makes `end` wait for an operation. */
+  track(operation: Promise<void>): void {
+    this.#underWay.add(operation)
+    void operation.finally(() => this.#underWay.delete(operation))
   }
 
   /**

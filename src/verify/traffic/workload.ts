@@ -180,6 +180,20 @@ export class Workload {
     if (backends) this.#driver.pace(plan.backendOperationsPerSecond, () => backends.operate())
   }
 
+  /**
+   * Sends one extra message that this set must store, from a user who is connected to none of
+   * `lostGateways`. Its latency is the set's failover time. At a low rate, the regular load would
+   * measure the wait for the next message, or its sender's reconnect.
+   */
+  probe(set: string, lostGateways: readonly string[]): void {
+    const paths = this.#pairs.all().filter(({ homeSet, sender }) => {
+      const gateway = this.#devices.connections.gatewayOf(`${sender}/d1`)
+      return homeSet === set && gateway !== undefined && !lostGateways.includes(gateway)
+    })
+    const path = paths.find(({ senderSet }) => senderSet === set) ?? paths[0]
+    if (path !== undefined) this.#driver.track(this.#sendOne(performance.now(), path))
+  }
+
   /** Starts no new operations, and waits for those in progress. */
   end(): Promise<void> {
     return this.#driver.end()
@@ -310,8 +324,7 @@ export class Workload {
     return longLivedToken(this.#options.secret!, uid)
   }
 
-  async #sendOne(dueMs: number): Promise<void> {
-    const path = this.#pairs.next(this.#random)
+  async #sendOne(dueMs: number, path = this.#pairs.next(this.#random)): Promise<void> {
     const { session, sender } = path
     const { client } = this.#devices.of(sender)[0]!
     const number = ++this.#count

@@ -20,11 +20,15 @@ const standAlone: Readonly<Record<Scenario['layout'], readonly RoleInput['role']
 const zones = ['a', 'b', 'c']
 const setIds = (count: number): string[] => Array.from({ length: count }, (_, i) => `s${i + 1}`)
 
+const arbiterIds = ['a1', 'a2', 'a3']
+
+type Topology = Pick<Scenario, 'sets' | 'layout'> & Partial<Pick<Scenario, 'arbiters'>>
+
 /** The names in the result of `clusterPlan`. */
-export function plannedNames({ sets, layout }: Pick<Scenario, 'sets' | 'layout'>): ClusterNames {
+export function plannedNames({ sets, layout, arbiters }: Topology): ClusterNames {
   const alone = standAlone[layout].flatMap(([initial]) => [`${initial}1`, `${initial}2`])
   const ofSets = setIds(sets).flatMap(set => [...zones, ...alone].map(end => `${set}-${end}`))
-  return { nodes: [...ofSets, 'a1', 'a2', 'a3'], zones, sets: setIds(sets) }
+  return { nodes: [...ofSets, ...arbiterIds.slice(0, arbiters)], zones, sets: setIds(sets) }
 }
 
 /** Whether the target can select a node with a gateway in the result of `clusterPlan`. */
@@ -44,30 +48,35 @@ export function mayHaveGateway(target: Target, layout: Scenario['layout']): bool
  * a, b and c. One arbiter is also an entry point, where test users sign in. With sites or
  * drains of zones, all are. With sites, the sets have their homes in the zones with gateways.
  * @param tenantCount tenants with a slot each.
- * @param hasApi another arbiter is also a server of the API.
+ * @param hasApi one arbiter is also an API server.
  */
 export async function clusterPlan(
   {
     sets,
     layout,
+    arbiters = 3,
     roundTripMs,
     faults = []
-  }: Pick<Scenario, 'sets' | 'layout' | 'roundTripMs'> & Partial<Pick<Scenario, 'faults'>>,
+  }: Topology & Partial<Pick<Scenario, 'faults' | 'roundTripMs'>>,
   tenantCount = 0,
   hasApi = false
 ): Promise<ClusterConfigInput> {
   const config = await wholeClusterConfig(setIds(sets))
   const alone = ({ role }: RoleInput): boolean => standAlone[layout].includes(role)
-  const together = config.nodes.map((node, i) => ({ ...node, zone: zones[i % 3]! }))
+  const together = config.nodes
+    .filter(({ id }) => !arbiterIds.slice(arbiters).includes(id))
+    .map((node, i) => ({ ...node, zone: zones[i % 3]! }))
   const ports = await portsBeside(together)
   const hasSites = roundTripMs !== undefined
   const drainsZones = faults.some(fault => fault.do === 'drainZone')
-  const entryNodes = hasSites || drainsZones ? ['a1', 'a2', 'a3'] : ['a1']
+  const entryNodes = hasSites || drainsZones ? arbiterIds : ['a1']
+  const apiNode = arbiters > 1 ? 'a2' : 'a1'
   const nodes = together.flatMap((node): NodeInput[] => {
     const rest = node.roles.filter(role => !alone(role))
     if (entryNodes.includes(node.id))
       rest.push({ role: 'entry', id: node.id.replace('a', 'e'), httpPort: ports.pop()! })
-    if (node.id === 'a2' && hasApi) rest.push({ role: 'api', id: 'api1', httpPort: ports.pop()! })
+    if (node.id === apiNode && hasApi)
+      rest.push({ role: 'api', id: 'api1', httpPort: ports.pop()! })
     const own = node.roles.filter(alone).map(role => ({
       id: 'id' in role ? role.id : node.id,
       zone: node.zone,

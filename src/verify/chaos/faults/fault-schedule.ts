@@ -2,6 +2,7 @@ import { setMaxListeners } from 'node:events'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import type { Prng } from '@ringset/core/base/prng.ts'
 import { pause } from '@ringset/core/base/wait.ts'
+import { waitForSpareCpu } from '../../traffic/calibration.ts'
 import type { Arena, DrillCluster } from '../cluster/arena.ts'
 import { failureText } from '../failure-text.ts'
 import type { FaultRecord } from '../report/recovery.ts'
@@ -61,6 +62,8 @@ export interface FaultScheduleOptions {
   readonly signal: AbortSignal
   /** A fault or operation began or ended, as text. */
   readonly onEvent: (event: string) => void
+  /** A process fault has taken effect. */
+  readonly onHit?: (record: FaultRecord) => void
   /** Each fault waits for the result of this function. Undefined means that it need not wait. */
   readonly beforeFault?: (signal: AbortSignal) => Promise<void> | undefined
 }
@@ -210,6 +213,10 @@ export class FaultSchedule {
       // A fault of another line may still be active. The final check finds nodes that did not
       // recover.
       await this.#cluster.waitReady({ signal: this.#options.signal }).catch(() => {})
+      // A restarted node is ready before it has opened its links and compiled its code. On a small
+      // machine, that work would delay the next failover.
+      const isTimed = fault.do === 'kill' && this.#options.scenario.expect.firstAckMs !== undefined
+      if (isTimed) await waitForSpareCpu(this.#ended.signal)
     })
     this.#alone = mine.catch(() => {})
     return mine
@@ -234,6 +241,7 @@ export class FaultSchedule {
     const done = await injector.do(fault, action, nodes).then(
       inForceMs => {
         record.inForceMs = inForceMs ?? record.atMs
+        this.#options.onHit?.(record)
         this.#options.onEvent(began)
         return undefined
       },
