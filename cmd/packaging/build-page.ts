@@ -111,6 +111,8 @@ async function bundle(
       emptyOutDir: true,
       // The Content-Security-Policy does not allow data URLs.
       assetsInlineLimit: 0,
+      // The first view is deliberately one file, and a test limits its compressed size.
+      chunkSizeWarningLimit: 700,
       target: 'es2023',
       // Browsers with the CSS function light-dark().
       cssTarget: ['chrome123', 'firefox120', 'safari17.5'],

@@ -65,6 +65,8 @@ export class CachingLoader {
       for (const { name, script, key } of this.#unsaved.splice(0)) {
         fs.mkdirSync(this.#cacheFolder, { recursive: true, mode: 0o755 })
         const code = script.createCachedData()
+        // Another process may have used more of this file in the meantime.
+        if ((this.#read(name, key)?.length ?? 0) >= code.length) continue
         const checksum = Buffer.alloc(checksumBytes)
         checksum.writeUInt32BE(crc32(code, key))
         fs.writeFileSync(this.#pathOf(name), Buffer.concat([code, checksum]), { mode: 0o644 })

@@ -16,8 +16,6 @@ import {
 import type { Attachment, BasicClient, Content, Sent } from '@ringset/sdk/client/api.ts'
 import { Personal } from '@ringset/sdk/client/conversations/personal.ts'
 import { type Command, Option } from 'commander'
-import { checkPaths, withUploads } from '../users/files.ts'
-import { printHops, SendTrace } from './send-trace.ts'
 
 type SendOptions = ConversationOptions &
   ContentOptions & {
@@ -58,6 +56,8 @@ export function configureSend(command: Command): void {
   command.action((text: string | undefined, options: SendOptions) => send(text, options))
 }
 
+const loadUploads = () => import('../users/files.ts')
+
 async function send(text: string | undefined, options: SendOptions): Promise<void> {
   const session = sessionOf(options)
   const { file: paths = [], thread, broadcast, mentionAll: mentionsAll } = options
@@ -65,7 +65,7 @@ async function send(text: string | undefined, options: SendOptions): Promise<voi
     throw new RingsetError('USAGE', '--broadcast and --mention-all need --group')
   if (text === undefined && paths.length === 0)
     throw new RingsetError('USAGE', 'specify a message text or --file <path>')
-  checkPaths(paths)
+  if (paths.length > 0) (await loadUploads()).checkPaths(paths)
   const content = { ...bodyOf(text ?? '', options), thread, broadcast, mentionsAll }
   if (options.trace || options.stale) return await sendTraced(session, content, options)
   printSent(await sendAsUser(session, content, options), options)
@@ -94,14 +94,18 @@ function sendAsUser(session: string, content: Content, options: SendOptions): Pr
     }
     return files.length > 0 ? { ...sent, files } : sent
   }
-  const work = (client: BasicClient) =>
-    withUploads(client, session, paths, files => sendWith(client, files))
+  const work = async (client: BasicClient) => {
+    if (paths.length === 0) return await sendWith(client, [])
+    const { withUploads } = await loadUploads()
+    return await withUploads(client, session, paths, files => sendWith(client, files))
+  }
   return withClient(options, work, { usesEntry: paths.length > 0 || preview !== undefined })
 }
 
 /** Also prints the hops of a message that was refused. */
 function sendTraced(session: string, body: Content, options: SendOptions): Promise<void> {
   return withControl(options, async control => {
+    const { printHops, SendTrace } = await import('./send-trace.ts')
     const trace = new SendTrace(control, session)
     await trace.start()
     const sending = options.stale

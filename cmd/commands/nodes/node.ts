@@ -15,7 +15,6 @@ import {
 } from '@ringset/operations/cli/options.ts'
 import { StopSignals } from '@ringset/operations/cli/stop-signals.ts'
 import { print, printJson } from '@ringset/operations/cli/terminal.ts'
-import { openCluster } from '@ringset/operations/launch/launch.ts'
 import { refuseOtherOwner } from '@ringset/operations/launch/node-process.ts'
 import { checkRepository } from '@ringset/operations/launch/repository-check.ts'
 import type { RunningCluster, StopReport } from '@ringset/operations/launch/running-cluster.ts'
@@ -27,6 +26,9 @@ import {
 import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import type { Command } from 'commander'
 import { stopText } from '../../output/stop-text.ts'
+
+/** By then a node has joined its cluster, so the code cache includes the code for that. */
+const warmUpMs = 5_000
 
 type NodeOptions = DataOptions & JsonOptions
 type RunOptions = DataOptions & { readonly config: string; readonly secrets?: string }
@@ -84,6 +86,7 @@ function add(
   const command = parent.command(`${verb} <id>`).description(summary)
   withExample(withJson(withFoundData(command)), `ringset node ${verb} s1-a`)
   command.action(async (id: string, { data, json }: NodeOptions) => {
+    const { openCluster } = await import('@ringset/operations/launch/launch.ts')
     const cluster = openCluster(data)
     try {
       const { text, report } = await work(cluster, id)
@@ -155,9 +158,11 @@ async function runHere(id: string, options: RunOptions): Promise<void> {
       })
     }
   })
-  channel('ringset:started').publish(id)
-  // V8 accepts cached code only with the flags with which it was compiled.
-  tuneV8()
+  setTimeout(() => {
+    channel('ringset:started').publish(id)
+    // V8 accepts cached code only with the flags with which it was compiled.
+    tuneV8()
+  }, warmUpMs).unref()
   recordStart(dataFolder(options.data), own, options.config, options.secrets)
   const { stop } = new StopSignals()
   stop.addEventListener('abort', () => void node.stop().catch(() => {}))

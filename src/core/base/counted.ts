@@ -1,6 +1,7 @@
 /** Formats a number with thousands separators: 12,345. */
 export function grouped(value: number): string {
-  return Math.round(value).toLocaleString('en-US')
+  // The first call of `toLocaleString` loads locale data, which delays a command by 20 ms.
+  return `${Math.round(value)}`.replace(/\B(?=(\d{3})+$)/g, ',')
 }
 
 /** Formats a count with its noun: `1 fault`, `7 faults`. */

@@ -1,5 +1,6 @@
 import type { DescMethod } from '@bufbuild/protobuf'
-import { ServerApi } from './gen/ringset/api/v1/api_pb.ts'
+import { apiMethodPaths } from './api-methods.gen.ts'
+import type { ServerApi } from './gen/ringset/api/v1/api_pb.ts'
 import type { InputOf, OutputOf } from './plain.ts'
 
 type Service = typeof ServerApi.method
@@ -38,11 +39,22 @@ export interface EncodedCall {
 
 export const idempotencyHeader = 'idempotency-key'
 
+export const methodNames = Object.keys(apiMethodPaths) as MethodName[]
+
+/** Loads a method's descriptor. Parsing api.proto takes 50 ms, and most processes never need it. */
+export async function loadMethod(name: MethodName): Promise<DescMethod> {
+  const { ServerApi } = await import('./gen/ringset/api/v1/api_pb.ts')
+  return ServerApi.method[name]
+}
+
 export function apiCalls(
   call: (method: DescMethod, request: object) => Promise<unknown>
 ): ApiCalls {
   return Object.fromEntries(
-    ServerApi.methods.map(method => [method.localName, (request: object) => call(method, request)])
+    methodNames.map(name => [
+      name,
+      async (request: object) => call(await loadMethod(name), request)
+    ])
   ) as ApiCalls
 }
 

@@ -208,9 +208,22 @@ export class RunningCluster {
         const text = `not ready after ${timeoutMs} ms, missing ${progress.waitingFor.length}: ${missing}`
         throw new RingsetError('TIMEOUT', text)
       }
+      await this.#waitForSilentNode(sample, signal)
       return undefined
     }
     return (await waitUntil(look, { timeoutMs, intervalMs: pollMs }))!
+  }
+
+  /**
+   * Waits briefly for one node that has not answered. Until it does, polling the others would only
+   * take CPU time from its startup.
+   */
+  async #waitForSilentNode({ nodes }: ClusterSample, signal?: AbortSignal): Promise<void> {
+    const silent = nodes.findLast(({ status }) => status === undefined)
+    if (silent === undefined) return
+    const client = this.node(silent.id)
+    const answers = () => client.status(true).catch(() => undefined)
+    await waitUntil(answers, { timeoutMs: 10 * pollMs, intervalMs: pollMs, signal })
   }
 
   /**

@@ -12,7 +12,8 @@ import {
 import { dirname } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { assert, RingsetError } from '@ringset/core/base/errors.ts'
-import { pack, unpack } from 'msgpackr'
+import { pack } from 'msgpackr/pack'
+import { unpack } from 'msgpackr/unpack'
 import type { Identity } from './rows/state-rows.ts'
 
 /**

@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib'
 import { RingsetError } from '@ringset/core/base/errors.ts'
-import { pack } from 'msgpackr'
+import { pack } from 'msgpackr/pack'
 
 const sealBytes = 4
 

@@ -150,6 +150,7 @@ export class ControlClient {
       'grpc.dns_min_time_between_resolutions_ms': 500,
       'grpc.use_local_subchannel_pool': 1,
       'grpc.service_config_disable_resolution': 1,
+      'grpc.enable_channelz': 0,
       'grpc.enable_http_proxy': 0
     })
   }

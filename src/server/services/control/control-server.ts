@@ -12,9 +12,11 @@ import type { Current } from '@ringset/net/reloaded.ts'
 import {
   type ApiOperator,
   type EncodedCall,
-  idempotencyHeader
+  idempotencyHeader,
+  loadMethod,
+  methodNames
 } from '@ringset/net/rpc/api-calls.ts'
-import { ServerApi } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
+import { apiMethodPaths } from '@ringset/net/rpc/api-methods.gen.ts'
 import { NodeControl } from '@ringset/net/rpc/gen/ringset/control/v1/control_pb.ts'
 import {
   closingWhenDead,
@@ -67,6 +69,7 @@ export async function startControlServer(options: ControlServerOptions): Promise
   const server = droppingEndedStreams(
     new Server({
       ...keepaliveOptions,
+      'grpc.enable_channelz': 0,
       'grpc.max_receive_message_length': maxRequestBytes,
       'grpc.max_concurrent_streams': maxConcurrentCalls,
       'grpc.max_connection_idle_ms': 600_000
@@ -180,22 +183,22 @@ function addApi(
 ): void {
   if (serveApi === undefined) return
   const same = (bytes: Buffer): Buffer => bytes
-  for (const method of ServerApi.methods) {
-    const path = grpcPathOf(method)
+  for (const name of methodNames) {
     const handler: handleUnaryCall<Buffer, Buffer> = async (call, callback) => {
       const operator = operators.get(call.getPeer())
       const idempotencyKey = call.metadata.get(idempotencyHeader)[0]?.toString()
       try {
         if (operator === undefined) throw new RingsetError('UNAUTHENTICATED')
+        const method = await loadMethod(name)
         callback(null, await serveApi(operator, { method, request: call.request, idempotencyKey }))
       } catch (error) {
         // The remedy of BAD_REQUEST is about HTTP.
         const isUsage = error instanceof RingsetError && error.code === 'BAD_REQUEST'
         const shown = isUsage ? new RingsetError('USAGE', error.message) : error
-        callback(refusal(log, method.localName, shown))
+        callback(refusal(log, name, shown))
       }
     }
-    server.register(path, handler, same, same, 'unary')
+    server.register(apiMethodPaths[name], handler, same, same, 'unary')
   }
 }
 

@@ -7,6 +7,7 @@ import type { Certificate } from '@ringset/net/certificate.ts'
 import type { AllowedPages } from '@ringset/net/clients/allowed-pages.ts'
 import { type HttpLimits, HttpServer } from '@ringset/net/clients/http-server.ts'
 import { FailureLog } from '@ringset/net/failure-log.ts'
+import buildSerializer, { type Schema } from 'fast-json-stringify'
 import Fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify'
 import { Callers } from '../foundation/callers/callers.ts'
 import { codedError, failureOf } from '../foundation/routes/http-errors.ts'
@@ -77,6 +78,7 @@ export async function startEntryServer(options: EntryServerOptions): Promise<Ent
       answer.code(status).send(failureOf(error))
     }
   })
+  compileSerializersLazily(app)
   // Browsers send other types without asking whether the site of the page may send requests here.
   app.removeContentTypeParser('text/plain')
   readJsonBodies(app)
@@ -206,4 +208,15 @@ function handleErrors(app: FastifyInstance, log: Log, metrics: Metrics): void {
 function operationIdOf(method: string, url: string): string {
   const path = url.replace(/^\/v1/, '').replaceAll(':', 'by-')
   return method.toLowerCase() + path.replaceAll(/\W+(\w?)/g, (_, first) => first.toUpperCase())
+}
+
+/** By default, Fastify compiles a serializer for every status of every route before it listens. */
+function compileSerializersLazily(app: FastifyInstance): void {
+  app.setSerializerCompiler<Schema>(({ schema }) => {
+    let serialize: ((value: unknown) => string) | undefined
+    return value => {
+      serialize ??= buildSerializer(schema)
+      return serialize(value)
+    }
+  })
 }

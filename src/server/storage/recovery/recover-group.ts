@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { assert, RingsetError } from '@ringset/core/base/errors.ts'
 import type { HardState, Membership, StandingRecord } from '@ringset/core/raft'
-import { unpack } from 'msgpackr'
+import { unpack } from 'msgpackr/unpack'
 import {
   groupNameLimitBytes,
   type KeyRange,

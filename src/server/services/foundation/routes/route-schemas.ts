@@ -33,6 +33,8 @@ const failure = z.object({
   retryAfterMs: z.int().optional().describe('The same request may succeed after this time.')
 })
 
+let failureSchema: Record<string, unknown> | undefined
+
 /** The answers of a route. */
 export function answers(
   success: z.ZodType | undefined,
@@ -43,7 +45,8 @@ export function answers(
     status,
     { description, ...body }
   ])
-  const refused = { description: 'The request failed.', ...jsonSchema(failure) }
+  failureSchema ??= jsonSchema(failure)
+  const refused = { description: 'The request failed.', ...failureSchema }
   return {
     ...Object.fromEntries(successes),
     '4xx': refused,
