@@ -29,7 +29,8 @@ const healthyRuns = wholeNumber('healthy', 0)
 const jobs = wholeNumber('jobs', 1)
 const budget = Number(process.env.RINGSET_BROKEN_SEEDS ?? 3)
 const seconds = Number(process.env.RINGSET_BROKEN_SECONDS ?? 12)
-const patienceMs = 300_000
+/** If a set has halted, each final step of a drill waits for a minute. */
+const patienceMs = 600_000
 const root = fileURLToPath(new URL('..', import.meta.url))
 const built = join(root, '.ringset-broken')
 const folder = join(root, 'test/broken-build')

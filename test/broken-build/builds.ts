@@ -59,7 +59,8 @@ export const brokenBuilds: readonly BrokenBuild[] = [
   build('all-at-once.yaml', 'early-ack', ['loss', 'reassigned', 'session-log']),
   build('all-at-once.yaml', 'sequence-again', ['sequences']),
   build('power-loss', 'unsynced-ack', ['loss', 'reassigned', 'session-log']),
-  build('minority-partition', 'commits-alone', ['loss', 'reassigned', 'session-log']),
+  // The replicas detect the fork and halt, which may happen before any user sees a wrong result.
+  build('minority-partition', 'commits-alone', ['loss', 'reassigned', 'session-log', 'liveness']),
   build('one-way-partition', 'deaf-leads-on', ['first-ack']),
   build('leader-kill', 'channel-skips', ['loss', 'contiguity', 'settled']),
   build('leader-kill', 'slow-elections', ['first-ack'], slowElections),
