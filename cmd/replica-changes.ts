@@ -61,7 +61,7 @@ export function addMemberCommands(parent: Command, role: 'router' | 'arbiter'): 
       const sample = await withControl(options, control => control.sample())
       const [weakened] = weakenedByRemoval(sample, set, replica)
       if (weakened)
-        throw new RingsetError('PROMISE_WEAKENED', `this weakens a guarantee: ${weakened}`)
+        throw new RingsetError('PROMISE_WEAKENED', `this change weakens a guarantee: ${weakened}`)
     }
     return changeMembers(options, group => group.remove(set, replica), reportRemoved)
   })

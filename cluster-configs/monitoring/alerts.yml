@@ -95,7 +95,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "Cluster replaced: {{ $labels.subject }}"
-          description: "Send its users to the other cluster and stop it, or run `ringset restore --stores-only` here."
+          description: "Send this cluster's users to the other cluster and stop this one, or run `ringset restore --stores-only` here."
       - alert: RingsetInvariantViolated
         expr: max by (cluster, subject) (ringset_health_finding{code="InvariantViolated"})
         for: 0m
@@ -137,14 +137,14 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "Data damaged: {{ $labels.subject }}"
-          description: "Check the disk. The repair starts half a minute after all other replicas of its groups are healthy; a group of one or two replicas first needs another one (docs/operate/troubleshooting.md)."
+          description: "Check the disk. The repair starts half a minute after all other replicas of its groups are healthy; a group of one or two replicas first needs an additional replica (docs/operate/troubleshooting.md)."
       - alert: RingsetSettingsRefused
         expr: max by (cluster, subject) (ringset_health_finding{code="SettingsRefused"})
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "Settings refused: {{ $labels.subject }}"
-          description: "`settings_refused` in its log gives the reason; correct its file or the settings."
+          description: "`settings_refused` in its log gives the reason; correct its configuration file or the settings."
       - alert: RingsetUpgradeNotFinalized
         expr: max by (cluster, subject) (ringset_health_finding{code="UpgradeNotFinalized"})
         for: 0m
@@ -221,7 +221,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Role down in table: {{ $labels.subject }}"
-          description: "Check the network between the node and the arbiters. If its log shows announcer.refused with code 71, another process has used the same id: stop that one, and restart this node."
+          description: "Check the network between the node and the arbiters. If its log shows announcer.refused with code 71, another process has used the same id: stop that process, and restart this node."
       - alert: RingsetGatewayCutOff
         expr: max by (cluster, subject) (ringset_health_finding{code="GatewayCutOff"})
         for: 2m
@@ -263,7 +263,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Slow link: {{ $labels.subject }}"
-          description: "Transfers continue at this rate; if it is unexpected, check the network between the two machines."
+          description: "Data transfers continue at this rate; if the rate is unexpected, check the network between the two machines."
       - alert: RingsetBrokenLink
         expr: max by (cluster, subject) (ringset_health_finding{code="BrokenLink"})
         for: 2m
@@ -417,7 +417,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Archive refilled: {{ $labels.subject }}"
-          description: "Run `ringset backup archive status`. Expected after taking the archive back; otherwise find the cause."
+          description: "Run `ringset backup archive status`. This is expected after taking the archive back from another cluster; otherwise find the cause."
       - alert: RingsetArchiveLostRows
         expr: max by (cluster, subject) (ringset_health_finding{code="ArchiveLostRows"})
         for: 0m
@@ -473,7 +473,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Backup too old: {{ $labels.subject }}"
-          description: "Create a backup, and check the job that should have done so."
+          description: "Create a backup, and check the scheduled backup job."
       - alert: RingsetHandlerGone
         expr: max by (cluster, subject) (ringset_health_finding{code="HandlerGone"})
         for: 1m

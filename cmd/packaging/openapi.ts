@@ -199,7 +199,7 @@ function typeOf(field: DescField): object {
   if (isStruct(field)) return { type: 'object', additionalProperties: true }
   if (field.message !== undefined) return ref('schemas', field.message.name)
   const scalar = field.fieldKind === 'map' ? undefined : field.scalar && scalars[field.scalar]
-  if (!scalar) throw new Error(`${field} has a type that the description does not support`)
+  if (!scalar) throw new Error(`${field} has a type that the OpenAPI generator does not support`)
   const words = getOption(field, values)
   return words === '' ? scalar : { ...scalar, enum: words.split(' ') }
 }

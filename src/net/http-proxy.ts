@@ -29,7 +29,9 @@ export function proxyFor(url: URL, env = process.env): URL | undefined {
   const address = given.includes('://') ? given : `http://${given}`
   if (/^https?:/.test(address) && isDecodable(address)) return new URL(address)
   // The value may contain a password.
-  throw new Error(`${name} is not an http or https URL. Percent-encode its password`)
+  throw new Error(
+    `${name} is not an http or https URL. If the URL contains a password, percent-encode it`
+  )
 }
 
 function isDecodable(address: string): boolean {

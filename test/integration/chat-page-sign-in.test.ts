@@ -226,7 +226,7 @@ it('OpenID Connect: admission, the address is kept, and a sign-out ends the sign
   await stranger.goto(url)
   await submit(stranger, 'Sign in with Acme', {})
   await stranger.getByRole('link', { name: 'eve' }).click()
-  await shows(stranger, 'Your account has no access here.')
+  await shows(stranger, 'Your account does not have access to this chat.')
 
   const { page, tokens } = await newDevice()
   await signInWithProvider(page, `${url}/#/room/lobby`, 'ann')

@@ -88,7 +88,9 @@ describe('if all users of the provider are members unless invited as guests', ()
 
   it('refuses a link lifetime, which would have no effect', async () => {
     const request = { uid: verified('ttl').email, groups: ['project'], ttlSeconds: 1 }
-    await expect(site.api.inviteGuest(request)).rejects.toThrow('no link that could expire')
+    await expect(site.api.inviteGuest(request)).rejects.toThrow(
+      'no link, so a link expiry does not apply'
+    )
   })
 
   it('a user cannot avoid the next check by withholding the refresh token', async () => {

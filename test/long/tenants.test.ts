@@ -133,7 +133,7 @@ describe('a tenant for users who exist', { timeout: 280_000 }, () => {
 
   it('is moved to the sets of a site', async () => {
     const move = ['tenant', 'move', 'acme', '--site']
-    expect((await ringset.run(...move, 'frankfurt')).stderr).toContain('no set is homed in')
+    expect((await ringset.run(...move, 'frankfurt')).stderr).toContain('no set has its home in')
     expect(await ringset.json<TenantReport>(...move, 'paris')).toMatchObject({ isComplete: true })
     const { owners, misplaced } = await list()
     expect([Object.keys(owners).sort(), misplaced]).toEqual([['s1', 's2'], 0])
@@ -145,7 +145,7 @@ describe('a tenant for users who exist', { timeout: 280_000 }, () => {
     await ringset.json('config', 'set', 'retention.tenants', policies)
     await ringset.json('config', 'set', 'retention.maxCount', '100000', '--yes')
     const { code, stdout, stderr } = await ringset.run('tenant', 'remove', 'acme')
-    expect(stdout).toContain('unless you first change those of the others: acme-dan (@eve)\n')
+    expect(stdout).toContain('unless you first change the conflicting handles: acme-dan (@eve)\n')
     expect(stderr).toContain('this deletes messages of tenant acme before the newest 100000')
     expect([code === 0, (await list()).state]).toEqual([false, 'added'])
   })

@@ -89,7 +89,7 @@ function lossLines(plan: ResumePlan): string[] {
   if (plan.isComplete) return bullets('The chosen replica has everything that other nodes know of.')
   return bullets(
     lackingMessages > 0 &&
-      `The chosen history lacks at least ${counted(lackingMessages, 'acknowledged message')}. They are kept only where a copy in another set continues it.`,
+      `The chosen history lacks at least ${counted(lackingMessages, 'acknowledged message')}. Missing messages are kept only if another set has a copy that continues the chosen history.`,
     group.set === ''
       ? 'Changes of settings, keys and routing that the chosen history lacks are lost.'
       : 'Changes that the chosen history lacks are lost, such as new accounts and attachments.',
@@ -98,7 +98,7 @@ function lossLines(plan: ResumePlan): string[] {
     removed.length > 0
       ? `${removalText(silent)} Add new replicas afterwards.`
       : silent.length > 0 &&
-          `These nodes are not responding, and may have more data: ${silent.join(', ')}. It is not exported, and is replaced when they start.`
+          `These nodes are not responding, and may have more data: ${silent.join(', ')}. That data is not exported, and is replaced when they start.`
   )
 }
 

@@ -74,7 +74,7 @@ async function recover(
     {
       ...options,
       onWait: text => line.show(text),
-      onMoves: ({ moved, total }) => line.show(`${moved} of ${total} slots have moved`)
+      onMoves: ({ moved, total }) => line.show(`only ${moved} of ${total} slots have moved`)
     }
   )
   const plans: ReturnType<typeof planReport>[] = []
@@ -117,7 +117,7 @@ async function recover(
     const { table } = await control.sample()
     return [...retired].filter(set => table?.sets.every(({ id }) => id !== set))
   }
-  const text = 'groups keep stopping: check `ringset status`, and run `ringset recover` again'
+  const text = 'Raft groups keep stopping: check `ringset status`, and run `ringset recover` again'
   throw new RingsetError('SET_UNAVAILABLE', text)
 }
 

@@ -120,8 +120,8 @@ export function replayLines(report: ReplayReport, linksFile: string | undefined)
     ...section('Revoked as a precaution:', report.precautions),
     ...paragraph(report.voidsSignIns, 'The affected users must sign in again.'),
     ...section(
-      'These will have access, in addition to those in the configuration file. Revoke any that ' +
-        'should not:',
+      'The following will have access, in addition to those in the configuration file. Revoke ' +
+        'any that should not:',
       report.remaining
     ),
     ...followUpLines(report, linksFile),

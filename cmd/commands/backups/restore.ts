@@ -185,7 +185,7 @@ async function complete(
   if (until < origin.backupAtMs)
     throw new RingsetError(
       'USAGE',
-      `--until precedes ${backupText(journal)}: choose an earlier backup`
+      `--until is earlier than ${backupText(journal)}: choose an earlier backup`
     )
   const isBegun = () => readJournal(data)?.clusterId === clusterId
   const title = `${isBegun() ? 'Resume restoring' : 'Restore'} ${backupText(journal)} to ${target.place}`
@@ -255,7 +255,8 @@ async function confirm(
 
 function machineOf(options: RestoreOptions): SupervisedMachine {
   const { data, secrets: secretsDirectory = secretsFolder(data).root } = options
-  if (isDeployment(data)) throw new RingsetError('USAGE', `${data} has a deployment: omit --label`)
+  if (isDeployment(data))
+    throw new RingsetError('USAGE', `${data} contains a deployment: omit --label`)
   const configFile = configFileOf(options)
   if (configFile === undefined)
     throw new RingsetError('USAGE', 'specify the configuration with --config')

@@ -167,14 +167,17 @@ function withDataCentre(text: string, earlier: readonly DataCentre[] = []): Data
   const sites = [...earlier, { name: siteName(name), hosts: hostList(hosts) }]
   hostList(interleaved(sites).join(','))
   if (earlier.every(site => site.name !== name)) return sites
-  throw new InvalidArgumentError(`The site ${name} is named twice.`)
+  throw new InvalidArgumentError(`The site ${name} is specified twice.`)
 }
 
 /** The first machines get the store of files, so they are in different sites. */
 function machinesOf({ hosts, site: sites = [] }: InitCommandOptions) {
   if (hosts !== undefined) return { hosts, zones: undefined }
   if (sites.length < 2) {
-    throw new RingsetError('USAGE', 'specify the machines with --hosts, or with two or more --site')
+    throw new RingsetError(
+      'USAGE',
+      'specify the machines with --hosts, or with at least two --site options'
+    )
   }
   const all = interleaved(sites)
   return { hosts: all, zones: all.map(host => sites.find(site => site.hosts.includes(host))!.name) }
@@ -184,7 +187,8 @@ async function create(directory: string, options: InitCommandOptions): Promise<v
   const { hosts, zones } = machinesOf(options)
   const { acme, behind, acmeServer: server = letsEncrypt } = options
   const files = certificateOf(options)
-  if (acme && files) throw new RingsetError('USAGE', 'choose --acme or --certificate')
+  if (acme && files)
+    throw new RingsetError('USAGE', 'specify either --acme or --certificate, not both')
   if (acme && behind)
     throw new RingsetError('USAGE', `omit --acme: ${behind} provides the certificate`)
   if (options.publicUrl === undefined && (hosts.length > 1 || hosts[0]!.includes(':'))) {

@@ -79,7 +79,10 @@ async function up(options: UpOptions): Promise<void> {
   const config = options.config ?? usualConfig(options.data)
   noteWarnings(config, checkConfigText(readYaml(config)).warnings)
   if (options.freePorts && existsSync(dataFolder(options.data).configFile)) {
-    throw new RingsetError('USAGE', `${options.data} already has ports: omit --free-ports`)
+    throw new RingsetError(
+      'USAGE',
+      `the cluster in ${options.data} already has ports assigned: omit --free-ports`
+    )
   }
   // A parent with an IPC channel, such as `ringset/testing`, must not leave a cluster behind.
   process.once('disconnect', () => process.kill(process.pid, 'SIGTERM'))

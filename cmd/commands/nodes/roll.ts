@@ -44,7 +44,10 @@ async function roll(
   const { left } = restart.roll
   const unknown = ids.find(id => !left.includes(id))
   if (unknown !== undefined) {
-    throw new RingsetError('NODE_UNKNOWN', `${unknown} is not among the nodes ${left.join(', ')}`)
+    throw new RingsetError(
+      'NODE_UNKNOWN',
+      `unknown node ${unknown}; the nodes are ${left.join(', ')}`
+    )
   }
   if (ids.length > 0) restart.roll.keepOnly(({ id }) => ids.includes(id))
   await restart.roll.check()

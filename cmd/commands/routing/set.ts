@@ -168,7 +168,7 @@ function runAdd(asked: string | undefined, options: AddOptions): Promise<void> {
   }
   if (options.processes !== undefined && !isDeployment(options)) {
     const text =
-      '--processes needs a deployment: after `up` a new set always gets its own processes, and with -c the file decides'
+      '--processes needs a deployment: after `up` a new set always gets its own processes, and with -c the configuration file defines the processes'
     throw new RingsetError('USAGE', text)
   }
   let id = asked

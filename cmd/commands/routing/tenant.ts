@@ -100,7 +100,7 @@ function withPlan(command: Command): Command {
 /** Throws USAGE. */
 function placeOf({ set: sets, site, own }: TenantOptions): TenantPlace {
   if (sets && site) throw new RingsetError('USAGE', 'specify --set or --site, not both')
-  if (own && !sets && !site) throw new RingsetError('USAGE', '--own needs --set or --site')
+  if (own && !sets && !site) throw new RingsetError('USAGE', '--own requires --set or --site')
   return { sets, site, isExclusive: own }
 }
 
@@ -176,7 +176,7 @@ function effectLines(plan: TenantPlan): string[] {
       ? `people search shows them only each other; other users reach them as @HANDLE@${tenant}`
       : 'their handles must be unique across the cluster again; a user whose handle is taken gets a new one',
     ...listed(
-      'these users get new handles, unless you first change those of the others',
+      'these users get new handles, unless you first change the conflicting handles',
       Object.entries(names.takenHandles).map(([uid, handle]) => `${uid} (@${handle})`)
     ),
     ...listed(

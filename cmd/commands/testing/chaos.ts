@@ -414,7 +414,10 @@ function noteSchedule(scenario: Scenario, seed: number): void {
 function withRoundTrip(scenario: Scenario, roundTripMs: number | undefined): Scenario {
   if (roundTripMs === undefined) return scenario
   if (scenario.roundTripMs !== undefined) return { ...scenario, roundTripMs }
-  throw new RingsetError('USAGE', `--round-trip needs sites, and ${scenario.name} has none`)
+  throw new RingsetError(
+    'USAGE',
+    `--round-trip requires a scenario with sites, but ${scenario.name} has none`
+  )
 }
 
 /** Undefined without --attach. Throws USAGE for options that would have no effect. */
@@ -424,7 +427,10 @@ function attachOptions(options: RunOptions): AttachOptions | undefined {
   const acceptDamage = options.acceptDamagedData === true
   if (attach) return { data, connect, credential, acceptOutages, acceptDamage }
   if (acceptOutages || acceptDamage) {
-    throw new RingsetError('USAGE', 'consent options are only valid with --attach')
+    throw new RingsetError(
+      'USAGE',
+      '--accept-outages and --accept-damaged-data are only valid with --attach'
+    )
   }
   return undefined
 }

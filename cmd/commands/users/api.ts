@@ -84,7 +84,7 @@ export function bodyOf(schema: DescMessage, pairs: readonly string[]): Body {
   const body: Body = {}
   for (const pair of pairs) {
     const [, path, text = ''] = /^([^=]+)=(.*)$/s.exec(pair) ?? []
-    if (path === undefined) throw new RingsetError('USAGE', `${pair} is not NAME=VALUE`)
+    if (path === undefined) throw new RingsetError('USAGE', `${pair} must have the form NAME=VALUE`)
     setField(body, schema, path.split('.'), text)
   }
   return body

@@ -44,7 +44,7 @@ function collectionTable(features: readonly NodeFeature[]): string {
     .flatMap(({ records = {} }) => Object.values(records))
     .map(({ schema: _, ...rules }) => {
       if (typeof rules.export !== 'string' && rules.export.json !== undefined)
-        throw new Error(`the collection ${rules.name} of a feature cannot have export.json`)
+        throw new Error(`the feature collection ${rules.name} must not define export.json`)
       return `  ${JSON.stringify(rules)},\n`
     })
   return `${notice}\nimport type { Declaration } from './declaration.ts'
@@ -76,7 +76,7 @@ function refuseDuplicates(features: readonly NodeFeature[]): void {
     ]
     for (const claim of claims) {
       if (owners.has(claim))
-        throw new Error(`${owners.get(claim)} and ${owner} both have the ${claim}`)
+        throw new Error(`${owners.get(claim)} and ${owner} both declare the ${claim}`)
       owners.set(claim, owner)
     }
   }

@@ -136,7 +136,7 @@ export class IncomingWebhooks {
     if (manager === undefined) {
       throw new RingsetError(
         'FORBIDDEN',
-        'this webhook is suspended: it or its creator is banned, erased or a guest, or has left the group or its tenant, or no admin can take it over'
+        'this webhook is suspended: the webhook or its creator was banned, erased or made a guest, or has left the group or tenant, or no admin can take ownership of the webhook'
       )
     }
     const session = groupSession(group)

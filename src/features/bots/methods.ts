@@ -104,7 +104,7 @@ const botMethods = {
     async run(request, call) {
       const { from, id, text, idleSeconds = streamLimits.idleMs / 1_000 } = request
       if (!isUid(from) || !isBotUid(from))
-        throw new RingsetError('BAD_REQUEST', 'from must be a bot')
+        throw new RingsetError('BAD_REQUEST', '`from` must be the uid of a bot')
       if (!/^[ -}]{1,64}$/.test(id))
         throw new RingsetError('BAD_REQUEST', 'id must be 1 to 64 ASCII characters')
       inRange('the length of text', text.length, 0, streamLimits.pieceLength)

@@ -103,7 +103,7 @@ export class CallAccess {
     if (!this.isOffered(uid, place)) throw new RingsetError('CALL_NOT_ALLOWED')
     const isAllowed = (number: string) => isNumberAllowed(config.calls.phone, number)
     if (place.kind === 'phone' && !numbers.every(isAllowed))
-      throw new RingsetError('CALL_NOT_ALLOWED', 'this number may not be called')
+      throw new RingsetError('CALL_NOT_ALLOWED', 'calls to this number are not allowed')
     await this.checkMember(uid, place)
     if (place.kind !== 'pair' && place.kind !== 'conference') return true
     const caller = this.#context.asUser(uid)

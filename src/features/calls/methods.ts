@@ -47,7 +47,10 @@ const methods = {
     names: () => [],
     async run(_, { caller, config, table }, { calls }) {
       if (caller.tenant)
-        throw new RingsetError('SCOPE_MISSING', 'this method requires a key without a tenant')
+        throw new RingsetError(
+          'SCOPE_MISSING',
+          'this method requires an API key that is not restricted to a tenant'
+        )
       const [{ urls: turnUrls = [], username = '', credential = '' } = {}] = turnCredentials(
         config.calls.turn
       )('', calls.nowMs())

@@ -25,7 +25,7 @@ const turn = z.strictObject({
     {
       about:
         'Address of a [TURN server](../operate/calls.md#turn), such as `turn:chat.example.com:3478?transport=tcp`.',
-      tradeOff: 'Without a TURN server, devices can connect only within one network.'
+      tradeOff: 'Without a TURN server, devices can connect only within the same network.'
     }
   ),
   secretFile: file({
@@ -48,8 +48,8 @@ const mediaServer = z.strictObject({
     tradeOff: keepPrivate
   }),
   publicHost: line(253, {
-    about: 'The name or address at which encoders such as ffmpeg reach it.',
-    tradeOff: 'Without it, only pages can publish streams there.'
+    about: 'The name or address at which encoders such as ffmpeg reach the media server.',
+    tradeOff: 'Without it, only web pages can publish streams to this server.'
   })
 })
 
@@ -59,7 +59,7 @@ const phone = z.strictObject({
     tradeOff: 'Phone calls incur charges. They are disabled unless this is set.'
   }),
   user: line(64, {
-    about: 'The account at the trunk, which is usually the number that the callee sees.',
+    about: 'The SIP trunk account, which is usually the number that the callee sees.',
     tradeOff: 'All users share it.'
   }),
   passwordFile: file({
@@ -72,7 +72,7 @@ const phone = z.strictObject({
   }),
   deniedPrefixes: listOf(numberPrefix, 256, {
     about: 'An exception to `allowedPrefixes`, such as `"+49900"` for premium numbers.',
-    tradeOff: 'A denied prefix wins over every allowed one.'
+    tradeOff: 'A denied prefix takes precedence over every allowed one.'
   }),
   users: listOf(uid, 1_000, {
     about: 'The uid of a user who may make phone calls, and on whose behalf back ends may dial.',

@@ -16,7 +16,7 @@ export const settings: FeatureSettings = {
       table: text('ringset_events', 128, {
         about:
           'For ClickHouse: `TABLE` or `DATABASE.TABLE`. The table is created if it does not exist.',
-        tradeOff: 'Each cluster needs its own.'
+        tradeOff: 'Each cluster needs its own table.'
       })
     }
   }

@@ -74,7 +74,7 @@ export async function importMessages(
   if (stored?.session !== request.session || !stored.isComplete)
     throw new RingsetError(
       'BAD_REQUEST',
-      'session must be from ImportConversation, for the same id'
+      '`session` must be the value that ImportConversation returned for the same id'
     )
   const fileIds = messages.flatMap(({ files }) => fileIdsOf(files))
   const isValid = (one: Given, i: number): boolean =>

@@ -13,13 +13,13 @@ export interface Origin {
 /** Names the records of an origin. Throws BAD_REQUEST. */
 export function originKey(context: ServiceContext, { prefix, source, id }: Origin): string {
   if (context.directory.prefixOf(prefix) !== prefix)
-    throw new RingsetError('BAD_REQUEST', 'prefix must belong to a tenant')
+    throw new RingsetError('BAD_REQUEST', '`prefix` must be the prefix of a tenant')
   if (/^[a-z][a-z0-9]{0,15}$/.test(source) && /^[\w-]{1,40}$/.test(id))
     return `${prefix}#import/${source}/${id}`
   throw new RingsetError(
     'BAD_REQUEST',
-    'source can contain up to 16 characters from a-z and 0-9, and an id up to 40 letters, ' +
-      'digits, _ and -'
+    '`source` can contain up to 16 characters from a-z and 0-9; `id` can contain up to 40 ' +
+      'letters, digits, _ and -'
   )
 }
 

@@ -11,7 +11,8 @@ export const linkPreviews = z.strictObject({
   allowedNetworks: listOf(networkText, 64, {
     about:
       'A private IP address or network from which previews may be fetched, even without TLS. `outbound.allowedNetworks` does not apply to previews.',
-    tradeOff: 'Each user can request every page there, and read its title and description.'
+    tradeOff:
+      'Any user can request any page at these addresses, and read its title and description.'
   })
 })
 

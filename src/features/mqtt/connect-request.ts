@@ -42,7 +42,7 @@ export function connectRequestOf(packet: IConnectPacket): ConnectRequest {
   if (uid === undefined || uid !== username) {
     throw new RingsetError(
       'BAD_TOKEN',
-      'the user name must be a uid, and the password its connect token'
+      "the user name must be a uid, and the password must be that user's connect token"
     )
   }
   const assignedClientId = clientId === '' ? randomBytes(11).toString('hex') : undefined

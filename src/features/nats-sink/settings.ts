@@ -17,7 +17,7 @@ export const settings: FeatureSettings = {
     fields: {
       stream: text('RINGSET', 64, {
         about: 'For NATS: name of the stream. It is created if it does not exist.',
-        tradeOff: 'Create it yourself to choose its replicas and limits.'
+        tradeOff: 'Create the stream yourself to choose its replicas and limits.'
       }),
       subject: text('ringset', 128, {
         about: 'For NATS: an event is published to this subject, followed by a dot and its type.',

@@ -16,10 +16,13 @@ const apns = z.strictObject({
       'The `.p8` signing key for [APNs](../operate/push.md#apns-and-fcm), on each node with an entry point.',
     tradeOff: keepPrivate
   }),
-  keyId: line(64, { about: 'The id of that key.', tradeOff: 'Change it together with the file.' }),
+  keyId: line(64, {
+    about: 'The id of the APNs signing key.',
+    tradeOff: 'Change it together with the key file.'
+  }),
   teamId: line(64, {
     about: 'Your Apple team id.',
-    tradeOff: 'It must own the key and the app.'
+    tradeOff: 'The team must own the key and the app.'
   }),
   topic: line(200, { about: 'The bundle id of the app.', tradeOff: 'A cluster serves one app.' }),
   url: webAddress({
@@ -36,7 +39,7 @@ const fcm = z.strictObject({
   }),
   url: webAddress({
     about: 'Default: `https://fcm.googleapis.com`.',
-    tradeOff: 'It receives the access token of the account.'
+    tradeOff: "This address receives the service account's access token."
   })
 })
 
@@ -50,19 +53,21 @@ export const push = z.strictObject({
   }),
   showsText: yesOrNo(true, {
     about: 'Whether notifications may contain the message. Each device can also opt out.',
-    tradeOff: 'A locked screen may show it. APNs and FCM can read it; Web Push is encrypted.',
+    tradeOff:
+      'The message may appear on the lock screen. APNs and FCM can read it; Web Push is encrypted.',
     isSettable: true
   }),
   delayMs: milliseconds({
     range: { initial: 2_000, min: 0, max: 20_000 },
-    about: 'Time from a message to its notification.',
+    about: 'Delay between a message and its notification.',
     tradeOff: 'A message that is read on another device within this time triggers no notification.',
     isSettable: true
   }),
   pauseMs: milliseconds({
     range: { initial: 10_000, min: 0, max: 300_000 },
     about: 'Minimum time between two notifications to a user about the same conversation.',
-    tradeOff: 'A higher value merges more messages. Above 25 s, a leader change can lose some.',
+    tradeOff:
+      'A higher value merges more messages. Above 25 s, a leader change can lose notifications.',
     isSettable: true
   }),
   contact: line(200, {

@@ -7,7 +7,8 @@ export const schedule: NodeFeature = {
   errors,
   metrics: {
     scheduled_sent_total: 'Scheduled messages that the node has sent.',
-    scheduled_failed_total: 'Scheduled messages that were refused, too late, or from a backup.',
+    scheduled_failed_total:
+      'Scheduled messages that were refused, too late, or restored from a backup.',
     reminders_sent_total: 'Reminders that the node has sent.',
     scheduled_delay_ms:
       'Delay between the due time of a reminder or scheduled message and its delivery.'

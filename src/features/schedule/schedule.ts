@@ -161,7 +161,7 @@ export class Schedule {
   #timeOf({ atMs, localTime, timeZone }: TimeFields): number {
     const isLocal = localTime !== undefined
     if (isLocal === (atMs !== undefined) || isLocal !== (timeZone !== undefined))
-      throw new RingsetError('BAD_REQUEST', 'either atMs, or localTime and timeZone are required')
+      throw new RingsetError('BAD_REQUEST', 'specify either atMs, or both localTime and timeZone')
     const timeMs = atMs ?? zonedTimeMs(localTime!, timeZone!)
     const aheadMs = timeMs - this.#context.clock.wallMs()
     if (aheadMs >= -skewMs && aheadMs <= scheduleLimits.aheadMs) return timeMs

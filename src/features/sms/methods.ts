@@ -8,7 +8,7 @@ import { SmsGateway } from './sms-gateway.ts'
 /** Checks the caller and the number, and returns the function that sends. */
 function senderTo(to: string, { caller, table }: Call, sms: SmsGateway) {
   if (!caller.hasScope(smsScope))
-    throw new RingsetError('SCOPE_MISSING', `an SMS needs the scope ${smsScope}`)
+    throw new RingsetError('SCOPE_MISSING', `sending an SMS requires the scope ${smsScope}`)
   sms.checkRecipient(to)
   mustBeProduction(table().table)
   const payer = `${caller.tenant?.prefix ?? ''}#sms/${caller.key?.name ?? ''}`

@@ -21,11 +21,11 @@ export const sms = z.strictObject({
   }),
   format: word(['kannel', 'json'], 'kannel', {
     about: '`kannel`: its `sendsms` interface. `json`: a POST with `to`, `from` and `text`.',
-    tradeOff: 'Providers with another interface need Kannel or an adapter.'
+    tradeOff: 'Providers with a different interface need Kannel or an adapter.'
   }),
   from: line(20, {
     about: 'The number or name of the sender.',
-    tradeOff: 'Without it, the gateway chooses one.'
+    tradeOff: 'Without it, the gateway chooses the sender.'
   }),
   allowedPrefixes: listOf(numberPrefix, 256, {
     about:
@@ -34,7 +34,7 @@ export const sms = z.strictObject({
   }),
   deniedPrefixes: listOf(numberPrefix, 256, {
     about: 'An exception to `allowedPrefixes`, such as `"+49900"` for premium numbers.',
-    tradeOff: 'A denied prefix wins over every allowed one.'
+    tradeOff: 'A denied prefix takes precedence over every allowed one.'
   }),
   partsPerDay: count({
     range: { initial: 100, min: 0, max: 1_000_000 },

@@ -85,7 +85,7 @@ export class SmsGateway {
       const retryAfterMs = Math.ceil(endMs - this.#wallMs())
       throw new RingsetError(
         'RATE_LIMITED',
-        `the daily quota of ${partsPerDay} SMS parts is used up`,
+        `the daily quota of ${partsPerDay} SMS parts is exhausted`,
         { retryAfterMs }
       )
     }

@@ -90,7 +90,10 @@ export class FileCensus {
       if (usage === undefined) return true
       if (!(await usages.put(uid, '', usage.value, { version: usage.version }))) return conflict
       if (await isCounted()) return true
-      throw new RingsetError('ROUTER_BEHIND', 'a set has not learned of a new tenant yet')
+      throw new RingsetError(
+        'ROUTER_BEHIND',
+        'a set has not yet applied the addition of a new tenant'
+      )
     })
   }
 }

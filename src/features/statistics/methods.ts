@@ -28,11 +28,14 @@ export const statisticsMethods = {
       const tenant = tenantFor(call, tenantId)
       const seesSets = !call.caller.key?.tenant
       if (setId !== undefined && !seesSets)
-        throw new RingsetError('SCOPE_MISSING', '`set` needs a key without a tenant')
+        throw new RingsetError(
+          'SCOPE_MISSING',
+          '`set` requires an API key that is not restricted to a tenant'
+        )
       const today = dayOf(call.clock.wallMs())
       const untilDay = until === undefined ? today : dayOfDate(until)
       if (Number.isNaN(untilDay))
-        throw new RingsetError('BAD_REQUEST', 'until must be a date such as 2027-03-31')
+        throw new RingsetError('BAD_REQUEST', '`until` must be a date such as 2027-03-31')
       const askedDay = untilDay - inRange('days', days, 1, statisticsDays) + 1
       // The days after today count for `days`, and have no rows.
       const firstDay = Math.min(Math.max(askedDay, today - statisticsDays + 1), today + 1)

@@ -15,6 +15,9 @@ export function openWebhook(sink: SinkConfig, { config, records }: NodeContext):
   return new WebhookSink(sink, new PublicHttpClient(config.outbound), async () => {
     stored ??= await webhooks.get(webhookOwner, sink.record)
     if (stored !== undefined) return stored.value
-    throw new RingsetError('SINK_FAILED', 'its address was deleted: enter it in the console')
+    throw new RingsetError(
+      'SINK_FAILED',
+      'the webhook URL was deleted: enter it again in the console'
+    )
   })
 }

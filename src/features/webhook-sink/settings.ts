@@ -4,7 +4,7 @@ export const settings: FeatureSettings = {
   sinkType: {
     name: 'webhook',
     about:
-      'signed requests to `https://…`; `secretFile` has one `whsec_` secret per line, each of which signs them, and is read for each request',
+      'signed requests to `https://…`; `secretFile` contains one `whsec_` secret per line and is reread for each request, which is signed with every secret',
     schemes: ['https', 'http']
   },
   rules: {

@@ -91,7 +91,7 @@ export class KeyLinks {
     if (key.scopes.some(scope => scope.split(':')[0] === handlersScope)) return undefined
     return new RingsetError(
       'SCOPE_MISSING',
-      'an instance needs the scope handlers or handlers:NAME'
+      'a handler instance needs the scope handlers or handlers:NAME'
     )
   }
 }

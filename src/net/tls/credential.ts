@@ -92,10 +92,14 @@ function parse(text: string): Credential {
   const certificate = all.find(
     certificate => !certificate.ca && certificate.checkPrivateKey(privateKey)
   )
-  if (certificate === undefined) throw new Error('it has no certificate for its key')
+  if (certificate === undefined)
+    throw new Error('it has no certificate that matches its private key')
   const identity = identityOf(certificate)
   if (identity === undefined) {
-    throw new Error(`its subject needs one CN, and one OU of ${credentialRoles.join(', ')}`)
+    throw new Error(
+      'the certificate subject must have exactly one CN and one OU, and the OU must be one of ' +
+        `${credentialRoles.join(', ')}`
+    )
   }
   const authorities = all.filter(certificate => certificate.ca)
   const issuer = issuerOf(certificate, authorities)

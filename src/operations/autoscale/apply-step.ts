@@ -69,7 +69,8 @@ export async function applyStep(
 }
 
 function mustBeWhole({ moved, total }: CarriedSlots): void {
-  if (moved < total) throw new RingsetError('CANCELLED', `${moved} of ${total} slots have moved`)
+  if (moved < total)
+    throw new RingsetError('CANCELLED', `only ${moved} of ${total} slots have moved`)
 }
 
 /** A set that an earlier attempt has prepared, or else a name that no removed set had. */

@@ -68,5 +68,5 @@ function problemOf(
 /** Throws TAKEOVER_REFUSED unless the operator accepts the problem. */
 function accepted({ acceptsLoss }: TakeoverContext, problem: string): string {
   if (acceptsLoss) return problem
-  throw new RingsetError('TAKEOVER_REFUSED', `${problem}. --accept-loss takes over anyway`)
+  throw new RingsetError('TAKEOVER_REFUSED', `${problem}. Add --accept-loss to take over anyway`)
 }

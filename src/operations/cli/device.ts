@@ -41,6 +41,6 @@ export function claimDevice(dataDirectory: string, uid: string, verb: string): D
   }
   throw new RingsetError(
     'OVERLOADED',
-    `"ringset ${verb}" is already running ${maxDevices} times for ${uid}`
+    `${maxDevices} instances of "ringset ${verb}" are already running for ${uid}`
   )
 }

@@ -211,7 +211,9 @@ function addresses(text: string, before: string | undefined): string {
   if (ports.every(port => port >= 1 && port <= 65_535)) {
     return [...(before === undefined ? [] : [before]), ...all].join(',')
   }
-  throw new InvalidArgumentError('It must be host:port, or several of them separated by commas.')
+  throw new InvalidArgumentError(
+    'It must be host:port, or a comma-separated list of such addresses.'
+  )
 }
 
 /** Parses a rate per second, fractions allowed. */

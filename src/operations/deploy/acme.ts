@@ -95,7 +95,7 @@ async function order(
 ): Promise<string> {
   // The library hides the reason of a request without an answer.
   await outboundFetch(server, {}).catch(cause => {
-    throw new Error(`this machine cannot reach that server: ${reasonOf(cause)}`)
+    throw new Error(`this machine cannot reach the ACME server: ${reasonOf(cause)}`)
   })
   const { Client, crypto, axios } = (await import('acme-client')).default
   const proxy = proxyFor(new URL(server))

@@ -258,7 +258,7 @@ export class RunningCluster {
     const started = await withLaunchLock(this.#folder, async () => {
       // Another process has stopped the cluster. A new node would be missing in its result.
       if (readRecord(this.#folder) === undefined) {
-        throw new RingsetError('NOT_RUNNING', `the cluster of ${this.#folder.root} was stopped`)
+        throw new RingsetError('NOT_RUNNING', `the cluster in ${this.#folder.root} was stopped`)
       }
       if (this.isRunning(id))
         throw new RingsetError('ALREADY_RUNNING', `node ${id} is already running`)

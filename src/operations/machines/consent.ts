@@ -124,7 +124,7 @@ export function mustConsent(
   site: Omit<Consenting, 'directory'>,
   weakened: readonly string[]
 ): void {
-  const texts = weakened.map(text => `this weakens a guarantee: ${text}`)
+  const texts = weakened.map(text => `this change weakens a guarantee: ${text}`)
   if (texts.length > 0 && !site.acceptsRisk)
     throw new RingsetError('PROMISE_WEAKENED', texts.join('\n'))
   for (const text of texts) site.onWarning(text)

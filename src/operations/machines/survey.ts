@@ -120,7 +120,8 @@ export function mustKeepDomain({ directory }: Site, surveys: readonly Survey[]):
   if (urls.length === 0 || urls.includes(wanted!)) return
   throw new RingsetError(
     'USAGE',
-    `\`entry.publicUrl\` was ${urls[0]}: change it with \`ringset deploy domain ${wanted}\``
+    `\`entry.publicUrl\` is currently ${urls[0]}: change it with \`ringset deploy domain ` +
+      `${wanted}\``
   )
 }
 
@@ -296,7 +297,7 @@ function programProblems(site: Site, found: Survey): string[] {
   }
   const isNewer = compareVersions(present, wanted) > 0
   if (!isNewer || site.mayDowngrade) return []
-  return [`it has the newer version ${present}: use that one, or add --downgrade`]
+  return [`it has the newer version ${present}: use that version, or add --downgrade`]
 }
 
 function portProblems({ sockets, users }: Survey, ports: readonly number[]): string[] {

@@ -33,7 +33,10 @@ export async function formerTable(control: ClusterControl, epoch?: number): Prom
   const below = all.findLast(kept => kept.epoch < epoch!)?.epoch
   const above = all.find(kept => kept.epoch > epoch!)?.epoch
   const nearest = [below, above].filter(Boolean).join(' and ')
-  throw new RingsetError('EPOCH_NOT_KEPT', `no node has epoch ${epoch}; nearest: ${nearest}`)
+  throw new RingsetError(
+    'EPOCH_NOT_KEPT',
+    `no node has epoch ${epoch}; nearest available: ${nearest}`
+  )
 }
 
 /** A node that was cut off has kept a table for a long time, so the others must agree. */

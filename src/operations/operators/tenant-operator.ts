@@ -374,7 +374,7 @@ function placementCommand(table: RoutingTable, tenant: string, place: TenantPlac
   const sets = place.sets ?? active.flatMap(({ id, zone }) => (zone === site ? id : []))
   if (site !== undefined && sets.length === 0) {
     const known = [...new Set(active.map(({ zone }) => zone))].join(', ')
-    throw new RingsetError('SET_UNKNOWN', `no set is homed in ${site}; the sites are ${known}`)
+    throw new RingsetError('SET_UNKNOWN', `no set has its home in ${site}; the sites are ${known}`)
   }
   return { type: 'placeTenant', tenant, sets, isExclusive }
 }

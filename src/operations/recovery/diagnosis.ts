@@ -104,7 +104,7 @@ export function diagnose(
   ]
   for (const { set, heads } of [...inPlace, ...retired]) {
     if (heads.some(({ raft, node }) => raft.lastIndex > 0 || named(set).includes(node))) continue
-    const text = `no replica of ${groupName(set)} responds with intact data. A damaged one can be read once a healthy set can take its slots. To continue without the data, start one node with an empty data directory, and select it with --history-of`
+    const text = `no replica of ${groupName(set)} responds with intact data. A damaged replica can be read once a healthy set can take its slots. To continue without the data, start one node with an empty data directory, and select it with --history-of`
     throw new RingsetError('NO_SURVIVOR', text, { set })
   }
   const arbiterNode = named('').find(({ arbiters }) => arbiters.length > 0)?.nodeId

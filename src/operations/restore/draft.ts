@@ -82,7 +82,7 @@ export async function writeDraft(
   }
   const notes: PlanNotes = { steps: [], warnings: [] }
   if (revisions !== '') await moveHosts(draft, request.hosts, notes)
-  else if (request.hosts) throw new RingsetError('USAGE', '--hosts is only for deployments')
+  else if (request.hosts) throw new RingsetError('USAGE', '--hosts is only valid for deployments')
   if (request.isBreakIn) {
     await replaceKeys(directory, draft, notes)
     const changes = stored ? differences(stored.sources, sources) : []

@@ -66,7 +66,8 @@ export async function planRestore(run: RestoreRun): Promise<Restore> {
   const last = run.startsOver ? undefined : readJournal(site.directory)
   if (last !== undefined && last.step !== 'done') {
     const draft = draftOf(site, last)
-    if (!existsSync(draft)) throw new RingsetError('USAGE', `${draft} is missing: add --again`)
+    if (!existsSync(draft))
+      throw new RingsetError('USAGE', `${draft} is missing: add --again to start over`)
     if (last.command === command) return { journal: last, target: targetOf(draft) }
     const text = `\`ringset restore ${last.command}\` is unfinished: rerun it, or add --again to start over`
     throw new RingsetError('USAGE', text)
@@ -253,7 +254,10 @@ export async function finishRestore(
   const stopped = await formerData(target, journal.replacedName).catch(({ message }: Error) => {
     const text = `the revocations in the former data cannot be read: ${message}`
     if (!request.acceptsLoss)
-      throw new RingsetError('MACHINE_FAILED', `${text}\n--accept-loss continues without them`)
+      throw new RingsetError(
+        'MACHINE_FAILED',
+        `${text}\nAdd --accept-loss to continue without these revocations`
+      )
     site.onWarning(text)
     return []
   })

@@ -49,7 +49,8 @@ function edited(text: string, edit: (sets: YAMLSeq, nodes: YAMLSeq) => void): st
   const document = parseDocument(text)
   const sets = document.get('sets')
   const nodes = document.get('nodes')
-  if (!isSeq(sets) || !isSeq(nodes)) throw new RingsetError('CONFIG_INVALID', 'it has no sets')
+  if (!isSeq(sets) || !isSeq(nodes))
+    throw new RingsetError('CONFIG_INVALID', 'the configuration has no sets')
   edit(sets, nodes)
   const result = document.toString({ lineWidth: 0 })
   const [problem] = checkConfigText(result).problems

@@ -68,7 +68,7 @@ const secretLines =
 export function parseSecret(text: string, path: string): ClusterSecret {
   const [, current, next, previous, switchedAtMs] = secretLines.exec(text.trim()) ?? []
   if (current === undefined) {
-    throw new RingsetError('CONFIG_INVALID', `${path} is not 64 hex digits`, { path })
+    throw new RingsetError('CONFIG_INVALID', `${path} must contain 64 hex digits`, { path })
   }
   const bytes = (hex: string) => Buffer.from(hex, 'hex')
   return {

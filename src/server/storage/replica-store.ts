@@ -472,7 +472,12 @@ export class LevelReplicaStore implements ReplicaStore, BatchSource {
     const isOfTable = error instanceof RingsetError && error.facts.file !== undefined
     const damaged = isDamage(error) && !isOfTable
     const failure = damaged
-      ? new RingsetError('DATA_DAMAGED', 'rows cannot be read back', { group: name }, error)
+      ? new RingsetError(
+          'DATA_DAMAGED',
+          'the stored rows cannot be read back',
+          { group: name },
+          error
+        )
       : storageError(error)
     if (damaged) this.#parts.meta.markRowsDamaged(name)
     this.#parts.fail(failure)

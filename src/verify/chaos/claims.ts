@@ -42,7 +42,7 @@ export function livenessClaim(scopes: readonly string[] = []): Claim {
 
 const limitClaims: readonly (readonly [Limit, check: string, text: (limit: number) => string])[] = [
   ['errors', 'errors', n => (n === 0 ? 'No request fails.' : `At most ${n} of all requests fail.`)],
-  ['firstAckMs', 'first-ack', ms => `A set acknowledges again within ${ms} ms (p99).`],
+  ['firstAckMs', 'first-ack', ms => `A set resumes acknowledging messages within ${ms} ms (p99).`],
   ['firstAckMedianMs', 'first-ack-median', ms => `The median failover takes at most ${ms} ms.`],
   ['usersBackMs', 'users-back', ms => `Devices reconnect within ${ms} ms (p99).`],
   ['attempts', 'attempts', n => `A reconnect needs at most ${n} attempts on average.`],
@@ -51,8 +51,12 @@ const limitClaims: readonly (readonly [Limit, check: string, text: (limit: numbe
     'wrong-online',
     ms => `Lookups drop a dead gateway within ${ms} ms of its crash or of the last election.`
   ],
-  ['connectedTimes', 'connected', n => `The p99 of connected users grows at most ${n}-fold.`],
-  ['untouchedTimes', 'untouched', n => `The p99 of other sets grows at most ${n}-fold.`],
+  [
+    'connectedTimes',
+    'connected',
+    n => `The p99 latency of connected users grows at most ${n}-fold.`
+  ],
+  ['untouchedTimes', 'untouched', n => `The p99 latency of other sets grows at most ${n}-fold.`],
   ['untouchedMs', 'isolation', ms => `Other sets acknowledge within ${ms} ms (p99).`],
   ['duringMs', 'during', ms => `Messages are acknowledged within ${ms} ms throughout (p99).`],
   ['drainedMs', 'drained', ms => `With a drained zone, sends take at most ${ms} ms (p99).`],
@@ -69,7 +73,8 @@ export function claimsOf({ faults, workload, expect, roundTripMs }: Scenario): C
   // A set that goes back in time forgets its connections.
   if (!has(action => action === 'rollBack')) add('Lookups find connected devices.', 'presence')
   if (workload.groups > 0) add('Groups deliver to exactly their members.', 'groups')
-  if (workload.handlerRequestsPerSecond) add('No request without a key runs twice.', 'handlers')
+  if (workload.handlerRequestsPerSecond)
+    add('No request without an idempotency key runs twice.', 'handlers')
   if (has(isOperation)) add("The operator's commands succeed.", 'operations', 'moves')
   if (has(movesSlots))
     add('Slots move with all their data.', 'settled', 'ownership', 'loss', 'reassigned')

@@ -371,7 +371,7 @@ class ChaosRun {
     if (!this.#isCalibrated) return
     if (share === 1) await this.#unlessStopped(calibrate(workload, { least, most }))
     const load = `${this.#users} users, ${workload.rate} messages per second`
-    this.#progress(`${load}; --rate sets another number`)
+    this.#progress(`${load}; --rate sets a different rate`)
   }
 
   async #startHandlers(): Promise<void> {
@@ -440,7 +440,7 @@ class ChaosRun {
       if (scenario.untilDone) void this.#schedule.over().then(() => over.abort())
       if (scenario.externalFaults) {
         await this.#wait(quietSeconds * 1_000)
-        this.#progress('cause your faults now, and repair them; Ctrl-C then gives the verdict')
+        this.#progress('inject your faults now, and repair them; Ctrl-C then gives the verdict')
       }
       const ends = AbortSignal.any([over.signal, ...(finish ? [finish] : [])])
       await this.#wait(Math.max(0, this.#loadEndMs - performance.now()), ends)

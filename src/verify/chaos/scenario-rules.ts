@@ -198,7 +198,7 @@ function timeViolations(file: Written, faults: readonly Written[]): Violation[] 
   }
   const endless = faults.some(({ every, times }) => every !== undefined && times === undefined)
   if (valid(file, 'untilDone') && (endless || faults.length === 0)) {
-    const why = endless ? 'with a fault of `every` without `times`' : 'without faults'
+    const why = endless ? 'with a fault that has `every` but no `times`' : 'without faults'
     found.push(noEffect(['untilDone'], why))
   }
   return found

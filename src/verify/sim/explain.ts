@@ -22,7 +22,7 @@ const faultTexts: Readonly<Record<FaultKind, string>> = {
   syncError: 'the next write fails, with an undefined result on the disk',
   logDamage: "a router's log loses its tail",
   wipe: 'the database of a router is deleted',
-  newDisk: 'all data of a machine is deleted, without a sign that it had any',
+  newDisk: 'all data of a machine is deleted, leaving no trace of it',
   clientReset: "a device's connection drops",
   clientMute: 'the network of a device loses all packets for some time',
   clientRestart: 'the application of a device restarts',

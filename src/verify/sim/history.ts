@@ -36,7 +36,7 @@ export class SimHistory {
   /** Records the end of a failed operation: `fail` if it certainly had no effect. */
   failed(process: string, f: string, key: string, error: RingsetError): void {
     if (unexpectedErrors.has(error.code)) {
-      throw new SimFailure('errors', `${f} of ${process} in ${key} ends with ${error.code}`)
+      throw new SimFailure('errors', `${f} of ${process} in ${key} failed with ${error.code}`)
     }
     this.lines.push({
       time: Math.floor(this.#nowMs() * 1e6),

@@ -269,14 +269,14 @@ class Run {
       const waits = unserved(world, device)
       if (waits !== undefined) return waits
     }
-    if (world.backends.some(backend => backend.busy)) return 'a backend waits for a response'
+    if (world.backends.some(backend => backend.busy)) return 'a backend is waiting for a response'
     if (world.backends.some(backend => !backend.hasTable)) return 'a backend has no routing table'
-    if (world.replayer?.isBusy) return 'a replayed message waits for a response'
-    if (world.scheduler?.isBusy) return 'a message with a permit waits for a response'
+    if (world.replayer?.isBusy) return 'a replayed message is waiting for a response'
+    if (world.scheduler?.isBusy) return 'a message with a permit is waiting for a response'
     if (world.amender?.problem !== undefined) return world.amender.problem
     if (world.handlers?.problem !== undefined) return world.handlers.problem
     const leaving = world.nodes.find(node => node.leaving)
-    if (leaving !== undefined) return `${leaving.nodeId} still ends its connections`
+    if (leaving !== undefined) return `${leaving.nodeId} is still closing its connections`
     if (hasLatePacket(world)) return 'a packet from the time of the faults has not arrived'
     return slotsOnTheirWay(world) ?? this.#unequal(world) ?? world.groups?.problem()
   }

@@ -78,7 +78,7 @@ export async function runSoak(options: SoakOptions): Promise<SoakReport> {
     if (reportDirectory) writeFileSync(join(reportDirectory, 'soak.json'), JSON.stringify(report))
     return report
   } catch (error) {
-    throw signal.aborted ? new RingsetError('CANCELLED', 'the soak was stopped') : error
+    throw signal.aborted ? new RingsetError('CANCELLED', 'the soak test was stopped') : error
   } finally {
     await load?.close()
     // Without a timeout, because paused processes cannot react to SIGTERM.

@@ -77,7 +77,9 @@ it('changes nothing without confirmation, or after a refusal', async () => {
   )
   await expect(cli.json('restore', 'latest', '--yes')).rejects.toThrow('BACKUP_KEY_MISSING')
   await expect(restore('latest', '--trial', '--again')).rejects.toThrow('which is not a trial')
-  await expect(restore(first, '--until', '2020-01-01T00:00Z')).rejects.toThrow('--until precedes')
+  await expect(restore(first, '--until', '2020-01-01T00:00Z')).rejects.toThrow(
+    '--until is earlier than'
+  )
   expect(readdirSync(data)).toEqual(before)
 
   await cli.json('backup', 'create', 'plain')

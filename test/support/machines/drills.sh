@@ -18,7 +18,7 @@ ringset chaos list --attach >before.txt
 
 echo '== Pull a cable'
 ringset chaos run observe --attach --report observe 2>observe.txt &
-said 'cause your faults' observe.txt
+said 'inject your faults' observe.txt
 ip link set port-a down
 sleep 5
 ip link set port-a up

@@ -82,7 +82,7 @@ ringset backup list | grep 'yes *10.99.0.1'
 ringset backup verify latest
 ssh a.example.com 'rm /var/lib/ringset/repository/backups/*/0.0'
 found fail backups 'no recent backup can be restored' 'ringset backup run'
-refused 'has lost' ringset backup check
+refused 'is missing' ringset backup check
 ringset backup run
 ringset doctor | tee green.txt
 grep ' 0 failed' green.txt

@@ -96,7 +96,7 @@ export function judgeRecovery(
   if (others.length !== kept.length) {
     throw new RingsetError(
       'REPLICA_UNKNOWN',
-      'only other arbiters listed in the routing table can be kept'
+      'the arbiters to keep must be listed in the routing table and must not include this arbiter'
     )
   }
   const arbiters = [...others, own].sort((a, b) => a.replicaId - b.replicaId)

@@ -276,7 +276,10 @@ function findObjections(
 }
 
 function addRefused(uids: readonly string[]): RingsetError {
-  return new RingsetError('ADD_REFUSED', `the privacy settings of ${namesOf(uids)} do not allow it`)
+  return new RingsetError(
+    'ADD_REFUSED',
+    `the privacy settings of ${namesOf(uids)} do not allow this action`
+  )
 }
 
 function userUnknown(uids: readonly string[]): RingsetError {

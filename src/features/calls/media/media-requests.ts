@@ -103,7 +103,7 @@ export class MediaRequests {
     if (action === 'redirect') return await server.redirect(link, handle, sdp)
     if (action === 'dial') {
       await store.patch(call, ({ isDialed }) => {
-        if (isDialed) throw new RingsetError('CALL_OVER', 'a call can dial only once')
+        if (isDialed) throw new RingsetError('CALL_OVER', 'this call has already been dialed')
         return { isDialed: true }
       })
       return await server.dial(link, trunkOf(this.#config), call.number!, sdp)

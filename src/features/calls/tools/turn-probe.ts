@@ -120,7 +120,7 @@ export async function probeTurn(
     const challenge = await ask(encode(methods.allocate, [udp]))
     const realm = challenge.get(types.realm)
     const nonce = challenge.get(types.nonce)
-    if (!realm || !nonce) throw new Error('it does not require authentication')
+    if (!realm || !nonce) throw new Error('the server does not require authentication')
     const key = createHash('md5').update(`${user}:${realm}:${password}`).digest()
     const proof = [
       attribute(types.user, Buffer.from(user)),
@@ -130,7 +130,7 @@ export async function probeTurn(
     const call = async (method: number, argument: Buffer) =>
       statusOf(await ask(encode(method, [argument, ...proof], key)))
     const status = await call(methods.allocate, udp)
-    if (status !== 0) throw new Error(`it rejected the request with status ${status}`)
+    if (status !== 0) throw new Error(`the server rejected the request with status ${status}`)
     const peer = Buffer.of(0, 1, 0, 1, ...[10, 254, 253, 1].map((byte, i) => byte ^ cookie[i]!))
     const reachesPrivate = (await call(methods.permit, attribute(types.peer, peer))) === 0
     await call(methods.refresh, attribute(types.lifetime, Buffer.alloc(4)))

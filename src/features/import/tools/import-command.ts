@@ -76,7 +76,7 @@ async function run(path: string, options: ImportOptions): Promise<void> {
   if (json) printJson({ plan, imported: counts ?? null, losses, dropped, report })
   else printResult(plan, counts, losses, report)
   if (counts !== undefined && dropped > 0)
-    throw new RingsetError('IMPORT_INCOMPLETE', `see the lines with DROPPED in ${report}`)
+    throw new RingsetError('IMPORT_INCOMPLETE', `see the lines marked DROPPED in ${report}`)
 }
 
 function printResult(
@@ -139,7 +139,7 @@ function readUids(file: string | undefined): Map<string, string> {
         .filter(line => line.trim() !== '')
         .map(line => {
           const [, name, uid] = /^(\S+)\s+(.+)$/.exec(line.trim()) ?? []
-          if (uid === undefined) throw new Error('each line needs a name and a uid')
+          if (uid === undefined) throw new Error('each line must contain a name and a uid')
           return [name!, uid]
         })
     )

@@ -69,7 +69,7 @@ export class SlackFiles {
       if (signal?.aborted) throw error
       throw new RingsetError(
         'IMPORT_STOPPED',
-        `cannot copy the file ${JSON.stringify(name)}: ${reasonOf(error)}; with --no-files, files become links`
+        `cannot copy the file ${JSON.stringify(name)}: ${reasonOf(error)}; use --no-files to import files as links`
       )
     }
   }

@@ -101,7 +101,7 @@ export class ZipArchive {
   async #list(limitBytes: number): Promise<void> {
     const zip = this.#zip
     if (zip.entryCount > zipLimits.entries)
-      throw new Error('it has too many files; export shorter periods')
+      throw new Error('the archive has too many files; export shorter periods')
     let totalBytes = 0
     for (let i = 0; i < zip.entryCount; i++) {
       const next = once(zip, 'entry')
@@ -111,7 +111,7 @@ export class ZipArchive {
       const name = `${entry.fileName}`.normalize().replaceAll('\\', '/')
       totalBytes += entry.uncompressedSize
       if (totalBytes > limitBytes)
-        throw new Error(`it expands to more than ${zipLimits.expansion} times its size`)
+        throw new Error(`the archive expands to more than ${zipLimits.expansion} times its size`)
       if (
         entry.fileNameLength + entry.extraFieldLength + entry.fileCommentLength >
         zipLimits.nameBytes

@@ -75,10 +75,13 @@ async function quiet(
   if (given !== undefined && given !== 'off' && !from)
     throw new RingsetError('USAGE', 'specify hours such as 22:00-07:00, or off')
   if (!from && (options.weekdays ?? options.timeZone) !== undefined)
-    throw new RingsetError('USAGE', 'specify the hours too; 00:00-00:00 for none')
+    throw new RingsetError(
+      'USAGE',
+      'specify the quiet hours too, or 00:00-00:00 for no quiet hours'
+    )
   const days = options.weekdays?.split(',') as Weekday[] | undefined
   if (days?.some(day => !weekdays.includes(day)))
-    throw new RingsetError('USAGE', `the days must be among ${weekdays.join(',')}`)
+    throw new RingsetError('USAGE', `each day must be one of ${weekdays.join(',')}`)
   const keepsTimeZone = options.timeZone === undefined ? undefined : true
   const { timeZone = new Intl.DateTimeFormat().resolvedOptions().timeZone } = options
   const hours = await withEntry(uid, options, async client => {

@@ -43,7 +43,7 @@ export async function checkBackup(
   const { entries, files, recipients } = await repository.index(name)
   const parts = entries.flatMap(([, sizeBytes], i) => partsOf(`backups/${name}/${i}`, sizeBytes))
   const lost = parts.find(part => !objects.includes(part))
-  if (lost) throw new RingsetError('BACKUP_DAMAGED', `the repository has lost ${lost}`)
+  if (lost) throw new RingsetError('BACKUP_DAMAGED', `the repository is missing ${lost}`)
   const partsOfFile = ([id, sizeBytes]: (typeof files)[number]) =>
     partsOf(filesPrefix(clusterId, recipients) + id, sizeBytes)
   if (wanted.quick) {

@@ -28,7 +28,10 @@ export function openObjectStore(settings: BackupSettings, reserveBytes = 0): Obj
   if (to === undefined) throw new RingsetError('CONFIG_INVALID', '`backup.to` is not set')
   if (!to.includes('://')) return folderStore(to, reserveBytes)
   if (!/^https?:/.test(to) || !URL.canParse(to) || credentialsFile === undefined) {
-    throw new RingsetError('CONFIG_INVALID', 'a bucket needs an http or https URL, and credentials')
+    throw new RingsetError(
+      'CONFIG_INVALID',
+      'a bucket requires credentials and an http or https URL'
+    )
   }
   return new Bucket(new URL(to), region, readKeyFile(credentialsFile))
 }

@@ -225,7 +225,10 @@ function encrypterFor(recipients: readonly string[]): Encrypter | undefined {
 }
 
 function throwWrongKey(cause: unknown): never {
-  throw new RingsetError('BACKUP_KEY_MISSING', `the key does not match: ${reasonOf(cause)}`)
+  throw new RingsetError(
+    'BACKUP_KEY_MISSING',
+    `the decryption key does not match: ${reasonOf(cause)}`
+  )
 }
 
 const sumOf = (name: string, content: Uint8Array): Buffer =>

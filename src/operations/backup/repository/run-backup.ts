@@ -166,7 +166,7 @@ class Upload {
       ...entries.flatMap(([, size], i) => partsOf(`backups/${this.name}/${i}`, size)),
       ...files.flatMap(([id, size]) => partsOf(this.#prefix + id, size))
     ].find(part => !stored.has(part))
-    if (missing) throw new RingsetError('REPOSITORY_FAILED', `the repository has lost ${missing}`)
+    if (missing) throw new RingsetError('REPOSITORY_FAILED', `the repository is missing ${missing}`)
     await this.#repository.writeIndex(this.name, this.#index)
     await this.#repository.store.remove(`backups/${this.name}/started`)
   }

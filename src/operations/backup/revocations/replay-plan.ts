@@ -140,7 +140,7 @@ export function gapAfter(
   const isVoided = (of: RoutingTable) =>
     of.cutoffs?.some(one => one.isVoid && one.beforeMs > sinceMs)
   if (sources.some(({ table }) => isVoided(table))) {
-    return { sinceMs, reason: 'a later recovery may have lost some' }
+    return { sinceMs, reason: 'a later recovery may have lost some revocations' }
   }
   const statesOf = (id: string) => [backup, ...sources].filter(one => one.table.clusterId === id)
   const isBehind = (one: History, other: History): boolean =>

@@ -216,7 +216,10 @@ export class RevocationReplay {
     const { settings } = await new SettingsOperator(control).get()
     const plan = this.#planFor(present, [], new Map(settings.map(one => [one.name, one.value])))
     if (plan.copies.length > 0 && !hasLevel(present.table, featureLevels.revocationLog)) {
-      throw new RingsetError('FEATURE_DISABLED', 'replaying revocations needs a finalized upgrade')
+      throw new RingsetError(
+        'FEATURE_DISABLED',
+        'replaying revocations requires a finalized upgrade'
+      )
     }
     await hooks.onPlan?.(plan)
     const isSkipped = (change: AccessChange): boolean =>

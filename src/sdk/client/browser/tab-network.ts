@@ -272,7 +272,9 @@ export class TabNetwork implements Network, Tabs {
       this.#post({ to: undefined, closed: { code: 'UNREACHABLE', text: 'closed' } })
       this.#tabsToAdopt.add('previous')
     }
-    this.#onConnectionLost(new RingsetError('UNREACHABLE', 'another tab was connected'))
+    this.#onConnectionLost(
+      new RingsetError('UNREACHABLE', 'the connection moved between browser tabs')
+    )
   }
 
   /** A packet from the gateway. */

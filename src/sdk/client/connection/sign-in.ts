@@ -126,7 +126,8 @@ export class SignIn {
   /** See `EntryClient`. */
   async request<T>(method: HttpMethod, path: string, options: RequestOptions): Promise<T> {
     const { entry } = this.#options
-    if (entry === undefined) throw new RingsetError('NO_ENTRY_POINT', 'the client has no `entry`')
+    if (entry === undefined)
+      throw new RingsetError('NO_ENTRY_POINT', 'the client has no `entry` option')
     const call = async (newer: boolean) =>
       entry.call<T>(method, path, options, await this.#requestToken(newer))
     const answer = await call(false).catch(error => {

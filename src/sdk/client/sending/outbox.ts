@@ -401,7 +401,10 @@ export class Outbox {
       const code = item.transmission > 0 ? 'TIMEOUT' : unsent
       const { refusedWith: reason } = item
       const facts = reason === undefined ? {} : { reason }
-      this.#finish(item, new RingsetError(code, 'not acknowledged before its deadline', facts))
+      this.#finish(
+        item,
+        new RingsetError(code, 'the message was not acknowledged before its deadline', facts)
+      )
       return
     }
     // While earlier messages are acknowledged, this one is probably in a queue behind them.

@@ -50,7 +50,7 @@ def routing_key(session: str) -> str:
         return names[0]
     if kind == "p2p" and len(names) == 2 and session == p2p_session(*names):
         return names[zlib.crc32(session.encode()) & 1]
-    raise RingsetError("BAD_SESSION", f"{session!r} is not from p2p_session or group_session")
+    raise RingsetError("BAD_SESSION", f"{session!r} must come from p2p_session or group_session")
 
 
 def id_of_key(key: str) -> int:

@@ -50,7 +50,7 @@ def _check(value: Any, values_left: float) -> None:
         if not is_nested:
             return
         level = below
-    raise ValueError(f"the value has more than {_DEPTH} levels")
+    raise ValueError(f"the value is nested over {_DEPTH} levels deep")
 
 
 def _is_exact(number: int) -> bool:

@@ -57,7 +57,10 @@ export const entryRules: Readonly<Record<string, Rule>> = {
   },
   'second-factor-has-accounts': ({ entry: { signIn, accounts } }, report) => {
     if (signIn === 'accounts' || accounts.secondFactor === 'optional') return
-    report(['entry', 'accounts', 'secondFactor'], 'must be optional unless signIn is accounts')
+    report(
+      ['entry', 'accounts', 'secondFactor'],
+      'must be `optional` unless `signIn` is `accounts`'
+    )
   },
   'rule-id-unique': ({ entry: { rules } }, report) => {
     const ids = rules.map(({ id }) => id)

@@ -19,7 +19,7 @@ const phrase = (initial: string, { about, tradeOff }: FieldNote) =>
 const claim = (about: string) =>
   phrase('groups', {
     about: `${about} It may hold a single value or a list. A path such as \`realm_access.roles\` selects a nested claim.`,
-    tradeOff: 'Users must not be able to change it. `email` counts only if it is verified.'
+    tradeOff: 'Users must not be able to change this claim. `email` is used only if it is verified.'
   })
 
 /** Settings of the sign-in method `accounts`. */
@@ -31,7 +31,7 @@ export const accounts = z.strictObject({
   }),
   secondFactor: word(['optional', 'administrators', 'all'], 'optional', {
     about: 'Who needs a passkey or an authenticator app. `administrators` includes viewers.',
-    tradeOff: 'Users without one are signed out and must add one at their next sign-in.'
+    tradeOff: 'Users without a second factor are signed out and must add one at their next sign-in.'
   }),
   linkMs: milliseconds({
     range: { initial: 7 * dayMs, min: 60_000, max: 90 * dayMs },
@@ -41,7 +41,7 @@ export const accounts = z.strictObject({
   resetLinkMs: milliseconds({
     range: { initial: 4 * 3_600_000, min: 60_000, max: 3 * dayMs },
     about: 'Default lifetime of links created by `ringset user reset`.',
-    tradeOff: 'Without a second factor, anyone who has an unused link can read the messages.'
+    tradeOff: "Without a second factor, anyone who has an unused link can read the user's messages."
   })
 })
 
@@ -55,11 +55,11 @@ export const oidc = z.strictObject({
     about:
       'Client id registered with the provider. The redirect URI is `entry.publicUrl` + ' +
       '`/v1/oidc/callback`.',
-    tradeOff: "Some providers derive the user's subject from it."
+    tradeOff: 'Some providers derive the `sub` claim from the client id.'
   }),
   clientSecretFile: file({
     about: 'File with the client secret.',
-    tradeOff: 'Without it, ringset must be a public client at the provider.'
+    tradeOff: 'Without it, ringset must be registered as a public client with the provider.'
   }),
   name: line(64, {
     about: "Provider name shown on the chat page's sign-in button.",
@@ -70,14 +70,16 @@ export const oidc = z.strictObject({
     tradeOff: 'Many providers send the `groups` claim only if the `groups` scope is requested.'
   }),
   uidPrefix: text('u-', 32, {
-    about: 'Prefix of generated uids; the rest is a hash of the issuer and subject.',
+    about: 'Prefix of generated uids; the rest is a hash of the issuer and the `sub` claim.',
     tradeOff: 'Use it to place users in a tenant. Changing it gives all users new uids.'
   }),
   admission: z
     .strictObject({
       claim: claim('The claim that decides who may sign in.'),
       values: listOf(claimValue(), 256, {
-        about: 'A user needs one of these values. `"*"` admits all users of the provider.',
+        about:
+          'A user must have one of these claim values to sign in. `"*"` admits all users of ' +
+          'the provider.',
         tradeOff: 'An empty list is a deprecated form of `"*"`.'
       })
     })
@@ -90,14 +92,14 @@ export const oidc = z.strictObject({
         tradeOff: 'A device keeps its role until its sign-in expires or is revoked.'
       }),
       guest: listOf(claimValue(), 256, {
-        about: 'A value that makes the user a guest.',
+        about: 'A claim value that makes the user a guest.',
         tradeOff:
           'An existing member with this value loses access to all groups and their history. Only an administrator can remove the guest role.'
       }),
       member: listOf(claimValue().meta({ initial: everyone }), 256, {
         about:
-          'A value that makes the user a member. `"*"` stands for every admitted user who is not a guest.',
-        tradeOff: 'Users without it need another role or a guest invitation.'
+          'A claim value that makes the user a member. `"*"` stands for every admitted user who is not a guest.',
+        tradeOff: 'Users without this value need another role or a guest invitation.'
       })
         .unwrap()
         .default([everyone]),

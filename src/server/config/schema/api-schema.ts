@@ -7,7 +7,7 @@ export const apiRole = z
     id: id({ about: 'Name of the API server, unique in the cluster.', tradeOff: 'None.' }),
     httpPort: port({
       about: 'Port for HTTP with JSON.',
-      tradeOff: 'None; it must be free on the host.'
+      tradeOff: 'None; the port must be free on the host.'
     }),
     grpcPort: optionalPort({
       about: 'Port for gRPC.',

@@ -6,8 +6,8 @@ const kept = (initial: number, period: string) =>
   count({
     range: { initial, min: 0, max: 1_000 },
     about:
-      `Number of ${period} (UTC) for which the newest backup is also kept. Periods without a ` +
-      'backup do not count.',
+      `Number of ${period} (UTC) for which the last backup of each period is also kept. ` +
+      'Periods without a backup do not count.',
     tradeOff: 'Deleted messages and erased users remain in backups for the same period.'
   })
 

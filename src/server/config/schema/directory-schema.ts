@@ -9,17 +9,17 @@ export const directory = z.strictObject({
   search: yesOrNo(true, {
     about:
       'Whether users can find each other by name or handle prefix, and browse the open groups.',
-    tradeOff: 'Any user can list everyone in their tenant. An exact handle always works.'
+    tradeOff: 'Any user can list everyone in their tenant. Lookup by exact handle always works.'
   }),
   presence: word(['auto', 'contacts', 'team'], 'auto', {
     about:
       'Whose presence a user can see: only people who have messaged them, or everyone in their tenant. `auto` acts as `contacts`, and becomes `team` when the team is first named on the chat page.',
     tradeOff:
-      'With `team`, any user can observe when the others are online, unless they hide it or block that user. A change applies when a client next connects or changes its list.'
+      'With `team`, any user can observe when the others are online, unless they hide their presence or block that user. A change applies when a client next connects or changes its presence subscriptions.'
   }),
   defaultGroups: listOf(z.string().min(1).max(64), 50, {
     about: 'A group that users in the same tenant join automatically at their first sign-in.',
-    tradeOff: 'They are added even if the group is closed. Existing users are not added.'
+    tradeOff: 'New users are added even if the group is closed. Existing users are not added.'
   }),
   unknownUsers: word(['auto', 'refuse', 'allow'], 'auto', {
     about:

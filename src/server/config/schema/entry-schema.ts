@@ -44,7 +44,7 @@ const jwt = z.strictObject({
   uidClaim: z.string().min(1).max(256).default('sub').meta({
     description: 'The claim that contains the uid.',
     unit: 'text',
-    tradeOff: 'It must be unique and never change for a user.'
+    tradeOff: "The claim's value must be unique and never change for a user."
   })
 })
 
@@ -69,7 +69,7 @@ const network = z.strictObject({
   cidr: networkText.meta({
     description: 'A client network, such as 10.1.0.0/16. The most specific match wins.',
     unit: 'text',
-    tradeOff: 'Clients outside all networks have no preferred zone.'
+    tradeOff: 'Clients outside all listed networks have no preferred zone.'
   }),
   zone: text('default', 64, {
     about: 'Clients in this network prefer gateways in this zone.',
@@ -77,7 +77,7 @@ const network = z.strictObject({
   }),
   relays: relayIds(
     'Id of a [relay](../operate/relays.md) for clients in this network, in order of preference.',
-    'Clients try the first two, and then connect directly.'
+    'Clients try the first two relays, and then connect directly.'
   )
 })
 
@@ -97,7 +97,7 @@ const country = z.strictObject({
   relays: relayIds(
     'Id of a [relay](../operate/relays.md) for the clients in these countries, in order of ' +
       'preference.',
-    'Clients try the first two, and then connect directly.'
+    'Clients try the first two relays, and then connect directly.'
   )
 })
 
@@ -123,7 +123,7 @@ const rule = z.strictObject({
   }),
   tenant: label(63, {
     about: 'Condition: the user belongs to this tenant.',
-    tradeOff: 'None; `ringset tenant list` must show it.'
+    tradeOff: 'None; `ringset tenant list` must list the tenant.'
   }),
   sdkFrom: version('Condition: the SDK is this version or newer.'),
   sdkBelow: version('Condition: the SDK is older than this version.'),
@@ -132,11 +132,11 @@ const rule = z.strictObject({
     tradeOff: 'A client can send any label.'
   }),
   pool: text('default', 64, {
-    about: 'These users prefer the gateways of this pool.',
+    about: 'Matching users prefer the gateways of this pool.',
     tradeOff: 'None; a gateway must have this `pool`.'
   }),
   relays: relayIds(
-    'Id of a [relay](../operate/relays.md) for these users, in order of preference.',
+    'Id of a [relay](../operate/relays.md) for matching users, in order of preference.',
     "If empty, relays are chosen by the client's network."
   )
 })
@@ -146,7 +146,7 @@ export const entry = z.strictObject({
   signIn: word(['none', 'demo', 'accounts', 'oidc', 'jwt', 'webhook'], 'none', {
     about:
       'How users authenticate. `demo`: every name is accepted without a password. `accounts`: with the password of a built-in account. `oidc`: at your OpenID Connect provider. `jwt`: with a JWT from your identity provider. `webhook`: your own service decides. `none`: only your own service issues connect tokens.',
-    tradeOff: '`demo` is possible only if the entry points listen on loopback.'
+    tradeOff: '`demo` is allowed only if the entry points listen on loopback.'
   }),
   publicUrl: webAddress({
     about:
@@ -185,7 +185,7 @@ export const entry = z.strictObject({
     range: { initial: 365 * dayMs, min: 0, max: 730 * dayMs },
     about:
       'If `publicUrl` uses HTTPS, browsers refuse plain HTTP to its host for this time (HSTS). 0 sends no header.',
-    tradeOff: 'It applies to all ports of the host, and users cannot bypass certificate warnings.'
+    tradeOff: 'HSTS applies to all ports of the host, and users cannot bypass certificate warnings.'
   }),
   renewalMs: milliseconds({
     range: { initial: 7 * dayMs, min: minuteMs, max: 365 * dayMs },
@@ -227,7 +227,8 @@ export const entry = z.strictObject({
   countryDatabaseFile: file({
     about:
       'A country database in MaxMind format, for `countries`: see [sites](../operate/sites.md#gateways-by-country).',
-    tradeOff: 'Each entry point keeps it in memory. A changed file is reloaded within a minute.'
+    tradeOff:
+      'Each entry point keeps the database in memory. A changed file is reloaded within a minute.'
   }),
   countries: settable(z.array(country).max(256).default([])),
   rules: settable(z.array(rule).max(256).default([])),

@@ -35,7 +35,7 @@ const s3 = z.strictObject({
     about:
       'File on each node with the access key id on the first line and the secret key on the ' +
       'second.',
-    tradeOff: 'It is read for each request, so the key can be replaced without a restart.'
+    tradeOff: 'The file is read for each request, so the key can be replaced without a restart.'
   })
 })
 
@@ -93,7 +93,7 @@ export const files = z.strictObject({
     about:
       'Uploads to the directory are rejected if they would leave less than this much free disk ' +
       'space.',
-    tradeOff: "Keep it above the routers' reserve, so that uploads cannot block messaging.",
+    tradeOff: "Keep this value above the routers' reserve, so that uploads cannot block messaging.",
     isSettable: true
   }),
   uploadMs: milliseconds({

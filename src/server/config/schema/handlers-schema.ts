@@ -103,7 +103,9 @@ export const handlers = z.strictObject({
     range: { initial: 1, min: 0, max: 5 },
     about:
       'How many times a request with an idempotency key is retried after its instance is lost.',
-    tradeOff: 'A request that crashes its handler takes down one more instance than this number.',
+    tradeOff:
+      'A request that crashes its handler takes down one instance on the first attempt, and ' +
+      'one more on each retry.',
     isSettable: true
   }),
   services: settable(z.array(service).max(64).default([])),

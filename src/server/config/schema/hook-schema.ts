@@ -19,7 +19,7 @@ export const hook = z.strictObject({
   }),
   rooms: yesOrNo(true, {
     about: 'Whether the hook also sees room messages.',
-    tradeOff: 'A busy room makes many calls.',
+    tradeOff: 'A busy room generates many hook calls.',
     isSettable: true
   }),
   fields: yesOrNo(true, {

@@ -29,7 +29,7 @@ export const mail = z.strictObject({
   }),
   from: line(256, {
     about: 'The sender, such as `Team chat <chat@example.com>`.',
-    tradeOff: 'The server must be allowed to send for its domain.'
+    tradeOff: "The server must be allowed to send mail for the sender's domain."
   }),
   allowPlaintext: yesOrNo(false, {
     about: 'Send without TLS. A server on loopback never needs STARTTLS.',

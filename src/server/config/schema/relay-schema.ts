@@ -12,7 +12,7 @@ export const relay = z.strictObject({
   }),
   host: text('127.0.0.1', 240, {
     about: 'Host name or address by which clients and other relays reach the relay.',
-    tradeOff: 'Its public certificate must be valid for it.'
+    tradeOff: "The relay's public certificate must be valid for this host."
   }),
   listenHost: text('0.0.0.0', 64, {
     about: 'Address that the relay listens on; use `::` for IPv4 and IPv6.',
@@ -50,7 +50,7 @@ export const relay = z.strictObject({
   ),
   monitorPort: optionalPort({
     about: "Port for the relay's `/metrics`, `/healthz` and `/readyz` endpoints.",
-    tradeOff: 'Without it, only `ringset status` and the log show its state.'
+    tradeOff: "Without it, only `ringset status` and the log show the relay's state."
   }),
   monitorHost: text('127.0.0.1', 240, {
     about: 'Address that `monitorPort` listens on.',

@@ -37,7 +37,8 @@ const quota = z.strictObject({
     range: { initial: 2 ** 30, min: 1, max: 2 ** 50 },
     about:
       "Approximate total size of the tenant's messages, files and records, before replication.",
-    tradeOff: 'At the quota, its users and keys can read and delete, but cannot send or upload.'
+    tradeOff:
+      "At the quota, the tenant's users and keys can read and delete, but cannot send or upload."
   })
 })
 
@@ -55,7 +56,8 @@ export const retention = z.strictObject({
     about:
       'Whether members of direct conversations and group admins can enable disappearing messages. Back ends always can.',
     tradeOff:
-      'Such messages are deleted from the archive too. Turn it off if you must keep records.'
+      'Such messages are deleted from the archive too. Turn this setting off if you must keep ' +
+      'records.'
   }),
   graceMs: milliseconds({
     range: { initial: 3_600_000, min: 0, max: 30 * dayMs },

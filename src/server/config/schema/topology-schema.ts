@@ -107,13 +107,14 @@ export const cluster = z.strictObject({
     about:
       'Address or network of a proxy or load balancer in front of the gateways. Per-address limits then apply to the client address in `X-Forwarded-For`.',
     tradeOff:
-      'Without that header, one client behind it can use all connections of a gateway. For TCP, prefer `proxyProtocolFrom`.'
+      'Without that header, one client behind the proxy can use all connections of a gateway. For TCP, prefer `proxyProtocolFrom`.'
   }),
   proxyProtocolFrom: listOf(networkText, 100, {
     about:
       'Address or network of a [load balancer](../operate/load-balancers.md) that sends the PROXY protocol to the gateways. Per-address limits then apply to its clients.',
     tradeOff:
-      'Gateways refuse its connections without a header. It can claim any address for a client.',
+      'Gateways refuse connections from this address that have no PROXY header. The load ' +
+      'balancer can claim any client address.',
     isSettable: true
   }),
   relays: settable(z.array(relay).max(64).default([])),
@@ -229,8 +230,8 @@ const transferRole = z
       about:
         'The gateway gets clients only when no other gateway of its set accepts them. See [load-balancers.md](../operate/load-balancers.md#a-standby-gateway).',
       tradeOff:
-        'Its capacity is unused until then. Its clients stay connected when the other gateways ' +
-        'recover.'
+        'A standby gateway is idle in normal operation. Its clients stay connected when the ' +
+        'other gateways recover.'
     })
   })
   .meta({ description: 'A gateway: it holds the client connections.' })
@@ -283,7 +284,7 @@ const entryRole = z
     }),
     httpPort: port({
       about: 'Port for HTTP: sign-in, gateway selection, and the chat page.',
-      tradeOff: 'None; it must be free on the host.'
+      tradeOff: 'None; the port must be free on the host.'
     })
   })
   .meta({ description: 'An HTTP entry point: it signs users in and assigns gateways.' })
@@ -302,7 +303,7 @@ export const node = z.strictObject({
     about:
       'Name of the process, unique in the cluster; also the name of its subdirectory in the ' +
       'data directory.',
-    tradeOff: 'A renamed node starts with an empty folder.'
+    tradeOff: 'A renamed node starts with an empty data directory.'
   }),
   host: text('127.0.0.1', 240, {
     about: 'Address or host name that the node listens on and that other nodes connect to.',
@@ -316,11 +317,11 @@ export const node = z.strictObject({
   }),
   peerPort: port({
     about: 'Port for the links between nodes and for logic clients.',
-    tradeOff: 'None; it must be free on the host.'
+    tradeOff: 'None; the port must be free on the host.'
   }),
   controlPort: port({
     about: 'Port of the control interface (gRPC) that the command line uses.',
-    tradeOff: 'None; it must be free on the host.'
+    tradeOff: 'None; the port must be free on the host.'
   }),
   monitorPort: optionalPort({
     about:
@@ -338,7 +339,7 @@ export const node = z.strictObject({
   }),
   version: label(32, {
     about:
-      'Version of the node. `ringset app canary` selects logic services by it. Default: the version of the program.',
+      'Version of the node. `ringset app canary` selects logic services by this version. Default: the version of the program.',
     tradeOff:
       'Distinguishes two builds of one version, or two configurations. If you set it, change it with every release.'
   }),

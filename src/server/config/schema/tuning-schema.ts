@@ -16,9 +16,9 @@ export const raft = z.strictObject({
   balanceAfterMs: milliseconds({
     range: { initial: 10_000, min: 0, max: 3_600_000 },
     about:
-      'If a node leads at least two more sets than a healthy peer that hosts the same sets for this long, it transfers one leadership. Sets with dedicated processes are balanced across machines after the same delay. 0 disables balancing.',
+      'Delay before leaders are rebalanced. A node transfers leadership of one set if, for this long, it leads at least two more sets than a healthy peer that hosts the same sets. Sets with dedicated processes are balanced across machines after the same delay. 0 disables balancing.',
     tradeOff:
-      'A lower value puts a recovered machine to use sooner, even if it is flapping. It also undoes `ringset set replica hand-over` sooner.'
+      'A lower value returns leaders to a recovered machine sooner, even if it is flapping. It also undoes `ringset set replica hand-over` sooner.'
   })
 })
 
@@ -88,7 +88,9 @@ export const limits = z.strictObject({
     range: { initial: 100_000, min: 255, max: 1_000_000 },
     about:
       'Maximum number of unexpired idempotency keys per sender and conversation. At the limit, messages with new keys are refused.',
-    tradeOff: 'A key takes about 20 bytes, which a slot move copies while writes to the slot wait.',
+    tradeOff:
+      'A key takes about 20 bytes. During a slot move, writes to the slot are blocked while ' +
+      'its keys are copied.',
     isSettable: true
   }),
   newConversationsPerHour: count({
@@ -109,7 +111,7 @@ export const limits = z.strictObject({
   joinsPerHour: count({
     range: { initial: 5, min: 0, max: 100_000 },
     about:
-      'How often per hour one user may join the same group, or ask to, and how often one member may add the same user. Admins and back ends can always add the user. 0 disables the limit.',
+      'How often per hour one user may join the same group, or request to join it, and how often one member may add the same user. Admins and back ends can always add the user. 0 disables the limit.',
     tradeOff: 'Each join and each departure is an event for all members.',
     isSettable: true
   }),
@@ -139,9 +141,9 @@ export const limits = z.strictObject({
   requestsPerSecondPerAddress: count({
     range: { initial: 300, min: 1, max: 1_000_000 },
     about:
-      'Rate limit for HTTP requests from one address per second at each generated nginx, unless the address is in `cluster.proxies`. Requests above it wait, and get status 429 if they would wait for ten seconds.',
+      'Rate limit for HTTP requests from one address per second at each generated nginx, unless the address is in `cluster.proxies`. Excess requests are queued, or rejected with status 429 if the wait would reach ten seconds.',
     tradeOff:
-      'A lower value protects the nodes from a flood. Users who share an address and use long polling need up to two requests per second each; below that, their messages arrive later.'
+      'A lower value protects the nodes from a flood. Users who share an address and use long polling need up to two requests per second each; with a lower limit, their messages arrive later.'
   }),
   handshakeMs: milliseconds({
     range: { initial: 5000, min: 100, max: 60_000 },
@@ -153,7 +155,7 @@ export const limits = z.strictObject({
   pushBacklogHardBytes: bytes({
     range: { initial: 4 * mib, min: 64 * kib, max: 1024 * mib },
     about:
-      'Unsent bytes of a client connection at which it is closed with SLOW_CONSUMER. Pushes pause at a quarter of this size.',
+      'Size of the send backlog at which a client connection is closed with SLOW_CONSUMER. Pushes pause at a quarter of this size.',
     tradeOff:
       'A higher value keeps slow clients connected longer, but uses more memory per slow client.',
     isSettable: true
@@ -163,9 +165,9 @@ export const limits = z.strictObject({
 const devicesOf = (kind: string, initial: number) =>
   count({
     range: { initial, min: 1, max: 32 },
-    about: `Maximum number of ${kind} that a user can have connected at once. Above it, the oldest connection is closed with DEVICE_REPLACED.`,
+    about: `Maximum number of ${kind} that a user can have connected at once. Above this limit, the oldest connection is closed with DEVICE_REPLACED.`,
     tradeOff:
-      'A higher value lets a user stay signed in on more devices. Each of them receives all ' +
+      'A higher value lets a user stay signed in on more devices. Each device receives all ' +
       'messages.'
   })
 
@@ -223,7 +225,7 @@ export const storage = z.strictObject({
   cacheBytes: bytes({
     range: { initial: 0, min: 0, max: cacheBytesMax },
     about:
-      'Memory that a node uses for caches and write buffers, at least 8 MiB. Its routers share it. With 0, it is derived from the memory of the machine or container: see [memory](limits.md#memory).',
+      "Memory that a node uses for caches and write buffers, at least 8 MiB. The node's routers share this memory. With 0, the size is derived from the memory of the machine or container: see [memory](limits.md#memory).",
     tradeOff:
       'A higher value keeps more active conversations in memory, about 300 per MiB, but lengthens garbage collection.'
   }).refine(sizeBytes => sizeBytes === 0 || sizeBytes >= 8 * mib, 'must be 0, or at least 8 MiB'),
@@ -239,7 +241,7 @@ export const storage = z.strictObject({
   scrubMs: milliseconds({
     range: { initial: 86_400_000, min: 0, max: 31_536_000_000 },
     about:
-      'Interval at which the checksums of all database files are verified. Damage is repaired from other replicas. 0 disables it.',
+      'Interval at which the checksums of all database files are verified. Damage is repaired from other replicas. 0 disables verification.',
     tradeOff: 'A lower value finds damage sooner, but reads more from the disk.'
   })
 })
@@ -271,7 +273,8 @@ export const watermarks = z.strictObject({
     range: { initial: 1_000, min: 1, max: 1_000_000 },
     about:
       'Throughput of one set, in stored messages per second including copies from other sets, above which [autoscale](../operate/autoscale.md) moves load off the set.',
-    tradeOff: 'Use about half of what `ringset bench messages` reaches on your machines.'
+    tradeOff:
+      'Use about half of the throughput that `ringset bench messages` reaches on your machines.'
   }),
   connections: count({
     range: { initial: 15_000, min: 1, max: 1_000_000 },

@@ -43,7 +43,7 @@ export function refuseDeletion(before: ClusterConfig, after: ClusterConfig): voi
   if (after.retention.graceMs < before.retention.graceMs) {
     throw new RingsetError(
       'DELETION_UNCONFIRMED',
-      'this shortens the grace period of pending deletions'
+      'this change shortens the grace period of pending deletions'
     )
   }
 }

@@ -30,7 +30,7 @@ const coreHelp: Readonly<Record<string, string>> = {
   disk_size_bytes: 'Size of the file system that holds the data directory.',
   disk_free_bytes: 'Free space on the file system that holds the data directory.',
   disk_growth_bytes_per_day:
-    'Typical daily growth in disk usage. `disk` names the first of the nodes that share it.',
+    'Typical daily growth in disk usage. `disk` names the first of the nodes that share the disk.',
   disk_full_in_ms:
     'Forecast of the time until only the reserve is free, if that is within two years.',
   disk_nearly_full: '1 while the free space is below the reserve, and routers refuse messages.',
@@ -38,7 +38,8 @@ const coreHelp: Readonly<Record<string, string>> = {
   raft_is_leader: '1 if this replica leads its group.',
   raft_term: 'Term of the replica. It rises with each election.',
   raft_recent_elections: 'Term changes in the last five minutes.',
-  raft_timeout_factor: 'Above 1 while the process is starved, and waits longer before an election.',
+  raft_timeout_factor:
+    'Above 1 while the process is starved of CPU time and has extended its election timeout.',
   raft_commit_index: 'Highest log entry that the replica knows to be committed.',
   raft_applied_index: 'Highest log entry that the replica has applied.',
   raft_quarantined: '1 if the replica may have lost data, and does not vote.',
@@ -57,7 +58,8 @@ const coreHelp: Readonly<Record<string, string>> = {
 
   users_online: 'Users who are connected to the gateway.',
   transfer_recent_requests: 'User requests in the last 15 s.',
-  transfer_recent_unserved_requests: 'Recent requests that took over 2 s, or found their set down.',
+  transfer_recent_unserved_requests:
+    'Recent requests that took over 2 s, or failed because their set was down.',
   entry_sign_ins_total: "Successful sign-ins at the node's entry points.",
   entry_refused_total: 'HTTP requests that ended with a status of 400 to 499.',
   entry_failed_total: 'HTTP requests that ended with a status of 500 or more.',
@@ -103,7 +105,7 @@ const coreHelp: Readonly<Record<string, string>> = {
   router_expired_messages_total: 'Messages that retention has deleted in their home set.',
   room_listeners: 'Connections that listen to a room.',
 
-  archive_up: '1 if the leader of the set has read its positions from the archive.',
+  archive_up: '1 if the leader of the set has read its delivery positions from the archive.',
   archive_missing_messages:
     'Messages of all sets that the archive has lost, until the loss is accepted.',
   archive_last_behind_timestamp_ms: 'When the archive was last found to have lost rows of the set.',
@@ -142,7 +144,8 @@ const coreHelp: Readonly<Record<string, string>> = {
 
   slow_disk_write_ms: 'While the disk is slow: the duration of a synced write.',
   hung_disk_write_ms: 'While the disk is stalled: the age of the write in progress.',
-  starved_process_lag_ms: 'While the process lacks CPU time: its recurring delay.',
+  starved_process_lag_ms:
+    'While the process is starved of CPU time: its recurring event loop delay.',
   link_detour:
     '1 while the direct link to `peer` is broken, and the node `via` forwards its traffic.',
   link_detours_total: 'Links that were opened through a detour.',
@@ -167,7 +170,7 @@ const coreHelp: Readonly<Record<string, string>> = {
   storage_repair_pending: '1 while a damaged file is not repaired.',
   table_conflicts_total: 'Different routing tables with the same epoch. Must be 0.',
   arbiter_state_lost: '1 while nodes have a newer table than the log of the leading arbiter.',
-  router_misrouted_total: 'Requests for a slot that the set should own and does not. Must be 0.',
+  router_misrouted_total: 'Requests for a slot that the set should own but does not. Must be 0.',
 
   certificate_expiry_timestamp_seconds: 'Expiry of the node certificate, as Unix time.',
   secret_differences_total: 'Links to nodes that have a different cluster secret.',

@@ -7,7 +7,10 @@ import type { Call, Method } from './method.ts'
 type AnyMethod = Method<object, object>
 
 const ownAccount = (): RingsetError =>
-  new RingsetError('FORBIDDEN', 'only another administrator can do this to your account')
+  new RingsetError(
+    'FORBIDDEN',
+    'only another administrator can perform this action on your account'
+  )
 
 /** Throws FORBIDDEN if an operator names their own account. */
 export function refuseOwn({ uid }: Pick<Caller, 'uid'>, method: AnyMethod, request: object): void {

@@ -24,7 +24,8 @@ export async function namePage(
   const endOf = (): number => first + (call.caller.tenant ? count : slotTotal(call.table().table!))
   const end = first + count
   const position = /^(\w+) (\d+) (.*)$/s.exec(pageCursorOf(call, pageToken) || `${of} ${first} `)
-  if (position?.[1] !== of) throw new RingsetError('BAD_REQUEST', 'pageToken is from another list')
+  if (position?.[1] !== of)
+    throw new RingsetError('BAD_REQUEST', 'pageToken belongs to a different list request')
   let slot = Number(position[2])
   let after = position[3]!
   const names: string[] = []

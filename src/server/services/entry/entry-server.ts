@@ -200,7 +200,7 @@ function handleErrors(app: FastifyInstance, log: Log, metrics: Metrics): void {
   app.setNotFoundHandler((_, reply) =>
     reply
       .code(404)
-      .send(failureOf(new RingsetError('BAD_REQUEST', 'there is nothing at this path')))
+      .send(failureOf(new RingsetError('BAD_REQUEST', 'no resource exists at this path')))
   )
 }
 

@@ -39,7 +39,10 @@ export async function inlineTypeOf(
   const type = essenceOf(found?.mime ?? '')
   if (passiveTypes.has(type)) return type
   if (accepted.length === 0 || !passiveTypes.has(declared)) return ''
-  throw new RingsetError('FILE_TYPE_REFUSED', `the content of the file is not ${declared}`)
+  throw new RingsetError(
+    'FILE_TYPE_REFUSED',
+    `the content of the file does not match the declared type ${declared}`
+  )
 }
 
 /** Without the marks of direction, which could hide the extension. */

@@ -156,7 +156,10 @@ export class Files {
     await this.#fill(uid, ref, async file => {
       if (sizeBytes !== file.sizeBytes) {
         const code = sizeBytes > file.sizeBytes ? 'FILE_TOO_LARGE' : 'BAD_REQUEST'
-        throw new RingsetError(code, `the upload was declared as ${file.sizeBytes} bytes`)
+        throw new RingsetError(
+          code,
+          `the upload does not match its declared size of ${file.sizeBytes} bytes`
+        )
       }
       const source = paced(upload.content, { totalMs, onProgress })
       try {

@@ -39,7 +39,7 @@ function absenceOf({ id, controlAddress, status, error }: NodeSample, facts: Fac
   if (status) return { text: `node ${id} is ${status.state}`, remedy: 'wait and rerun the check' }
   if (error === 'UNAUTHENTICATED') {
     const remedy =
-      'compare authority and expiry with `ringset deploy pki show` on both machines, and check that no other cluster uses the port'
+      'compare the CA and the expiry date with `ringset deploy pki show` on both machines, and check that no other cluster uses the port'
     return { text: `node ${id} at ${controlAddress} does not match the credential`, remedy }
   }
   if (error === 'WRONG_NODE') {
@@ -231,7 +231,7 @@ const processes = topic('processes', {
     severity: 'degraded',
     alertMinutes: 5,
     remedy:
-      'check the network between the node and the arbiters. If its log shows announcer.refused with code 71, another process has used the same id: stop that one, and restart this node',
+      'check the network between the node and the arbiters. If its log shows announcer.refused with code 71, another process has used the same id: stop that process, and restart this node',
     find: facts =>
       livingSets(facts.status)
         .flatMap(({ transfers, logics }) => Object.entries({ gateway: transfers, logic: logics }))

@@ -69,7 +69,7 @@ export const dataChecks: Check[] = [
       severity: 'critical',
       alertMinutes: 5,
       remedy:
-        'send its users to the other cluster and stop it, or run `ringset restore --stores-only` here',
+        "send this cluster's users to the other cluster and stop this one, or run `ringset restore --stores-only` here",
       find: ({ status: { mode } }) =>
         ofCluster(mode !== 'trial' && mode !== 'production' && `${modeTexts[mode]}: ${heldBack}`)
     }
@@ -136,7 +136,7 @@ export const dataChecks: Check[] = [
       severity: 'critical',
       alertMinutes: 0,
       remedy:
-        'check the disk. The repair starts half a minute after all other replicas of its groups are healthy; a group of one or two replicas first needs another one (docs/operate/troubleshooting.md)',
+        'check the disk. The repair starts half a minute after all other replicas of its groups are healthy; a group of one or two replicas first needs an additional replica (docs/operate/troubleshooting.md)',
       ...perNode(({ metrics }) => metrics.storage_repair_pending && 'has a damaged database file')
     },
     DataRepaired: {
@@ -152,7 +152,9 @@ export const dataChecks: Check[] = [
     SettingsRefused: {
       severity: 'warning',
       alertMinutes: 5,
-      remedy: '`settings_refused` in its log gives the reason; correct its file or the settings',
+      remedy:
+        '`settings_refused` in its log gives the reason; correct its configuration file or the ' +
+        'settings',
       ...perNode(
         ({ metrics: { settings_refused_version: version } }) =>
           version && `rejected version ${version} of the settings`
@@ -182,7 +184,8 @@ export function fencedRaftGroups({ arbiter, sets }: Pick<ClusterStatus, 'arbiter
   return [arbiters, ...sets].flatMap(({ id, state, router, fence }) => {
     if (state === 'resuming') {
       const remedy =
-        'it needs a majority of its nodes and all other sets; to wait for it, run: ringset recover'
+        "resuming requires a majority of the set's nodes and all other sets; to wait until it " +
+        'finishes, run: ringset recover'
       return { id, text: `set ${id} is resuming`, remedy }
     }
     const text = router.stopped?.text ?? (fence && state === 'fenced' && fenceText(id, fence))
@@ -190,8 +193,8 @@ export function fencedRaftGroups({ arbiter, sets }: Pick<ClusterStatus, 'arbiter
     // The nodes' table may also be from arbiters that ran on stale data directories for a while.
     const remedy =
       id === '' && router.stopped?.cause === 'outdated'
-        ? 'if they already have their latest data directories, or those are lost, run: ringset ' +
-          'recover'
+        ? 'if the arbiters already have their latest data directories, or those are lost, run: ' +
+          'ringset recover'
         : 'restore the latest data directories if the stale ones have not accepted writes, or run: ringset recover'
     return { id, text, remedy }
   })

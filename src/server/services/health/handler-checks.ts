@@ -61,7 +61,8 @@ export function handlerProblems(sample: ClusterSample): HandlerProblem[] {
     if (rows.every(({ instances }) => instances === 0)) {
       // A service that runs has only dropped this name, unless its users still call it.
       const isMissed = rows.some(({ isStable }) => isStable) && !running.has(serviceOf(rows[0]!))
-      const refused = unserved > 0 ? `, and ${counted(unserved, 'request')} found none` : ''
+      const refused =
+        unserved > 0 ? `, and ${counted(unserved, 'request')} could not be served` : ''
       if (withDownEndpoints.has(subject)) {
         const text = `handler ${subject} has no endpoint that passes its health check${refused}`
         return [{ kind: 'gone', subject, text, hasErrors: unserved > 0, remedy: downRemedy }]

@@ -65,7 +65,7 @@ const headlines: Readonly<Record<Impact, (users: string) => Service>> = {
   delays: users => ({ level: 'impaired', text: `${users} have delays or errors` }),
   handlers: () => ({
     level: 'impaired',
-    text: 'Messages are served, but requests to handlers fail'
+    text: 'Messaging works, but requests to handlers fail'
   })
 }
 

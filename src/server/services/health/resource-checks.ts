@@ -47,7 +47,7 @@ const resources = topic('resources', {
     severity: 'warning',
     alertMinutes: 2,
     remedy:
-      'transfers continue at this rate; if it is unexpected, check the network between the two machines',
+      'data transfers continue at this rate; if the rate is unexpected, check the network between the two machines',
     ...shortage('link')
   },
   BrokenLink: {

@@ -51,7 +51,7 @@ const sinks = topic('sinks', {
       'this warning',
     ({ missed }) =>
       missed > 0 &&
-      `has missed ${counted(missed, 'event')}: older than events.backlogMs, or for deleted messages`
+      `has missed ${counted(missed, 'event')}: they were older than events.backlogMs, or their messages were deleted`
   )
 })
 
@@ -78,7 +78,7 @@ const archive = topic('archive', {
     severity: 'warning',
     alertMinutes: 0,
     remedy:
-      'run `ringset backup archive status`. Expected after taking the archive back; otherwise find the cause',
+      'run `ringset backup archive status`. This is expected after taking the archive back from another cluster; otherwise find the cause',
     find: ({ status }) => {
       const { refilling = 0, behindAtMs = 0 } = status.archive ?? {}
       if (!behindAtMs || (refilling === 0 && Date.now() - behindAtMs >= reportsRefillMs)) return []

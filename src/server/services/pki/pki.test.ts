@@ -111,6 +111,6 @@ it('a credential with a missing part is refused with the reason', async () => {
   const { cert, key, ca } = pki.credentials()[0]!.settings
   const other = readFileSync(pki.folder.issuedFile('node', 'n1'), 'utf8')
   expect(() => parseCredential(cert + ca)).toThrow('no private key')
-  expect(() => parseCredential(key + other)).toThrow('no certificate for its key')
+  expect(() => parseCredential(key + other)).toThrow('no certificate that matches its private key')
   expect(() => parseCredential(cert + key)).toThrow('its issuer')
 })

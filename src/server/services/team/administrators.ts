@@ -66,5 +66,5 @@ function uidInTenant({ directory }: ServiceContext, caller: Caller, user: unknow
   const given = accountUid(user) ?? user
   const uid = given.startsWith(prefix) ? given : prefix + given
   if (directory.prefixOf(uid) === prefix) return uid
-  throw new RingsetError('FORBIDDEN', 'the name belongs to a tenant')
+  throw new RingsetError('FORBIDDEN', 'this name belongs to a tenant')
 }

@@ -84,7 +84,7 @@ async function requireMembership(
   if (!isNew || address !== undefined) return
   if (await new Guests(context).hasInvitations(context.directory.prefixOf(uidPrefix))) {
     throw notAdmitted(
-      'while a guest invitation is unused, a new user needs a verified "email" claim or a value of entry.oidc.roles.member'
+      'while a guest invitation is pending, a new user needs a verified "email" claim or a value of entry.oidc.roles.member'
     )
   }
 }

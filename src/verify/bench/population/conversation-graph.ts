@@ -96,7 +96,10 @@ function skewed(shape: { users: number; conversations: number; online: number })
   const { users, conversations, online } = shape
   const most = Math.min(startedMax, distanceMax(users))
   if (online > users) {
-    throw new RingsetError('INVALID_ARGUMENT', `${online} of ${users} users cannot be online`)
+    throw new RingsetError(
+      'INVALID_ARGUMENT',
+      `the number of online users (${online}) exceeds the total number of users (${users})`
+    )
   }
   if (conversations > users * most) {
     const text = `${users} users can have at most ${users * most} conversations`

@@ -281,7 +281,10 @@ export class Population {
   async #warmUp(): Promise<void> {
     if (this.#isWarm) return
     if (this.#users.activeConversations === 0) {
-      throw new RingsetError('INVALID_ARGUMENT', 'no two users who are online have a conversation')
+      throw new RingsetError(
+        'INVALID_ARGUMENT',
+        'there is no conversation between two online users'
+      )
     }
     this.#onProgress('warming up')
     await closedLoop(this.#message, { inFlight: 64, warmupSeconds: 0, seconds: firstWarmupSeconds })

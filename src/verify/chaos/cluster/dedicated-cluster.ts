@@ -105,7 +105,7 @@ function mustFit({ name, faults, externalFaults }: Scenario, isKept: boolean): v
   if (isKept && actions.includes('powerLoss')) {
     throw new RingsetError(
       'USAGE',
-      `--keep is not possible: the disks of ${name} are destroyed when it finishes`
+      `--keep cannot be used: the disks of ${name} are destroyed when it finishes`
     )
   }
   const growing = actions.filter(action => action === 'addSet' || action === 'removeSet')

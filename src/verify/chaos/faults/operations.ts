@@ -126,7 +126,8 @@ export class OperatorActions {
       const { from, to, gapMs } = await operator.handOver(set, undefined)
       done.push(`${group} handed over from ${from.node} to ${to.node} in ${gapMs.toFixed(1)} ms`)
     }
-    if (done.length === 0) throw new RingsetError('DRILL_UNABLE', 'the nodes do not lead a group')
+    if (done.length === 0)
+      throw new RingsetError('DRILL_UNABLE', 'none of the target nodes leads a Raft group')
     return done.join(', ')
   }
 
@@ -168,7 +169,8 @@ export class OperatorActions {
   async #drain(nodes: readonly string[]): Promise<string> {
     const operator = new TransferOperator(this.#cluster.control)
     const gateways = this.#gateways(nodes)
-    if (gateways.length === 0) throw new RingsetError('DRILL_UNABLE', 'the nodes have no gateway')
+    if (gateways.length === 0)
+      throw new RingsetError('DRILL_UNABLE', 'the target nodes have no gateway')
     // A gateway that an operator has drained must stay drained after the drill.
     const draining = await this.#draining()
     const own = gateways.filter(id => !draining.includes(id))

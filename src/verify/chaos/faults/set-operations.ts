@@ -62,7 +62,10 @@ export class SetActions {
     const signal = this.#signal
     const id = this.#added.pop()
     if (id === undefined)
-      throw new RingsetError('USAGE', 'the drill has not added a set that it could remove')
+      throw new RingsetError(
+        'USAGE',
+        'there is no set to remove, because the drill has not added one'
+      )
     const operator = new SetOperator(this.#cluster.control, patienceMs, this.#over)
     const carried = moved(await operator.drain(id, { atOnce, perSecond, signal }))
     await operator.drainGateways(id, { signal })

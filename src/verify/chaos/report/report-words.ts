@@ -208,7 +208,7 @@ function adviceOnVerdict(report: ChaosReport): string {
     }
     return report.conditions.saturated && (isSlow || report.safety !== 'pass')
       ? 'Run the drill again on a less busy machine.'
-      : 'The undecided checks say what they lacked. Change the scenario or the machine, and run the drill again.'
+      : 'The undecided checks state what was missing. Change the scenario or the machine, and run the drill again.'
   }
   if (verdict !== 'fail') return ''
   const failed = report.checks.filter(check => isFailure(check, report))

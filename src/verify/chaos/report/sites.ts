@@ -60,8 +60,8 @@ export function homeChecks(facts: RunFacts): ReportCheck[] {
   const problems = [...away, ...needless]
   const ok = problems.length === 0
   const detail = ok
-    ? 'no leader changed before the first fault, and all were at home at the end'
-    : 'leaders have changed without a fault, or have not returned to their homes'
+    ? 'no leader changed before the first fault, and all were in their home sites at the end'
+    : 'leaders have changed without a fault, or have not returned to their home sites'
   // A busy machine can cause elections.
   return [{ name: 'homes', ok, detail, examples: problems.slice(0, examplesMax), timeLimit: true }]
 }

@@ -274,7 +274,10 @@ export class Gate implements ClientLinks {
       if (sent.payload.code !== errorCodes.TOKEN_EXPIRED.number) return
       marks.hit('token expired')
       if (connection.tokenAsked !== false || !timed) return
-      throw new SimFailure('tokens', `${end.name} was not asked for a token before its own expired`)
+      throw new SimFailure(
+        'tokens',
+        `${end.name} was not asked for a token before its current token expired`
+      )
     }
     // A sign-in that waits in the queue gets no data. Its token is checked again when it opens.
     if (sent.kind === 'QUEUED') return

@@ -457,7 +457,10 @@ export class SimProcess<C extends ProcessContext = ProcessContext> {
   #sawTable(view: TableView): void {
     const isNode = this.index < this.world.topology.nodes.length
     if (isNode && view.table!.level > this.knownLevel) {
-      throw new SimFailure('versions', `the cluster has a level that ${this.nodeId} does not know`)
+      throw new SimFailure(
+        'versions',
+        `the cluster has a feature level that ${this.nodeId} does not support`
+      )
     }
     this.world.invariants.table(this.nodeId, this.marks, view)
     this.world.note('table', this, view.epoch)

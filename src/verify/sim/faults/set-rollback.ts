@@ -78,15 +78,18 @@ export class SetRollback {
       topology.groups.every(group => world.leadersOf(group).length === 1) &&
       world.devices.every(({ state }) => state === 'connected') &&
       this.#view().table?.moves.length === 0
-    this.#until('the cluster does not serve', () => this.#restores.length > 0 && isServing())
+    this.#until(
+      'the cluster is not serving requests',
+      () => this.#restores.length > 0 && isServing()
+    )
     this.#write(lostMs)
-    this.#until('the cluster does not serve', isServing)
+    this.#until('the cluster is not serving requests', isServing)
     // A set without users may have logged nothing to lose. A new leader logs its branch.
     if (this.#lastIndex() === this.#snapshotIndex) {
       const leader = this.#leader()!
       leader.crash('killed', 0)
       leader.start()
-      this.#until('the cluster does not serve', isServing)
+      this.#until('the cluster is not serving requests', isServing)
       this.#write(outdatedMs)
     }
     this.#restore()

@@ -444,7 +444,7 @@ export class GroupDevice implements ClientEnd {
   #checked(error: RingsetError): RingsetError {
     const isRefusedGuest = this.uid === this.#plan.guest && error.code === 'FORBIDDEN'
     if (isRefusedGuest || !unexpectedErrors.includes(error.code)) return error
-    throw new SimFailure('errors', `a request of ${this.name} ends with ${error.code}`)
+    throw new SimFailure('errors', `a request of ${this.name} failed with ${error.code}`)
   }
 
   #cursorOf(session: string): { asked: number; stored: number } {

@@ -122,9 +122,9 @@ export class SimGroups implements GroupPlan {
 
   /** Describes what a device, or the copy in a member's set, still lacks. */
   problem(): string | undefined {
-    if (this.#untouched.size > 0) return 'a group does not answer'
+    if (this.#untouched.size > 0) return 'a group is not responding'
     const busy = this.#devices.find(({ unfinished, isConnected }) => unfinished > 0 || !isConnected)
-    if (busy !== undefined) return `${busy.name} is not connected, or waits for an answer`
+    if (busy !== undefined) return `${busy.name} is not connected, or is waiting for a response`
     if (!this.#wasTouched) return undefined
     for (const session of this.sessions) {
       const home = this.#home(session)

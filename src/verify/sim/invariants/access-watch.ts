@@ -94,7 +94,9 @@ export class AccessWatch {
     this.#world.marks.hit('banned user refused')
     const { allowedMs } = this.#of(uid)
     if (allowedMs === undefined || sinceMs <= allowedMs) return
-    const text = `${device} is refused at ${sinceMs} although it may connect since ${allowedMs}`
+    const text =
+      `${device} is refused at ${sinceMs} although it has been allowed to connect since ` +
+      `${allowedMs}`
     throw new SimFailure('bans', text)
   }
 

@@ -35,7 +35,7 @@ export function expiryProblem(world: World): string | undefined {
         if (getMessage(copy.rows, slot, session, msgid)) return `${id} keeps ${session} ${msgid}`
       }
       if (needing.has(id) && copy.derived !== home.derived) {
-        return `${id} has ${copy.derived} for ${session}, its home ${home.derived}`
+        return `${id} has ${copy.derived} for ${session}, but its home set has ${home.derived}`
       }
     }
     for (const [position, uid] of isGroup(session) ? [] : uids.entries()) {
@@ -45,7 +45,8 @@ export function expiryProblem(world: World): string | undefined {
       const { length } = copy.content.filter(
         ({ msgid, from, header }) => msgid > readTo && from !== uid && !header?.withheld
       )
-      if (unread !== length) return `${uid} has ${unread} unread in ${session}, not ${length}`
+      if (unread !== length)
+        return `${uid} has ${unread} unread messages in ${session}, not ${length}`
     }
   }
   return undefined

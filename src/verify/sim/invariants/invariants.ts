@@ -163,7 +163,7 @@ export class Invariants {
     if (!deaf) marks.isolatedTick = 0
     else if (marks.isolatedTick === 0) marks.isolatedTick = tick
     else if (tick - marks.isolatedTick > isolatedTicksMax) {
-      throw new SimFailure('check-quorum', `${replica} leads without contact to a majority`)
+      throw new SimFailure('check-quorum', `${replica} leads without contact with a majority`)
     }
   }
 
@@ -193,7 +193,7 @@ export class Invariants {
     if (known.effect !== entry.effect) {
       throw new SimFailure(
         'state-machine',
-        `entry ${index} of ${group} changes other rows at ${entry.by} than at ${known.by}`
+        `entry ${index} of ${group} changes different rows at ${entry.by} than at ${known.by}`
       )
     }
     return false

@@ -119,7 +119,7 @@ const waiting = (world: World) => (): string | undefined => {
 /** Describes what a device is still waiting for. */
 export function unserved(world: World, device: SimDevice): string | undefined {
   const { name, state, unfinished, uid, held } = device
-  if (unfinished > 0) return `${unfinished} sends of ${name} have not ended`
+  if (unfinished > 0) return `${unfinished} sends of ${name} have not completed`
   if (state !== 'connected') return `${name} is ${state}`
   for (const session of world.sessions) {
     if (!world.members(session).includes(uid)) continue

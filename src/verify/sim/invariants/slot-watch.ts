@@ -73,7 +73,10 @@ export class SlotWatch {
     }
     const newest = this.#newestEpoch.get(slot) ?? 0
     if (slotEpoch < newest || (slotEpoch === newest && before?.slotEpoch !== slotEpoch)) {
-      throw new SimFailure('ownership', `slot ${slot} is owned under ${slotEpoch} after ${newest}`)
+      throw new SimFailure(
+        'ownership',
+        `slot ${slot} is owned under slot epoch ${slotEpoch} after slot epoch ${newest}`
+      )
     }
     this.#newestEpoch.set(slot, slotEpoch)
   }

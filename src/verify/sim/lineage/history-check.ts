@@ -51,7 +51,8 @@ export function unequalCopy(world: World): string | undefined {
     for (const setId of new Set(uids.map(uid => view.owner(view.slotOf(uid))!.setId))) {
       const [own, other] = [home, at(setId)].map(({ messages }) => messages.map(shown))
       const first = [...own!, ''].findIndex((text, i) => text !== (other![i] ?? ''))
-      if (first >= 0) return `${setId} has ${other![first]} in ${session}, its home ${own![first]}`
+      if (first >= 0)
+        return `${setId} has ${other![first]} in ${session}, but its home set has ${own![first]}`
     }
   }
   return undefined

@@ -186,7 +186,8 @@ export class TimeTravel implements Rollback {
           session,
           () => new Set(this.#homeMessages(session).map(shown))
         )
-        if (!kept.has(key)) return `${device} holds ${key} of ${session}, and has got no reset`
+        if (!kept.has(key))
+          return `${device} holds ${key} of ${session}, but has not received a reset`
       }
     }
     return undefined
@@ -211,7 +212,7 @@ export class TimeTravel implements Rollback {
             () => {}
           )
       })
-      return isProduction(newestView(world).table) ? undefined : 'the takeover does not end'
+      return isProduction(newestView(world).table) ? undefined : 'the takeover has not finished'
     })
     world.marks.hit('restored cluster took over')
     this.#mustServe('after a restore')

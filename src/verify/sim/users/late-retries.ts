@@ -59,7 +59,7 @@ export class LateRetries {
     if (received.kind === 'ACK') {
       const { msgid } = received.payload
       if (msgid !== repeated.msgid) {
-        const text = `message ${repeated.clientMsgId} of ${repeated.session} got msgid ${repeated.msgid} first and ${msgid} when it was repeated`
+        const text = `message ${repeated.clientMsgId} of ${repeated.session} got msgid ${repeated.msgid} first and ${msgid} when it was retried`
         throw new SimFailure('reassigned', text)
       }
       marks.hit('late repeat answered as before')

@@ -96,7 +96,7 @@ export class PresenceFollower {
   problem(): string | undefined {
     const { contactWatch, devices } = this.#world
     if (this.#isPending()) {
-      return `${this.#name} waits for a change of its visibility`
+      return `${this.#name} is waiting for its visibility to change`
     }
     for (const { uid } of devices) {
       const hasWritten = contactWatch.hasWritten(uid, this.#uid)

@@ -132,7 +132,7 @@ export class ReadFollower {
   /** Describes a state that differs from the one that the user's set has. */
   problem(): string | undefined {
     if (!this.#listed) return `${this.#name} has no conversation list`
-    if (this.#asked.size > 0) return `${this.#name} waits for an answer about read states`
+    if (this.#asked.size > 0) return `${this.#name} is waiting for a read state response`
     for (const session of this.#world.sessions) {
       if (!this.#world.members(session).includes(this.#uid)) continue
       const stored = this.#world.trafficWatch.readStateOf(session, this.#uid)

@@ -256,7 +256,10 @@ export class SimDevice implements ClientEnd {
     if (received.kind === 'CONNECTED' && received.payload.isRolledBack) {
       if (this.#world.invariants.mayFork) this.#world.kernel.schedule(0, () => this.#reload())
       if (this.#world.rollback?.hasHappened) return
-      throw new SimFailure('rollback', `${this.name} got the report of a rollback without one`)
+      throw new SimFailure(
+        'rollback',
+        `${this.name} was notified of a rollback that did not happen`
+      )
     }
     if (received.kind === 'PUSH') this.#judgePush(received)
     if (received.kind === 'PUSH' || received.kind === 'ACK') accessWatch.served(this.uid, this.name)

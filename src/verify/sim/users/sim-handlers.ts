@@ -149,7 +149,7 @@ export class SimHandlers {
     if (stored.length > 0 && canary.life === 0) canary.start()
     const first = this.processes[0]!.roles.get('client/h0') as SimInstance | undefined
     if (first?.isStopping === false && stored.some(({ version }) => version !== versions[0])) {
-      throw new SimFailure('stable-version', 'the canary has replaced a version that runs')
+      throw new SimFailure('stable-version', 'the canary has replaced a running version')
     }
   }
 

@@ -173,7 +173,7 @@ export class Features {
       return (await response.text()) === text
     }
     this.#keep(what, isIntact)
-    if (!(await isIntact())) this.wrong.push(`${what} arrived with other content`)
+    if (!(await isIntact())) this.wrong.push(`${what} arrived with different content`)
   }
 
   async #signIn({ visitor }: Team): Promise<void> {

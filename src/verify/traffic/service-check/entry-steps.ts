@@ -52,7 +52,8 @@ export async function signIn(
       const other = (await api.gateways(own.token)).gateways.find(
         gateway => !ofSet.includes(gateway)
       )
-      if (other !== undefined) users.wrong.push(`${own.uid} is sent to ${other}, of another set`)
+      if (other !== undefined)
+        users.wrong.push(`${own.uid} is sent to ${other}, which belongs to another set`)
     }
     await signOut(users, entry, names[1]!)
     await Promise.all([

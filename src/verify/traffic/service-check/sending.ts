@@ -110,7 +110,9 @@ async function repeatKey(
     return sent === undefined || (sent.msgid === msgid && sent.atMs === atMs && sent.duplicate)
   })
   if (!isSame) {
-    users.wrong.push('the same key on two devices or in a back end gave another message or time')
+    users.wrong.push(
+      'the same key on two devices or in a back end returned a different message or timestamp'
+    )
   }
   await Promise.all([
     refused(users, 'reuse a key for a different text', 'MESSAGE_ID_REUSED', () =>

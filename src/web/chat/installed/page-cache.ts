@@ -35,7 +35,7 @@ export class PageCache {
     try {
       await cache.addAll(this.#release.files.map(file => pageUrl + file))
       const isKept = await this.#keepPage(await fetch(pageUrl, { cache: 'no-cache' }))
-      if (!isKept) throw new Error('the server has another release of the page')
+      if (!isKept) throw new Error('the server has a different version of the page')
     } catch (error) {
       await caches.delete(this.#name)
       throw error

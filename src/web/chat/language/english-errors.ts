@@ -9,16 +9,16 @@ export const englishErrors = {
     'One of these people does not allow you to add them, or is a guest. Send an invitation link, or ask an administrator to add the guest.',
   ARCHIVE_UNAVAILABLE: 'Older messages are not available at the moment.',
   BAD_PROFILE:
-    'A name cannot contain @. A handle has letters of one script and digits, with . _ or - between them.',
+    'A name cannot contain @. A handle must consist of digits and letters from a single alphabet, optionally separated by . _ or -.',
   BAD_SEARCH: 'Enter a word or a number.',
-  BAD_SESSION: 'This name is empty, too long, or has characters that are not allowed.',
-  BAD_UID: 'This name is empty, too long, reserved, or has characters that are not allowed.',
+  BAD_SESSION: 'This name is empty, too long, or contains characters that are not allowed.',
+  BAD_UID: 'This name is empty, too long, reserved, or contains characters that are not allowed.',
   BANNED: 'This account has been deactivated. Contact an administrator.',
   BODY_TOO_LARGE: 'The message is too long.',
   GROUP_DISSOLVED: 'This group was deleted.',
   MESSAGE_NOT_FOUND: 'This message no longer exists.',
   NOT_ADMIN: 'Only group admins can do this.',
-  REQUEST_TOO_LARGE: 'This is too large for the server’s proxy. Contact an administrator.',
+  REQUEST_TOO_LARGE: 'This request is too large for the server’s proxy. Contact an administrator.',
   DEVICE_REPLACED: 'You are now connected on another device.',
   EDIT_WINDOW_OVER: 'It is too late to change this message.',
   FEATURE_DISABLED: 'This feature is not available until the server is upgraded.',
@@ -26,8 +26,8 @@ export const englishErrors = {
   FILE_NOT_FOUND: 'This file is no longer available.',
   FILE_QUOTA_EXCEEDED: 'Your storage is full. Delete some files.',
   FILE_STORE_FAILED: 'File storage is temporarily unavailable.',
-  FILE_STORE_NOT_OWNED: 'The server cannot store files now.',
-  NOT_IN_PRODUCTION: 'This server is only a copy, and cannot do this.',
+  FILE_STORE_NOT_OWNED: 'The server cannot store files right now.',
+  NOT_IN_PRODUCTION: 'This action is not available, because this server is only a copy.',
   FILE_TYPE_REFUSED: 'This server does not accept this type of file.',
   GROUP_ARCHIVED: 'This group is archived.',
   GROUP_CLOSED: 'You need an invitation to join this group.',
@@ -36,19 +36,20 @@ export const englishErrors = {
   GROUP_NOT_FOUND: 'There is no group with this name.',
   HANDLE_TAKEN: 'Another person has this handle, or one that looks like it.',
   INVITATION_INVALID:
-    'This link was already used, or it has expired. If you have saved a password, sign in with it.',
+    'This link was already used, or it has expired. If you have already set a password, sign ' +
+    'in with it.',
   KICKED: 'You are connected in another window, or an administrator has disconnected you.',
-  SLOW_MODE: 'This group is in slow mode. Wait a little, then send the message again.',
+  SLOW_MODE: 'This group is in slow mode. Wait a moment, then send the message again.',
   MEMBER_MUTED: 'An admin has muted you in this group.',
   MEMBER_REMOVED: 'You were removed from this group. Only an admin can add you again.',
-  NOT_ADMITTED: 'Your account has no access here. Ask an administrator.',
+  NOT_ADMITTED: 'Your account does not have access to this chat. Ask an administrator.',
   NOT_MEMBER: 'You are not a member of this group.',
-  OUTSIDE_TENANT: 'This belongs to another organisation.',
+  OUTSIDE_TENANT: 'This item belongs to another organization.',
   PASSWORD_WEAK: 'This password is too short or too easy to guess.',
   RATE_LIMITED: 'Too many attempts. Try again in a minute.',
   JOIN_REQUEST_INVALID: 'This person is no longer a full member of the team. Decline the request.',
   REQUEST_TOO_SOON: 'You have just asked to join. Try again in a minute.',
-  TOO_MANY_JOINS: 'Joined too often. Try again later.',
+  TOO_MANY_JOINS: 'You have joined too many times. Try again later.',
   ROOM_BANNED: 'You are banned from this room.',
   ROOM_BUSY: 'The room is too busy. Try again in a moment.',
   SIGN_IN_REFUSED: 'Incorrect username or password.',
@@ -64,7 +65,7 @@ export const englishErrors = {
   SET_UNAVAILABLE: 'Some servers are down. Try again later.',
   UNREACHABLE: 'Cannot reach the server.',
   USER_BLOCKED: 'You have blocked this user.',
-  USER_DEACTIVATED: 'This person is deactivated.',
+  USER_DEACTIVATED: 'This person’s account is deactivated.',
   USER_UNKNOWN: 'Person not found.',
   WRONG_CLUSTER: 'The server was replaced or reset. Reload the page.'
 } satisfies Partial<Record<ErrorCode, string>>
@@ -72,8 +73,8 @@ export const englishErrors = {
 /** Failures that have no error code of their own. */
 export const englishCauses = {
   storeDamaged: 'The data stored in this browser was damaged. Unsent messages may have been lost.',
-  guestExpired: 'Your guest access has ended. Ask the person who invited you to extend it.',
+  guestExpired: 'Your guest access has expired. Ask the person who invited you to extend it.',
   offline: 'This device is offline.',
   provider: 'Single sign-on failed. Contact an administrator.',
-  proxy: (status: string) => `A proxy has answered instead of the server (status ${status}).`
+  proxy: (status: string) => `A proxy responded instead of the server (status ${status}).`
 }

@@ -198,7 +198,7 @@ export class Account {
   async #request<T>(method: string, path: string): Promise<T> {
     const url = new URL(path, this.#options.entry)
     const response = await fetch(url, { method, signal: AbortSignal.timeout(signInTimeoutMs) })
-    if (!response.ok) throw new Error(`the entry point answered with status ${response.status}`)
+    if (!response.ok) throw new Error(`the entry point returned status ${response.status}`)
     return await response.json()
   }
 

@@ -70,7 +70,7 @@ export function handlerOf(number: number): Handler {
     const text = 'the log contains a command from a version before 1.1.0'
     throw new RingsetError('FORMAT_TOO_OLD', text, { kind: number })
   }
-  throw new RingsetError('INTERNAL', 'an entry holds an unknown command', { kind: number })
+  throw new RingsetError('INTERNAL', 'a log entry contains an unknown command', { kind: number })
 }
 
 type Commands = typeof commands

@@ -120,7 +120,7 @@ interface class Files {
   Future<Uri> address(String id) async => _calls.entry('GET', _pathOf(id), (json) {
     final url = json['url'] as String;
     final uri = Uri.parse(url.startsWith('/') ? '${_calls.server.entry}$url' : url);
-    return isHttp(uri) ? uri : throw FormatException('it has no HTTP address', url);
+    return isHttp(uri) ? uri : throw FormatException('the file has no HTTP address', url);
   });
 
   /// Writes the file or thumbnail with this [id] to [target], which appears only when it is

@@ -66,7 +66,7 @@ final class Sender {
   /// Stores a message. Throws OVERLOADED if the outbox is full.
   Future<Outgoing> add(String session, Content content, int? id, List<Upload> uploads) {
     if (id != null && (id < 1 || id >= idLimit))
-      throw invalidArgument('an id must be 1 to 2^52 − 1');
+      throw invalidArgument('an id must be from 1 to 2^52 − 1');
     if (content.files.length + uploads.length > _filesMax) {
       throw invalidArgument('a message can have at most $_filesMax files');
     }

@@ -162,7 +162,7 @@ async function resultOf({ status, headers, body }: HttpAnswer): Promise<RunResul
 function refusalOf(json: string): RunResult {
   const { reason, text } = parseJson<Record<string, unknown> | null>(json) ?? {}
   if (typeof reason !== 'string' || !isHandlerReason(reason)) {
-    throw new Error('status 409 without a valid `reason`')
+    throw new Error('the handler returned status 409 without a valid `reason`')
   }
   return refusalResult(reason, typeof text === 'string' ? text : '')
 }

@@ -89,7 +89,7 @@ export function verdictOf(
     const line = typeof reason === 'string' ? reason.replaceAll(/\p{Cc}+/gu, ' ').trim() : ''
     return new RingsetError('MESSAGE_REFUSED', line.slice(0, reasonChars).toWellFormed())
   }
-  if (action !== 'rewrite') throw new Error('the action is not allow, rewrite or refuse')
+  if (action !== 'rewrite') throw new Error('the action must be allow, rewrite or refuse')
   try {
     const { type, body } = encodeBody(content ?? { ...asked.content, text }, 'rewrite')
     if (body.equals(message.body)) return 'allow'

@@ -258,7 +258,7 @@ export const accountMethods = {
       requireIsolation(call)
       inRange('limit', limit, 1, teamLinkUsesMax)
       if (call.directory.prefixOf(prefix) !== prefix) {
-        throw new RingsetError('BAD_REQUEST', 'prefix must belong to a tenant')
+        throw new RingsetError('BAD_REQUEST', '`prefix` must be the prefix of a tenant')
       }
       return await new TeamLinks(call).create(
         {
@@ -304,7 +304,8 @@ export const accountMethods = {
 function invitationTexter(call: Call, phone: string | undefined) {
   const send = phone === undefined ? undefined : call.textSender(phone)
   const page = call.config.entry.publicUrl?.replace(/\/+$/, '')
-  if (send && !page) throw new RingsetError('BAD_REQUEST', 'a link needs `entry.publicUrl`')
+  if (send && !page)
+    throw new RingsetError('BAD_REQUEST', 'creating a link requires `entry.publicUrl`')
   return async <Link extends Pick<MailedLink, 'code'>>(link: Link) => ({
     ...link,
     ...(await send?.(`You are invited: ${page}/#invitation=${link.code}`).then(

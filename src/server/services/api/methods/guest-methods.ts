@@ -47,7 +47,7 @@ function untilText(untilMs: number): string {
 function checkExpiry({ clock }: Call, untilMs: number): void {
   const leftMs = untilMs - clock.wallMs()
   if (untilMs === 0 || (leftMs > 0 && leftMs <= expiryMaxMs)) return
-  throw new RingsetError('BAD_REQUEST', 'the expiry must be in the future, within ten years')
+  throw new RingsetError('BAD_REQUEST', 'the expiry time must be within the next ten years')
 }
 
 /**
@@ -58,7 +58,10 @@ function checkExpiry({ clock }: Call, untilMs: number): void {
 async function checkGroups(call: Call, { uid, groups }: OfGuest): Promise<string> {
   const { caller } = call
   if (groups.length > 0 && !caller.hasScope('groups:write')) {
-    throw new RingsetError('SCOPE_MISSING', 'adding a guest to groups needs the scope groups:write')
+    throw new RingsetError(
+      'SCOPE_MISSING',
+      'adding a guest to groups requires the scope groups:write'
+    )
   }
   const by = caller.isOnChatPage ? caller.uid! : ''
   for (const name of groups) {
@@ -95,7 +98,7 @@ async function inviteAddress(call: Call, request: ApiRequest<'inviteGuest'>) {
   if (request.ttlSeconds !== undefined) {
     throw new RingsetError(
       'BAD_REQUEST',
-      "with OpenID Connect, an invitation has no link that could expire; set an expiry for the guest's access instead"
+      "with OpenID Connect, invitations have no link, so a link expiry does not apply; set an expiry for the guest's access instead"
     )
   }
   const mail = mailerOf(call, request.email, false)
@@ -122,7 +125,7 @@ async function checkDemotion(call: Call, uid: string): Promise<void> {
   const account = await accounts.get(uid)
   if (account === undefined) throw new RingsetError('ACCOUNT_NOT_FOUND')
   if (caller.isOnChatPage && hasRole(call, uid, account.role)) {
-    throw new RingsetError('FORBIDDEN', 'use the console for a user with a role')
+    throw new RingsetError('FORBIDDEN', 'use the console to manage a user who has a role')
   }
   if (!caller.hasScope(rolesScope)) roleGuard(call, uid)(account.role)
   await keepAnAdministrator(call, uid)

@@ -69,7 +69,7 @@ function checkRepeatable(messages: readonly SendRequest[]): void {
     if (count > keyedBatchItems) {
       throw new RingsetError(
         'BAD_REQUEST',
-        'until the upgrade is finalized, a batch with keys can contain at most ' +
+        'until the upgrade is finalized, a batch with idempotency keys can contain at most ' +
           `${keyedBatchItems} messages from one sender to ${session}; split the batch and send ` +
           'the parts one at a time'
       )
@@ -79,7 +79,7 @@ function checkRepeatable(messages: readonly SendRequest[]): void {
 
 const names = (request: Pick<SendRequest, 'from' | 'to' | 'group' | 'session'>) => {
   if (request.from !== '' || request.to === undefined) return namesAt(request.from, request)
-  throw new RingsetError('BAD_REQUEST', 'from is required in a direct conversation')
+  throw new RingsetError('BAD_REQUEST', '`from` is required in a direct conversation')
 }
 
 const hasPlace = ({ to, group, session }: ConversationFields): boolean =>

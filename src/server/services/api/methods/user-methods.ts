@@ -150,7 +150,7 @@ export const userMethods = {
     names: () => [],
     async run(_, { caller, enabledFeatures }) {
       if (!(caller instanceof KeyCaller))
-        throw new RingsetError('BAD_REQUEST', 'the call has no key')
+        throw new RingsetError('BAD_REQUEST', 'the call was made without credentials')
       const { key, tenant, callsPerSecond } = caller
       return {
         name: key.name,

@@ -56,7 +56,7 @@ export function checkPosition(given: string): void {
   if (/^[\w-]{1,1977}\.[\w-]{22}$/.test(given)) return
   throw new RingsetError(
     'BAD_REQUEST',
-    'since must be the unmodified position from a previous response; omit it to resume after the last acknowledged event'
+    '`since` must be the unmodified position from a previous response; omit it to resume after the last acknowledged event'
   )
 }
 

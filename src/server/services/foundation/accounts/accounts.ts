@@ -192,7 +192,7 @@ export class Accounts {
       const remedy = 'first reset its password and its second factors'
       throw new RingsetError(
         'FORBIDDEN',
-        `this account's link was disclosed to an API key: ${remedy}`
+        `this account's latest sign-in link was disclosed to an API key: ${remedy}`
       )
     })
   }

@@ -58,7 +58,10 @@ export async function checkPassword(
   const { isCommon } = await import('./common-passwords.ts')
   const text = password.normalize('NFKC').toLowerCase()
   if ([...text].length < minLength) {
-    throw new RingsetError('PASSWORD_WEAK', `a password needs at least ${minLength} characters`)
+    throw new RingsetError(
+      'PASSWORD_WEAK',
+      `a password must contain at least ${minLength} characters`
+    )
   }
   const name = userNameOf(uid)
   if (text.replaceAll(name, '').length < 4 || new Set(text).size < 4 || isCommon(text, name)) {

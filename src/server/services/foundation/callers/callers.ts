@@ -188,7 +188,7 @@ export class Callers {
   /** Rejects with FORBIDDEN unless the caller has this role or a higher one. */
   async requireRole(caller: Caller, needed: UserRole): Promise<void> {
     if (userRoles.indexOf(await this.roleOf(caller)) >= userRoles.indexOf(needed)) return
-    throw new RingsetError('FORBIDDEN', `this request needs the role ${needed}`)
+    throw new RingsetError('FORBIDDEN', `this request requires the role ${needed}`)
   }
 }
 

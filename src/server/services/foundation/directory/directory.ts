@@ -239,7 +239,7 @@ export class Directory {
     checkUid(hints.uid)
     await this.#change(hints.uid, before => {
       if (before && !before.isBot)
-        throw new RingsetError('ACCOUNT_EXISTS', 'this uid belongs to a person')
+        throw new RingsetError('ACCOUNT_EXISTS', 'this uid belongs to a person, not a bot')
       return { ...(before ?? firstProfile(hints)), isBot: true, isListed }
     })
     return await this.ensure(hints)

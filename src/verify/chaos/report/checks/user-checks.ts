@@ -117,7 +117,7 @@ export function readChecks({
     {
       name: 'reading',
       ok: p99Ms <= mostMs,
-      detail: `users of sets without a fault waited for ${counted(count, 'page')} of history p50 ${duration(p50Ms)}, p99 ${duration(p99Ms)}; limit: p99 ${duration(mostMs)}`,
+      detail: `users of sets without a fault waited for ${counted(count, 'page')} of history: p50 ${duration(p50Ms)}, p99 ${duration(p99Ms)}; limit: p99 ${duration(mostMs)}`,
       examples: [],
       timeLimit: true
     }

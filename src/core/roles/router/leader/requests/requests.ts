@@ -679,6 +679,6 @@ function checkDeviceId(deviceId: string): void {
   // A UTF-16 code unit takes at most three bytes, so short ids need not be measured.
   const mayBeLong = 3 * deviceId.length > hardLimits.deviceIdBytes
   if (deviceId === '' || (mayBeLong && Buffer.byteLength(deviceId) > hardLimits.deviceIdBytes)) {
-    throw new RingsetError('BAD_PACKET', 'a deviceId is empty or over 64 bytes')
+    throw new RingsetError('BAD_PACKET', 'a deviceId must be 1 to 64 bytes long')
   }
 }

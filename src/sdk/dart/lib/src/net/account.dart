@@ -146,7 +146,7 @@ final class Account {
     try {
       final token = await tokens.fetch().timeout(const Duration(seconds: 30));
       if (RegExp(r'^[!-~]+$').hasMatch(token)) return token;
-      throw const FormatException('it is not a token');
+      throw const FormatException('the value is not a token');
     } catch (error) {
       final text = 'the application did not provide a token: $error';
       throw RingsetException(ErrorCode.unreachable, text, mayRetry: true, cause: error);

@@ -63,7 +63,7 @@ Future<void> migrate(Store store, List<Migration> steps) async {
   if (format > steps.length) {
     throw RingsetException(
       ErrorCode.formatTooNew,
-      'a later version has written the store, in the format $format; it was not changed',
+      'a newer SDK version wrote this store in format $format; it was not changed',
     );
   }
   for (var next = format; next < steps.length; next++) {
