@@ -62,7 +62,7 @@ export interface FaultScheduleOptions {
   readonly signal: AbortSignal
   /** A fault or operation began or ended, as text. */
   readonly onEvent: (event: string) => void
-  /** A process fault has taken effect. */
+  /** A fault has taken effect. */
   readonly onHit?: (record: FaultRecord) => void
   /** Each fault waits for the result of this function. Undefined means that it need not wait. */
   readonly beforeFault?: (signal: AbortSignal) => Promise<void> | undefined
@@ -318,7 +318,10 @@ export class FaultSchedule {
     this.#disturbed.add(what)
     record.inForceMs = 0
     record.inForceMs = await this.#leased.do(disturbances)
-    if (record.inForceMs > 0) this.#options.onEvent(began)
+    if (record.inForceMs > 0) {
+      this.#options.onHit?.(record)
+      this.#options.onEvent(began)
+    }
     await this.#hold(fault, record)
     this.#disturbed.delete(what)
     if (this.#abandoned) return
