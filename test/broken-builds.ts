@@ -6,7 +6,6 @@ import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import type { ChaosReport } from '@ringset/verify/chaos/report/report.ts'
 import { findScenario } from '@ringset/verify/chaos/scenario-files.ts'
-import type { Plugin } from 'rolldown'
 import { buildProgram } from '../cmd/packaging/build-program.ts'
 import { type BrokenBuild, brokenBuilds } from './broken-build/builds.ts'
 
@@ -45,9 +44,9 @@ const replacements = Object.entries({
 })
 
 /** Only `src/server/node` gets the replacements, because they import the originals. */
-const replaceModules: Plugin = {
+const replaceModules = {
   name: 'broken-modules',
-  resolveId(specifier, importer) {
+  resolveId(specifier: string, importer?: string) {
     const file = replacements.find(([end]) => specifier.endsWith(end))?.[1]
     return file && importer?.includes('/src/server/node/') ? join(folder, file) : null
   }

@@ -13,7 +13,6 @@ import { withEntry } from '@ringset/operations/cli/im-session.ts'
 import { type TargetOptions, withExample, withTarget } from '@ringset/operations/cli/options.ts'
 import { StopSignals } from '@ringset/operations/cli/stop-signals.ts'
 import { clean, note } from '@ringset/operations/cli/terminal.ts'
-import { terminateAtExit } from '@ringset/operations/launch/at-exit.ts'
 import type { Command } from 'commander'
 
 type Post = <T>(name: string, fields: object) => Promise<T>
@@ -87,7 +86,8 @@ class Encoder {
     )
       .on('error', ({ message }) => fail(`ffmpeg cannot be started: ${message}`))
       .on('exit', code => (code === 0 ? this.#end.abort() : fail('ffmpeg failed')))
-    terminateAtExit(this.#child)
+    // A second Ctrl-C or a closed pipe exits without the usual cleanup.
+    process.once('exit', () => this.#child?.kill())
   }
 
   #onError(error: RingsetError): void {
