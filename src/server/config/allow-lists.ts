@@ -27,7 +27,7 @@ export function allowsEveryone(entries: readonly string[]): boolean {
   return entries.length === 0 || entries.includes(everyone)
 }
 
-/** A warning for each list in use that allows everyone without saying so. */
+/** A warning for each active allow list that implicitly allows everyone. */
 export function allowListWarnings(config: ClusterConfig): Violation[] {
   return allowLists()
     .filter(({ entries }) => entries(config)?.length === 0)
@@ -38,7 +38,7 @@ export function allowListWarnings(config: ClusterConfig): Violation[] {
     }))
 }
 
-/** A sentence for each list that a change would open to everyone by emptying it. */
+/** Returns a warning for each allow list that a change would empty, and so open to everyone. */
 export function emptiedAllowLists(before: ClusterConfig, after: ClusterConfig): string[] {
   return allowLists()
     .filter(({ entries }) => entries(after)?.length === 0 && !allowsEveryone(entries(before) ?? []))

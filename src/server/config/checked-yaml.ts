@@ -15,8 +15,8 @@ export interface Violation {
 }
 
 /**
- * One broken rule and its place. `line` and `column` count from 1; 0 when the value did not come
- * from text.
+ * A rule violation and its location. `line` and `column` count from 1; 0 when the value did not
+ * come from text.
  */
 export interface ConfigProblem {
   readonly line: number
@@ -27,7 +27,7 @@ export interface ConfigProblem {
   readonly text: string
 }
 
-/** What a file may hold. */
+/** The schema and rules for a YAML file. */
 export interface YamlRules<T> {
   readonly schema: z.ZodType<T>
   /** Unknown fields that are accepted and dropped, such as `a.b`. */
@@ -41,9 +41,9 @@ export interface YamlRules<T> {
 }
 
 export interface CheckedYaml<T> {
-  /** Present when there is no problem. */
+  /** Set when there is no problem. */
   readonly value: T | undefined
-  /** Ordered by their place in the file. */
+  /** Sorted by position in the file. */
   readonly problems: readonly ConfigProblem[]
   readonly locate: Locate
   /** The content of the file, without defaults; undefined if the text is not valid YAML. */
@@ -55,7 +55,7 @@ type Issue = z.core.$ZodIssue
 
 const maxFileBytes = 4 * 1024 * 1024
 
-/** The text of a file. Throws CONFIG_INVALID when it cannot be read or is too large. */
+/** A file's text. Throws CONFIG_INVALID when it cannot be read or is too large. */
 export function readYaml(path: string): string {
   const fail = (why: string, cause?: unknown): never => {
     throw new RingsetError('CONFIG_INVALID', `${path}: ${why}`, { file: path }, cause)
@@ -95,7 +95,7 @@ export function checkYaml<T>(text: string, rules: YamlRules<T>): CheckedYaml<T> 
   }
 }
 
-/** Checks a value that did not come from text, unless `locate` gives its place. */
+/** Validates a parsed value. Problems have a source location only if `locate` provides one. */
 export function checkValue<T>(
   raw: unknown,
   { schema, violations, ignored = [] }: YamlRules<T>,
@@ -119,7 +119,7 @@ export function checkValue<T>(
 }
 
 /**
- * The value if it has no problem. Throws CONFIG_INVALID with file, line, field and rule of each
+ * Returns the value if it is valid. Throws CONFIG_INVALID with file, line, field and rule of each
  * problem.
  */
 export function accepted<T>(
@@ -203,7 +203,7 @@ function oneOf(values: readonly unknown[]): string {
   return words.length === 0 ? `${last}` : `${words.join(', ')} or ${last}`
 }
 
-/** The names that are allowed at the place of an unknown one, found by testing the schema. */
+/** The valid sibling names of an unknown field, found by probing the schema. */
 function siblings(root: unknown, path: readonly PropertyKey[], value: unknown): string[] {
   let schema = root
   path.forEach((part, i) => {
@@ -257,7 +257,7 @@ function valueAt(value: unknown, path: readonly PropertyKey[]): unknown {
   return at
 }
 
-/** The offset of a field; for a missing field, that of its nearest ancestor. */
+/** A field's offset; for a missing field, that of its nearest ancestor. */
 function offsetOf(
   document: ReturnType<typeof parseDocument>,
   path: FieldPath,

@@ -18,9 +18,9 @@ import { removedSettings } from './schema/removed-settings.ts'
 import type { ClusterConfig } from './schema/schema.ts'
 
 export interface ConfigVerdict {
-  /** Present when there is no problem. */
+  /** Set when there is no problem. */
   readonly config: ClusterConfig | undefined
-  /** Ordered by their place in the file. */
+  /** Sorted by position in the file. */
   readonly problems: readonly ConfigProblem[]
   /** Valid settings that are probably a mistake. Empty while there are problems. */
   readonly warnings: readonly ConfigProblem[]
@@ -54,7 +54,7 @@ export function loadConfig(path: string): ClusterConfig {
 export function checkConfigFile(path: string, text: string): CheckedYaml<ClusterConfig> {
   const content = parsedCopyOf(path, text)
   const checked = content === undefined ? undefined : checkValue(content, rules())
-  // Only the text has the lines of the problems.
+  // Reporting line numbers requires parsing the original text.
   return checked?.value === undefined ? checkYaml(text, rules()) : checked
 }
 

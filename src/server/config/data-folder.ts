@@ -1,10 +1,10 @@
 import { existsSync, realpathSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
 
-/** The data directory of commands without `--data`. */
+/** The default data directory when `--data` is omitted. */
 export const defaultDataDirectory = '.ringset'
 
-/** The folder of `deploy init` without an argument. */
+/** The default folder for `deploy init`. */
 export const defaultDeployDirectory = 'deploy'
 
 /** Paths on each machine of a deployment. */
@@ -15,22 +15,25 @@ export const installed = {
   store: '/etc/ringset/store',
   /** The S3 key of SeaweedFS. */
   storeKey: '/etc/ringset/secrets/seaweedfs-key',
-  /** Tells the nodes the machines of SeaweedFS, and has their certificate for it. */
+  /** Lists the SeaweedFS machines and holds the nodes' client certificate. */
   storeAccess: '/etc/ringset/secrets/seaweedfs.json',
   revisions: '/etc/ringset/revisions',
-  /** A copy of the folder of the deployment, which only root can read. */
+  /** A copy of the deployment folder, which only root can read. */
   sources: '/etc/ringset/sources.json',
-  /** Has a folder for each archive of the program. `command` is a link into the present one. */
+  /** Contains one directory per release archive. `command` is a link into the current one. */
   programs: '/opt/ringset',
   command: '/usr/local/bin/ringset',
-  /** The progress of an unfinished change of the deployment. */
+  /** The progress of an unfinished deployment change. */
   change: '/etc/ringset/change.json',
   data: '/var/lib/ringset',
   /** The certificate from ACME, with its key. */
   issued: '/var/lib/ringset-proxy/public.pem'
 }
 
-/** For commands without `--data`: a cluster of `up`, a deployment's folder, or this machine's. */
+/**
+ * Finds the data directory when `--data` is omitted: that of an `up` cluster, a deployment folder,
+ * or this machine's installation.
+ */
 export function foundDataDirectory(): string {
   const { configFile, nodesFolder } = dataFolder(defaultDataDirectory)
   if (existsSync(configFile) || existsSync(nodesFolder)) return defaultDataDirectory
@@ -45,7 +48,7 @@ export interface DataFolder {
   readonly root: string
   /** Shared secret of the cluster, which signs connect tokens. */
   readonly secretFile: string
-  /** Authenticates the command line at the control ports. */
+  /** Authenticates the CLI to the control ports. */
   readonly credentialFile: string
   /** The certificate authority and the credentials that it has issued. */
   readonly pkiFolder: string
@@ -74,28 +77,28 @@ export interface DataFolder {
    * The state and the commands of the process that generates traffic and faults for the console.
    */
   readonly labFolder: string
-  /** The reports of drills that the console shows. */
+  /** The drill reports that the console shows. */
   readonly reportsFolder: string
-  /** The default place of the backups that the console creates. */
+  /** The default location for the backups that the console creates. */
   readonly backupsFolder: string
-  /** In the folder of a deployment: the default of `--connect`. */
+  /** In a deployment's folder: the default of `--connect`. */
   readonly connectFile: string
-  /** The progress of an unfinished change of a deployment. */
+  /** The progress of an unfinished deployment change. */
   readonly changeFile: string
   /** The folders of the nodes, including those of removed nodes. */
   readonly nodesFolder: string
-  /** The folder of one node: database and log. */
+  /** One node's folder: database and log. */
   nodeFolder(nodeId: string): string
   nodeLogFile(nodeId: string): string
-  /** Where the data of the node was last used. */
+  /** Records where the node's data was last used. */
   placementFile(nodeId: string): string
   /** The first routing table of a restored cluster, in base64. */
   restoredTableFile(nodeId: string): string
   /** The time of the newest backup. */
   lastBackupFile(nodeId: string): string
-  /** The daily use of the disk, for its forecast. */
+  /** Daily disk usage samples for the forecast. */
   diskHistoryFile(nodeId: string): string
-  /** The start of an upgrade that is not finalized. */
+  /** Records when an unfinalized upgrade started. */
   upgradeFile(nodeId: string): string
 }
 

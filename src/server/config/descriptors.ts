@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { textOf } from './text-of.ts'
 
 /**
- * The limit of file descriptors of this process. Node.js raises the soft limit to the hard limit.
+ * This process's file descriptor limit. Node.js raises the soft limit to the hard limit.
  *
  * @param limits content of `/proc/self/limits`; undefined if the file does not exist.
  */
@@ -12,7 +12,7 @@ export function descriptorLimit(limits = textOf('/proc/self/limits')): number {
   return Number.isNaN(limit) ? Number.POSITIVE_INFINITY : limit
 }
 
-/** For macOS: a child process has the limit of its parent. */
+/** For macOS: a child process inherits its parent's limit. */
 function shellLimit(): string {
   try {
     return execFileSync('/bin/sh', ['-c', 'ulimit -n'], { encoding: 'utf8' }).trim()
@@ -23,14 +23,17 @@ function shellLimit(): string {
 
 /** How the file descriptors of a node are divided. */
 export interface DescriptorShares {
-  /** Limit of the process. */
+  /** The process's file descriptor limit. */
   readonly limit: number
   /**
    * Client connections may use the descriptors below this number. The rest is for the database,
    * other nodes and control connections.
    */
   readonly clients: number
-  /** Limit of unauthenticated connections, for the peer port and for the control port each. */
+  /**
+   * The maximum number of unauthenticated connections, applied separately to the peer port and the
+   * control port.
+   */
   readonly unauthenticated: number
 }
 

@@ -2,7 +2,7 @@ import { z } from 'zod'
 
 /** The content of `DataFolder.diskHistoryFile`. */
 export const diskHistory = z.object({
-  /** The time of the last sample, and the part of its `retainedBytes` that this node has. */
+  /** The time of the last sample, and this node's share of its `retainedBytes`. */
   atMs: z.number(),
   ownBytes: z.number(),
   samples: z.array(z.object({ day: z.int(), usedBytes: z.number(), retainedBytes: z.number() }))

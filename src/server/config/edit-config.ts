@@ -7,7 +7,7 @@ import type { ClusterConfigInput, NodeInput } from './schema/schema.ts'
 type SetInput = ClusterConfigInput['sets'][number]
 
 /**
- * Adds a set and its nodes to the text of a configuration. All other text, with comments, is
+ * Adds a set and its nodes to the text of a configuration. All other text, including comments, is
  * unchanged. Throws CONFIG_INVALID.
  */
 export function withSet(text: string, set: SetInput, nodes: readonly NodeInput[]): string {

@@ -3,7 +3,7 @@ import { configSchema } from './feature-settings.ts'
 import { nearest } from './nearest.ts'
 import { settableFields } from './settings.ts'
 
-/** Documentation of one field of the configuration. */
+/** Documentation for one configuration field. */
 export interface FieldDoc {
   /**
    * `raft.heartbeatMs`; items of a list as `nodes[].host`, kinds of a role as
@@ -39,7 +39,7 @@ interface JsonSchema {
   readonly optional?: boolean
 }
 
-/** Every field, in the order of the schema. */
+/** Every field, in schema order. */
 export function fieldDocs(): FieldDoc[] {
   const docs: FieldDoc[] = []
   collect('', z.toJSONSchema(configSchema(), { io: 'input' }) as JsonSchema, docs)

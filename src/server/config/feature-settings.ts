@@ -12,9 +12,9 @@ import { type FeaturePort, featurePorts } from './schema/topology-schema.ts'
 
 /** A setting that has an effect only together with another one. */
 export interface Prerequisite {
-  /** A field, or a section with its dot. */
+  /** A field name, or a section name with a trailing dot. */
   readonly field: string
-  /** Returns what the field lacks to have an effect, if anything. */
+  /** Returns the field's unmet prerequisite, if any. */
   missing(config: ClusterConfig): string | false | undefined
 }
 
@@ -30,9 +30,9 @@ export interface FeatureSettings {
   /** Top-level sections by name. Each must accept `{}`. Add their types to `FeatureSections`. */
   readonly sections?: Readonly<Record<string, z.ZodObject>>
   readonly sinkType?: SinkType
-  /** The port of gateways at which it serves its `protocol`. */
+  /** The gateway port that serves the feature's `protocol`. */
   readonly gatewayPort?: FeaturePort
-  /** Checks that involve several fields, by the name that an error shows. */
+  /** Cross-field validation rules, keyed by the name shown in errors. */
   readonly rules?: Readonly<Record<string, Rule>>
   readonly prerequisites?: readonly Prerequisite[]
   readonly allowLists?: readonly AllowList[]
@@ -60,13 +60,13 @@ export function fromFeatureSettings<T>(
   }
 }
 
-/** The types of sinks that this program has. */
+/** The sink types available in this build. */
 export const sinkTypes = fromFeatureSettings(features => [
   ...features.flatMap(({ sinkType }) => sinkType ?? []),
   archiveSinkType
 ])
 
-/** The schema of a configuration file: the sections of the core, and then those of the features. */
+/** The schema of a configuration file: the core sections, and then those of the features. */
 export const configSchema = fromFeatureSettings(features => {
   const sections = features
     .flatMap(({ sections = {} }) => Object.entries(sections))

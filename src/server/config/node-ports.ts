@@ -20,7 +20,7 @@ export interface NodePort {
   readonly host?: string
 }
 
-/** All ports of a node: of a role, every field whose name ends with `Port`. */
+/** All ports of a node, including every role field whose name ends in `Port`. */
 export function portsOf(node: NodeInput): NodePort[] {
   const { peerPort, controlPort, monitorPort, monitorHost = '127.0.0.1', roles } = node
   const monitor = { path: ['monitorPort'], use: 'for monitoring', host: monitorHost }
@@ -50,19 +50,19 @@ export function listenHostOf({ host, listenHost }: NodeConfig): string {
   return listenHost ?? host
 }
 
-/** Whether only its own machine can reach the ports of a node. */
+/** Whether only its own machine can reach a node's ports. */
 export function isLocalOnly(node: NodeConfig): boolean {
   return isLoopback(listenHostOf(node))
 }
 
-/** A port of a gateway for clients. */
+/** A gateway's client port. */
 export interface GatewayPort {
   readonly port: number
   /** The address that clients use, such as `tcp://host:port`. */
   readonly address: string
 }
 
-/** The client ports of a role; only gateways have any. */
+/** A role's client ports; only gateways have any. */
 export function clientPorts(
   config: Pick<ClusterConfigInput, 'tls'>,
   host: string | undefined,
@@ -81,7 +81,7 @@ export function clientPorts(
   ]
 }
 
-/** The addresses of a role for the SDK: all except that for MQTT. */
+/** A role's SDK addresses, which exclude its MQTT address. */
 export function clientAddresses(
   config: Pick<ClusterConfigInput, 'tls'>,
   host: string | undefined,
@@ -97,7 +97,7 @@ export function standbyGateways({ nodes }: ClusterConfig): string[] {
   )
 }
 
-/** Begins the address of a `relayPort` among the addresses of a gateway in the routing table. */
+/** The scheme that identifies a gateway's `relayPort` address in the routing table. */
 export const relayScheme = 'relay://'
 
 /** `host:port` at which relays reach a role; undefined if they do not. */
@@ -106,14 +106,14 @@ export function relayLinkAddress(host: string, role: RoleInput): string | undefi
   return role.relayAddress ?? hostPort(host, role.relayPort)
 }
 
-/** The addresses of a gateway in the routing table: those for clients, and that for relays. */
+/** A gateway's client and relay addresses, as listed in the routing table. */
 export function announcedAddresses(config: ClusterConfig, host: string, role: RoleInput): string[] {
   const link = relayLinkAddress(host, role)
   const forClients = clientPorts(config, host, role).map(({ address }) => address)
   return link === undefined ? forClients : [...forClients, relayScheme + link]
 }
 
-/** The addresses of a relay for clients. */
+/** A relay's client-facing addresses. */
 export function relayAddresses(relay: RelayConfig): string[] {
   const { host, tcpPort, wsPort, tcpAddress, wsAddress } = relay
   const [tcp, ws] = relay.plaintext ? ['tcp', 'ws'] : ['tls', 'wss']
@@ -122,13 +122,13 @@ export function relayAddresses(relay: RelayConfig): string[] {
   return [...addressOf(tcp, tcpPort, tcpAddress), ...addressOf(ws, wsPort, wsAddress)]
 }
 
-/** The entry points of a node, with their addresses for clients. */
+/** A node's entry points, with their client-facing addresses. */
 export function entriesOf(
   config: ClusterConfig,
   { host, roles }: NodeConfig
 ): { id: string; url: string; console: boolean }[] {
   const scheme = isEncrypted(config) ? 'https' : 'http'
-  // With the certificate of the node, clients can use an entry point only through the proxy.
+  // If the node's certificate is used, clients can use an entry point only through the proxy.
   const proxy = config.tls.useNodeCertificate ? config.entry.publicUrl : undefined
   const console = config.console.enabled
   return roles.flatMap(role =>

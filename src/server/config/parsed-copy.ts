@@ -8,13 +8,13 @@ import { replaceFile } from './whole-file.ts'
 
 const copyPathOf = (configFile: string): string => `${configFile}.parsed`
 
-/** Replaces a configuration file atomically, and its parsed copy. The text must be valid YAML. */
+/** Atomically replaces a configuration file and its parsed copy. The text must be valid YAML. */
 export function replaceConfigFile(configFile: string, text: string): void {
   replaceFile(copyPathOf(configFile), JSON.stringify({ text, content: parse(text) }))
   replaceFile(configFile, text)
 }
 
-/** The unchecked content of the file with this text. Undefined without a copy of that text. */
+/** The cached, unvalidated parse result for this text. Undefined if there is none. */
 export function parsedCopyOf(configFile: string, text: string): unknown {
   const path = copyPathOf(configFile)
   try {

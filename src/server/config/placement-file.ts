@@ -14,7 +14,7 @@ const schema = z.object({
   movedFrom: z.string().optional(),
   /** The nodes before that move, as `node@host:port`. They may belong to another cluster now. */
   formerPeers: z.array(z.string()).default([]),
-  /** Set if the folder is a copy: why that is known. */
+  /** Set if the directory is a copy; says how that was detected. */
   copyReason: z.string().optional()
 })
 

@@ -4,9 +4,9 @@ import type { ClusterConfig } from './schema/schema.ts'
 export const raftTickMs = 20
 /** A leader without a quorum steps down after this many minimum election timeouts. */
 const checkQuorumFactor = 1.4
-/** Pause before a candidate repeats a lost election: random, up to three times this value. */
+/** Delay before a candidate retries a lost election: random, up to three times this value. */
 const recampaignMinMs = 50
-/** Timeout of a planned hand-over of leadership. */
+/** Timeout for a planned leadership transfer. */
 const transferMs = 500
 /** Limits of a leader; see docs/reference/limits.md. */
 const maxInflightMessages = 256
@@ -18,7 +18,7 @@ const maxUncommittedBytes = 64 * 1024 * 1024
  * The `raft` section for the Raft core, with times in ticks.
  *
  * Pre-vote and check-quorum cannot be turned off: without them one unstable link causes an election
- * each time it returns.
+ * each time it recovers.
  */
 export function raftSettings({ raft }: Pick<ClusterConfig, 'raft'>) {
   const ticks = (timeMs: number) => Math.ceil(timeMs / raftTickMs)

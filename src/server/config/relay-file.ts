@@ -32,7 +32,7 @@ const schema = relay.extend({
   })
 })
 
-/** The part of the configuration of a cluster that the machine of a relay gets. */
+/** The subset of the cluster configuration that is deployed to a relay. */
 export type RelayFile = z.output<typeof schema>
 
 /** Throws CONFIG_INVALID. */

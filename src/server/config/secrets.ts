@@ -4,11 +4,11 @@ import { RingsetError } from '@ringset/core/base/errors.ts'
 import { dataFolder } from './data-folder.ts'
 import { textUpTo } from './text-of.ts'
 
-/** What the tools of an operator need. */
+/** The secrets that operator tools need. */
 export interface Secrets {
   /** The 32 bytes that sign connect tokens. */
   readonly secret: Buffer
-  /** The credential of the command line, as PEM text. It also suits a LogicClient. */
+  /** The CLI credential, as PEM text. It also works for a LogicClient. */
   readonly credential: string
 }
 
@@ -19,7 +19,7 @@ export interface Rotating<T> {
   readonly previous?: T | undefined
 }
 
-/** The content of the file `secret`. */
+/** The content of the `secret` file. */
 export interface ClusterSecret extends Rotating<Buffer> {
   /** When `previous` was replaced. Milliseconds since 1970. */
   readonly switchedAtMs?: number | undefined
@@ -64,7 +64,7 @@ export function secretFingerprint(secret: Buffer): string {
 const secretLines =
   /^([0-9a-f]{64})(?:\s+next ([0-9a-f]{64})|\s+previous ([0-9a-f]{64}) (\d{1,15}))?$/
 
-/** Throws CONFIG_INVALID. @param path names the text in the error. */
+/** Throws CONFIG_INVALID. @param path used in error messages. */
 export function parseSecret(text: string, path: string): ClusterSecret {
   const [, current, next, previous, switchedAtMs] = secretLines.exec(text.trim()) ?? []
   if (current === undefined) {
@@ -86,7 +86,7 @@ export function secretText({ current, next, previous, switchedAtMs }: ClusterSec
   return `${lines.join('\n')}\n`
 }
 
-/** The text of a file without surrounding blanks. Throws CONFIG_INVALID. */
+/** Reads a file and trims surrounding whitespace. Throws CONFIG_INVALID. */
 export function readKeyFile(path: string): string {
   try {
     return readFileSync(path, 'utf8').trim()
@@ -95,7 +95,7 @@ export function readKeyFile(path: string): string {
   }
 }
 
-/** The address of another system, which may be in a file because of its password. */
+/** The address of another system, which may be in a file because it contains a password. */
 export function addressOf(source: {
   readonly url?: string | undefined
   readonly urlFile?: string | undefined
@@ -116,7 +116,7 @@ export function parseWebhookSecrets(text: string, path: string): Buffer[] {
     })
 }
 
-/** The headers of a request that is signed by the Standard Webhooks specification. */
+/** The headers of a request that is signed according to the Standard Webhooks specification. */
 export function webhookHeaders(
   secrets: readonly Buffer[],
   id: string,

@@ -44,7 +44,7 @@ export function defaultOf(name: string): unknown {
   return fields().get(name)?.schema.safeParse(undefined).data
 }
 
-/** The fields that `ringset config set` can change, in the order of the schema. */
+/** The fields that `ringset config set` can change, in schema order. */
 export const settableFields = fromFeatureSettings((): readonly string[] =>
   fieldNames().filter(name => fields().get(name)!.isSettable)
 )
@@ -76,7 +76,10 @@ const shownUnits: Readonly<Record<string, readonly [Units, readonly string[]]>> 
   bytes: [sizeUnits, ['TiB', 'TB', 'GiB', 'GB', 'MiB', 'MB', 'KiB', 'kB', 'B']]
 }
 
-/** As `settingOfYaml` accepts it. A time or a size is in the largest unit that divides it. */
+/**
+ * Formats a value in the form that `settingOfYaml` accepts. A time or a size is in the largest unit
+ * that divides it.
+ */
 export function writtenValue(name: string, value: unknown): string {
   const [units, names] = shownUnits[`${fields().get(name)?.schema.meta()?.unit}`] ?? []
   if (!units || typeof value !== 'number' || value === 0) return JSON.stringify(value ?? null)
@@ -84,7 +87,7 @@ export function writtenValue(name: string, value: unknown): string {
   return `${value / units[unit]!} ${unit}`
 }
 
-/** Like `settingOf`, for a value as in the file. */
+/** Like `settingOf`, for a value in YAML syntax. */
 export function settingOfYaml(name: string, text: string): Setting {
   let json: string
   try {
@@ -101,7 +104,7 @@ export function valueIn(config: ClusterConfig, name: string): unknown {
 }
 
 /**
- * The setting for a value in JSON, with the defaults of its parts. Throws SETTING_INVALID for an
+ * Builds a setting from a JSON value, filling in nested defaults. Throws SETTING_INVALID for an
  * unknown name or an invalid value.
  */
 export function settingOf(name: string, json: string): Setting {
@@ -109,8 +112,8 @@ export function settingOf(name: string, json: string): Setting {
 }
 
 /**
- * A copy of the configuration with these settings. Throws SETTING_INVALID, even if they break a
- * rule that involves several fields.
+ * A copy of the configuration with these settings. Throws SETTING_INVALID, including when they
+ * break a rule that involves several fields.
  */
 export function withOverrides(file: ClusterConfig, settings: readonly Setting[]): ClusterConfig {
   const config = structuredClone(file)

@@ -1,6 +1,6 @@
 import { closeSync, openSync, readFileSync, readSync } from 'node:fs'
 
-/** The content of a file; undefined if it cannot be read. */
+/** A file's content; undefined if it cannot be read. */
 export function textOf(path: string): string | undefined {
   try {
     return readFileSync(path, 'utf8')
@@ -12,8 +12,8 @@ export function textOf(path: string): string | undefined {
 const chunkBytes = 64 * 1024
 
 /**
- * The text of a file; undefined if it has more than `maxBytes`. The limit also applies to pipes and
- * devices, which have no size. Throws the errors of the file system.
+ * A file's text; undefined if it has more than `maxBytes`. The limit also applies to pipes and
+ * devices, which have no size. Throws file system errors.
  */
 export function textUpTo(path: string, maxBytes: number): string | undefined {
   const descriptor = openSync(path, 'r')

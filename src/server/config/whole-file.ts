@@ -50,7 +50,7 @@ function place(
   syncFolder(dirname(path))
 }
 
-/** Makes the names in a folder durable. */
+/** Fsyncs a directory to make its entries durable. */
 export function syncFolder(path: string): void {
   const directory = openSync(path, 'r')
   fsyncSync(directory)

@@ -17,17 +17,17 @@ export interface NodeContext extends Instruments {
   readonly nodeId: string
   /** Random for each start of the process. */
   readonly bootId: number
-  /** Changes in place. */
+  /** Updated in place. */
   readonly config: ClusterConfig
   readonly records: Records
   readonly budgets: Budgets
   readonly forwarder: Forwarder
   table(): TableView
-  /** Sends a request to the set that owns a name. Rejects with the error of the answer. */
+  /** Sends a request to the set that owns a name. Rejects with the error of the response. */
   readonly call: CallRouter
   /** Like `call`, for the id of a set. */
   readonly callSet: CallRouter
-  /** Adds an endpoint to this node. A packet that `onPacket` returns is sent as the answer. */
+  /** Adds an endpoint to this node. A packet that `onPacket` returns is sent as the response. */
   serve(
     endpoint: EndpointId,
     onPacket: (from: EndpointId, packet: Packet) => Packet | undefined

@@ -24,14 +24,14 @@ import type { EntryService } from '#services/foundation/routes/service.ts'
 import type { Check } from '#services/health/check.ts'
 import type { LocalRouter, NodeContext } from './node-context.ts'
 
-/** The declaration of a feature. Each part is optional. */
+/** A feature's declaration. Each part is optional. */
 export interface NodeFeature {
   /** The name of its folder. */
   readonly name: string
   /** The names of the other features whose modules it imports. */
   readonly uses?: readonly string[]
   readonly settings?: FeatureSettings
-  /** By code. `npm run gen` copies them to the table that nodes and SDKs share. */
+  /** Keyed by code. `npm run gen` copies them to the table that nodes and SDKs share. */
   readonly errors?: Readonly<Record<string, FeatureError>>
   /** Its collections. `npm run gen` copies their rules, which routers enforce. */
   readonly records?: Readonly<Record<string, Declaration<unknown>>>
@@ -39,7 +39,7 @@ export interface NodeFeature {
   readonly metrics?: Readonly<Record<string, string>>
   /** Its health checks. `npm run docs` writes their alert rules. */
   readonly checks?: readonly Check[]
-  /** Tells clients whether the configuration has it switched on. */
+  /** Tells clients whether the feature is enabled. */
   offers?(config: ClusterConfig): Partial<Record<Feature, boolean>>
 
   /** Its routes and tasks. Called once per node; each of its entry points runs the result. */
@@ -50,7 +50,7 @@ export interface NodeFeature {
   apiTasks?(context: ServiceContext): Promise<RunningTasks>
   /** Lets programs act as users without a sign-in. Only one feature can provide this. */
   userKeys?(context: ServiceContext): Promise<UserKeys>
-  /** A foreign protocol at ports of gateways. */
+  /** A third-party protocol served on gateway ports. */
   readonly protocol?: {
     readonly schemes: readonly ClientScheme[]
     start(node: NodeContext): Promise<Translator>
@@ -59,7 +59,7 @@ export interface NodeFeature {
   sink?(config: SinkConfig, node: NodeContext): Promise<Sink>
   /** Called by a node with routers, which then calls the result every second. */
   observeRouters?(routers: readonly LocalRouter[], node: NodeContext): Promise<() => void>
-  /** Makes leaders send notifications for absent users. Only one feature can provide this. */
+  /** Makes leaders send notifications for offline users. Only one feature can provide this. */
   notifications?(config: ClusterConfig): NotificationOptions
 }
 
@@ -78,10 +78,13 @@ export interface RunningTasks {
   stop?(): void
 }
 
-/** Converts the connections of a foreign protocol to ringset's client protocol. */
+/** Converts third-party protocol connections to ringset's client protocol. */
 export interface Translator {
-  /** For a connection to a port of this node. */
+  /** Translates a connection accepted on one of this node's ports. */
   readonly translate: Translate
-  /** For a forwarded connection. Gateways with different tables must not pass it back and forth. */
+  /**
+   * Translates a forwarded connection. Gateways with different tables must not pass it back and
+   * forth.
+   */
   readonly translateForwarded: Translate
 }

@@ -31,7 +31,7 @@ export class AddressBook {
   readonly #placement: Pick<Placement, 'mayDial'>
   /** Node id → its configured address. */
   readonly #configured = new Map<string, string>()
-  /** Address in the table → the node, if it has another one in the configuration. */
+  /** Maps a routing table address to its node, if the node's configured address differs. */
   #fallbacks = new Map<string, NodeAddress>()
   /** Endpoints in the newest table. */
   #listed = new Set<EndpointId>()
@@ -60,7 +60,9 @@ export class AddressBook {
     placement.onPermitted = () => this.#read(keeper.view())
   }
 
-  /** An attempt to connect has ended. The table cannot be updated without any link. */
+  /**
+   * Called when a dial attempt completes. The table cannot be updated without at least one link.
+   */
   onDial(address: string, failed: boolean): void {
     const fallback = this.#fallbacks.get(address)
     if (fallback === undefined) return

@@ -13,9 +13,9 @@ export interface CpuWaitOptions {
 }
 
 /**
- * Measures the shortage of CPUs. The CPU time of this process is not sufficient: nine processes
- * saturate two cores while each uses a fifth of one. Therefore this measures the time that the main
- * thread waited in the queue of the scheduler. Only Linux reports it; elsewhere the result is 0.
+ * Measures CPU contention. The CPU time of this process is not sufficient: nine processes saturate
+ * two cores while each uses a fifth of one. Therefore this measures the time that the main thread
+ * waited in the run queue. Only Linux reports it; elsewhere the result is 0.
  */
 export class CpuWait {
   readonly #options: CpuWaitOptions

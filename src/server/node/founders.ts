@@ -27,7 +27,7 @@ export function bootstrapPlan(config: Config): BootstrapPlan {
 
 /** The configured replicas of a group, as one of them sees it. */
 export interface InitialRaftGroup {
-  /** The members until the log of the replica names others. */
+  /** The initial membership, used until the replica's log overrides it. */
   readonly bootstrap: Membership
   /** Replicas that an operator adds to the table and the group later. */
   readonly joiners: readonly number[]

@@ -5,12 +5,12 @@ import { isLoopback } from '@ringset/core/base/host-port.ts'
 import type { NodeConfig } from '#config/schema/schema.ts'
 
 /**
- * Throws CONFIG_INVALID if the node would listen on loopback although its `host` is a name for
- * other machines. Debian maps the name of each machine to 127.0.1.1.
+ * Throws CONFIG_INVALID if the node would listen on loopback although its `host` is a name that
+ * other machines use. Debian maps the name of each machine to 127.0.1.1.
  */
 export async function refuseHiddenLoopback({ id, host, listenHost }: NodeConfig): Promise<void> {
   if (listenHost !== undefined || isIP(host) !== 0 || /(^|\.)localhost$/.test(host)) return
-  // Opening the port reports an unknown name.
+  // An unresolvable hostname is reported when the port is opened.
   const found = await lookup(host).catch(() => undefined)
   if (found === undefined || !isLoopback(found.address)) return
   const text = `on this machine, ${host} resolves to ${found.address}, where other machines cannot reach node ${id}: set its \`listenHost\` to an address of the machine or to 0.0.0.0, or correct /etc/hosts`

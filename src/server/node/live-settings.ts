@@ -10,9 +10,9 @@ import { settableFields, withOverrides } from '#config/settings.ts'
 type Fields = Record<string, unknown>
 
 /**
- * The configuration that is in force on a node: its file, overridden by the cluster-wide settings
+ * The configuration that is in effect on a node: its file, overridden by the cluster-wide settings
  * in the routing table. Objects are changed in place and between events, so code that reads a limit
- * when it needs it always gets the present value.
+ * when it needs it always gets the current value.
  */
 export class LiveSettings {
   readonly file: ClusterConfig
@@ -25,7 +25,7 @@ export class LiveSettings {
     this.config = structuredClone(file)
   }
 
-  /** Applies the settings of the present table and of all later ones. */
+  /** Applies the settings of the current table and of all later ones. */
   follow(keeper: TableKeeper, log: Log, metrics: Metrics): void {
     metrics.gauge('settings_version', 0)
     metrics.gauge('settings_refused_version', 0)
@@ -56,8 +56,8 @@ export class LiveSettings {
   }
 
   /**
-   * The leading arbiter has checked the values against its own file and release. If they are
-   * invalid here, the node keeps what it has.
+   * The arbiter leader has checked the values against its own file and release. If they are invalid
+   * here, the node keeps its current settings.
    */
   #apply({ version, values }: Settings, log: Log): boolean {
     const known = values.filter(({ name }) => settableFields().includes(name))

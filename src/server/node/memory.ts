@@ -5,24 +5,24 @@ import { readHost } from './observe/host-meter.ts'
 
 /** How a node divides `storage.cacheBytes`. */
 export interface MemoryShares {
-  /** The setting `storage.cacheBytes`, or its default on this machine. */
+  /** The `storage.cacheBytes` setting, or its default on this machine. */
   readonly cacheBytes: number
   readonly database: {
     /** LevelDB has a second buffer while it writes the first one to a table. */
     readonly writeBufferBytes: number
     /** The memory for the indexes and Bloom filters of the tables. */
     readonly indexCacheBytes: number
-    /** For the newest log entries of each group. The log of an arbiter is too small to count. */
+    /** The memory for the newest log entries of each group. The log of an arbiter is negligible. */
     readonly tailLimitBytes: number
   }
-  /** For the decoded rows of each router. */
+  /** The memory for the decoded rows of each router. */
   readonly rowCacheBytes: number
 }
 
 /** The share of the memory that the caches of all nodes on a machine get by default. */
 const memoryShare = 0.125
 const defaultCacheBytesMin = 32 * 1024 * 1024
-/** A larger heap makes the pauses of the garbage collector longer. */
+/** A larger heap lengthens garbage collection pauses. */
 const defaultCacheBytesMax = 512 * 1024 * 1024
 /**
  * LevelDB rewrites its first two levels after four buffers, so a smaller one causes more writes. A
@@ -60,8 +60,8 @@ export function shareMemory(
     cacheBytes,
     database: {
       writeBufferBytes,
-      // The index cache and the write buffer may exceed their share, and do not reduce that of the
-      // rows.
+      // The index cache and the write buffer may exceed their share, without reducing the row
+      // cache's share.
       indexCacheBytes: Math.max(
         5 * sixteenthBytes - writeBufferBytes,
         Math.floor(indexShare * memoryBytes)
@@ -72,7 +72,7 @@ export function shareMemory(
   }
 }
 
-/** The number of nodes with routers on the machine of this one, at least 1. */
+/** The number of nodes with routers on this machine, at least 1. */
 function nodesSharing({ nodes }: ClusterConfig, node: NodeConfig): number {
   const isBeside = ({ host }: NodeConfig): boolean =>
     host === node.host || (isLoopback(host) && isLoopback(node.host))

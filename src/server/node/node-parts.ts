@@ -17,9 +17,9 @@ import type { NodeSecrets } from './node-secrets.ts'
 import type { MetricsRegistry } from './observe/metrics.ts'
 import type { RoleRunner } from './role-runner.ts'
 
-/** Shared dependencies of the parts of a node. */
+/** Dependencies shared by a node's components. */
 export interface NodeParts {
-  /** The configuration in force. Cluster-wide settings change its sections in place. */
+  /** The configuration in effect. Cluster-wide settings change its sections in place. */
   readonly config: ClusterConfig
   readonly settings: LiveSettings
   readonly node: NodeConfig

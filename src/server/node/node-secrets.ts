@@ -10,11 +10,11 @@ import {
 import { dataFolder } from '#config/data-folder.ts'
 import { acceptedKeys, parseSecret, secretFingerprint } from '#config/secrets.ts'
 
-/** The credential of a node and the cluster secret, which follow their files. */
+/** The node's credential and the cluster secret, reloaded when their files change. */
 export class NodeSecrets {
   readonly credentialFile: string
   readonly credential: Reloaded<Credential>
-  /** The accepted cluster secrets. The first one signs. */
+  /** The accepted cluster secrets. The first one is used for signing. */
   readonly tokenKeys: Reloaded<readonly Buffer[]>
 
   /** Throws CONFIG_INVALID and BAD_CREDENTIAL. */

@@ -85,12 +85,15 @@ export interface NodeOptions {
   /** The origin of `config`, which the node watches for changes that need a restart. */
   readonly configFile?: string
   readonly nodeId: string
-  /** The optional features of the program. `registerSettings` must have got the same list. */
+  /**
+   * The optional features of the program. `registerSettings` must have been called with the same
+   * list.
+   */
   readonly features: readonly NodeFeature[]
   readonly dataDirectory: string
   /** The folder with `secret` and `pki/`. Default: the data directory. */
   readonly secretsDirectory?: string | undefined
-  /** The highest feature level that the node knows. Default: that of this program. */
+  /** The highest feature level that the node knows. Default: this build's level. */
   readonly knownLevel?: number
   /**
    * Defined if a supervisor runs the process. Called when an operator requests a restart, before
@@ -100,8 +103,8 @@ export interface NodeOptions {
   /** Without it, the entry points serve no console. */
   readonly startConsole?: StartConsole
   /**
-   * Checks the repository of the backups. Without this function, the node assumes that the
-   * repository keeps its backups.
+   * Checks the backup repository. Without this function, the node assumes that the repository keeps
+   * its backups.
    */
   readonly checkRepository?: CheckRepository
 }
@@ -120,8 +123,8 @@ export interface RunningNode {
 }
 
 /**
- * The monotonic clock starts at a full hour, not with the process. Whole multiples of a tick are
- * therefore the same moments in all processes of a machine; see `TickPlan`.
+ * The monotonic clock's origin is the top of an hour, not the process start. Whole multiples of a
+ * tick are therefore the same moments in all processes of a machine; see `TickPlan`.
  */
 const clockStartMs = performance.timeOrigin % 3_600_000
 const processClock: Clock = {
@@ -129,11 +132,11 @@ const processClock: Clock = {
   wallMs: () => Date.now()
 }
 
-/** Interval of checking the disk and the database. */
+/** The interval between disk and database checks. */
 const guardMs = 1_000
-/** An idle node writes nothing, and asks the file system only in one of this many checks. */
+/** An idle node writes nothing, and so queries the file system only on every Nth check. */
 const idleDiskChecks = 4
-/** Timeout of the hand-over of all roles when the node stops. */
+/** The timeout for handing over all roles at shutdown. */
 const leaveMs = 8_000
 
 /** The parts of one node, started in order and stopped in reverse order. */
@@ -405,7 +408,7 @@ export class Node implements RunningNode {
 
   #followSettings(): void {
     const { config, settings, keeper, log, metrics } = this.#parts
-    // `status` and `doctor` need the values that are in force, which may not be those of a file.
+    // `status` and `doctor` need the values that are in effect, which may differ from the file.
     settings.watch(() => {
       metrics.gauge('disk_reserve_bytes', config.storage.reserveBytes)
       metrics.gauge('disk_watermark_ratio', config.watermarks.diskPercent / 100)
@@ -578,13 +581,14 @@ export class Node implements RunningNode {
     })
   }
 
-  /** A leader with a repeatedly delayed event loop hands its leadership over while it can. */
+  /** A leader with a repeatedly delayed event loop transfers leadership while it can. */
   #onLate(lateMs: number): void {
     this.#meter.late(lateMs)
     const nowMs = performance.now()
     this.#lag.late(nowMs, lateMs)
     if (!this.#lagGuard.turn(nowMs, lateMs)) return
-    // An equally starved successor would only add an election. Both lags need a few seconds.
+    // An equally starved successor would only add an election. Both lag measurements take a few
+    // seconds.
     const ownLagMs = this.#lag.lagMs(nowMs)
     const isFaster = (_: unknown, to: EndpointId) => 2 * this.#network.peerLagMs(to) < ownLagMs
     const handed = this.#roles?.handOver(isFaster) ?? []

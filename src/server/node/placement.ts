@@ -15,10 +15,10 @@ import type { ClusterConfig } from '#config/schema/schema.ts'
 interface PlacementOptions {
   readonly config: ClusterConfig
   readonly nodeId: string
-  /** Of the `PlacementRecord`. */
+  /** The path of the `PlacementRecord` file. */
   readonly path: string
   readonly log: Log
-  /** The running node has turned out to be a copy, and must stop. */
+  /** Called when the running node turns out to be a copy, and must stop. */
   onCopy(error: RingsetError): void
 }
 
@@ -68,7 +68,7 @@ export class Placement {
     return !this.#record.formerPeers.includes(name) || this.#configured.peers.includes(name)
   }
 
-  /** An attempt to connect has ended. */
+  /** Called when a dial attempt completes. */
   onDial(address: string, failure: DialFailure | undefined): void {
     if (this.#probe?.address === address) this.#probe.done(failure)
     else if (failure?.error.code === 'NODE_DUPLICATE') {

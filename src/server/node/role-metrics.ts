@@ -2,7 +2,7 @@ import type { LimitAction, LimitLabel, Metrics } from '@ringset/core/base/ports.
 import type { MetricValues } from './observe/metrics.ts'
 
 /**
- * Forwards all values to the metrics of the process, and keeps those of one role separately: the
+ * Forwards all values to the process metrics, and also tracks one role's values separately: the
  * process may have several roles of a kind.
  */
 export class RoleMetrics implements Metrics {

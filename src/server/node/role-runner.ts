@@ -22,7 +22,7 @@ import type { Role } from '@ringset/core/protocol/role.ts'
 import { TickPlan } from '@ringset/core/protocol/tick-plan.ts'
 import type { TurnEnd } from '@ringset/net/packet-stream.ts'
 
-/** Transports the packets of the roles. They use `RoleRunner.turnEnd` for their writes. */
+/** Transports the roles' packets. Links use `RoleRunner.turnEnd` for their writes. */
 export interface TurnLinks {
   /** Delivers packets between roles of this process. Returns false when there were none. */
   deliverLocal(): boolean
@@ -31,11 +31,11 @@ export interface TurnLinks {
 }
 
 /**
- * Limit of consecutive deliveries within the process in one turn. Further packets wait for the next
- * turn.
+ * The maximum number of consecutive deliveries within the process in one turn. Further packets wait
+ * for the next turn.
  */
 const localRoundsMax = 8
-/** Timers have whole milliseconds and may fire early. */
+/** Timers have millisecond resolution and may fire early. */
 const timerEarlyMs = 2
 
 interface RunnerOptions {
@@ -46,7 +46,7 @@ interface RunnerOptions {
   readonly log: Log
   readonly metrics: Metrics
   readonly links: TurnLinks
-  /** The event loop reached a tick with this delay. */
+  /** Reports how late the event loop reached a tick. */
   onLate(lateMs: number): void
   /** A role threw an exception: an invariant is broken, and the process must stop. */
   onFatal(error: unknown): void
@@ -54,7 +54,7 @@ interface RunnerOptions {
 
 interface Hosted {
   readonly role: Role
-  /** It is flushed at the end of the turn. */
+  /** Whether the role must be flushed at the end of the turn. */
   isDue: boolean
 }
 
@@ -146,7 +146,7 @@ export class RoleRunner {
   wakeIn(endpoint: EndpointId, delayMs: number): void {
     const dueMs = performance.now() + delayMs
     const wake = (): void => {
-      // Timers have whole milliseconds and may fire more than one millisecond early.
+      // Timers have millisecond resolution and may fire more than one millisecond early.
       const leftMs = dueMs - performance.now()
       const role = this.#hosted.get(endpoint)?.role
       if (leftMs > 0) setTimeout(wake, leftMs).unref()

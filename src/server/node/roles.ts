@@ -96,10 +96,10 @@ import { allowedPages } from './services/entry-points.ts'
 import { HandlerEndpoints } from './services/handler-endpoints.ts'
 import { arbiterGroup, routerGroup } from './sole-groups.ts'
 
-/** Limits of the applied log that is kept for slow followers. The tighter one applies. */
+/** Limits on the applied log that is kept for slow followers. The tighter one applies. */
 const trailingBytes = 64 * 1024 * 1024
 const trailingEntries = 10_000
-/** Limit of unauthenticated client connections. */
+/** The maximum number of unauthenticated client connections. */
 const greetingsMax = 1_000
 /** These start at 0, because a rate needs a sample before the first event. */
 const routerCounters = ['groups_created_total', 'group_messages_total']
@@ -134,7 +134,7 @@ export interface NodeRoles {
   readonly loads: GatewayLoads
   readonly directory: NodeDirectory
   readonly forwarder: Forwarder
-  /** The leaders that are known to the groups of this node. */
+  /** The leaders that are known to this node's groups. */
   hints(): LeaderHint[]
   /** The logics and entry points of a node share one service. */
   hookService(): Promise<HookService | undefined>
@@ -142,7 +142,7 @@ export interface NodeRoles {
    * Hands over the leadership of all groups that this node leads, if another voter is suitable.
    * Returns their names.
    *
-   * @param accepts gets the fittest voter of a group, and its endpoint.
+   * @param accepts receives a group's best candidate, and its endpoint.
    */
   handOver(accepts: (successor: Successor, endpoint: EndpointId) => boolean): string[]
   replicas(): ReplicaApi[]
@@ -188,7 +188,7 @@ class RoleBuilder implements NodeRoles {
   readonly #database: Database
   readonly #cpuWait: CpuWait
   #hookService: HookService | undefined
-  /** For the ports whose protocol belongs to a feature. */
+  /** Translators for ports whose protocol a feature provides. */
   readonly #translators = new Map<ClientScheme, Translator>()
 
   constructor(parts: NodeParts, database: Database) {
@@ -371,7 +371,7 @@ class RoleBuilder implements NodeRoles {
       nodes: config.nodes.map(({ id }) => id),
       announceMs: config.arbiter.announceMs,
       downAfterMs: config.arbiter.downAfterMs,
-      // A node that has a table belongs to an existing cluster and must not found another one
+      // A node that has a table belongs to an existing cluster and must not bootstrap another one
       // (E-2 in docs/internals/routing-table.md: the epoch never decreases).
       bootstrap: keeper.view().epoch > 0 ? undefined : bootstrapPlan(config),
       replica: (send, machine, onLeadership) => {
@@ -610,7 +610,7 @@ function clientEventsOf(role: Transfer, runner: RoleRunner): ClientEvents {
   }
 }
 
-/** The gateways of a machine share its cores. One of them keeps at most two busy. */
+/** The gateways of a machine share its cores. A single gateway can use at most two. */
 function coresOfGateway({ nodes }: ClusterConfig, host: string): number {
   const roles = nodes.flatMap(node => (node.host === host ? node.roles : []))
   const gateways = roles.filter(({ role }) => role === 'transfer').length

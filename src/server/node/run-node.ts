@@ -6,7 +6,8 @@ import { Node, type NodeOptions, type RunningNode } from './node.ts'
 import { createLog } from './observe/log.ts'
 
 /**
- * Limit of automatic restarts within an hour. Then the process exits, and its supervisor decides.
+ * The maximum number of automatic restarts within an hour. Then the process exits, and its
+ * supervisor decides.
  */
 const restartsMax = 5
 const hourMs = 3_600_000

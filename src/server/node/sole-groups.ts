@@ -23,7 +23,10 @@ export function soleGroups(
   return new Map(here.filter(([group]) => !elsewhere.has(group)))
 }
 
-/** Where the database of a node is, and what only it has. Throws DATA_GONE. */
+/**
+ * Locates a node's database and determines whether it holds the only copy of any data. Throws
+ * DATA_GONE.
+ */
 export function databasePlace(config: ClusterConfig, nodeId: string, nodeFolder: string) {
   const directory = join(nodeFolder, 'db')
   const sole = soleGroups(config, nodeId)

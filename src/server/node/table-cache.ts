@@ -12,8 +12,8 @@ import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
 import type { Current } from '@ringset/net/reloaded.ts'
 
 /**
- * Minimum interval between writes. Moves of slots create many tables per second, and each replaced
- * file causes disk syncs.
+ * Minimum interval between writes. Slot moves create many tables per second, and each replaced file
+ * causes disk syncs.
  */
 const restMs = 1_000
 const macBytes = 32
@@ -50,7 +50,7 @@ export class TableCache {
       if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
     }
     const store = ({ table, encoded }: TableView): void => {
-      // A table that is too old would stop the node also after the upgrade of its cluster.
+      // A table that is too old would stop the node even after the upgrade of its cluster.
       if (table === undefined || table.level < oldestLevel) return
       this.#pending = encoded
       this.#writing ??= this.#write()
@@ -91,8 +91,8 @@ export function macOf(secret: Buffer, encoded: Buffer): Buffer {
 }
 
 /**
- * The table in the folder of a node, for tools that do not know its secret. Undefined if the file
- * is missing or damaged.
+ * The table in a node's folder, for tools that do not know its secret. Undefined if the file is
+ * missing or damaged.
  */
 export function cachedTableIn(nodeFolder: string): RoutingTable | undefined {
   try {

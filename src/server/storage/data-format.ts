@@ -6,24 +6,24 @@ import { ignoreMissing } from './recovery/open-level.ts'
 
 /**
  * Converts the files of a directory to the next format, durably. After a crash it runs again, on
- * files that it has converted in part.
+ * files that may be partially converted.
  */
 type Migration = (directory: string) => Promise<void>
 
 export interface DataFormats {
   /** The format that the program reads and writes. */
   readonly current: number
-  /** By the format that they convert from. */
+  /** Keyed by source format. */
   readonly migrations: ReadonlyMap<number, Migration>
 }
 
-/** No release has written the formats 1 and 2. Format 1 has no file `format`. */
+/** No release has written format 1 or 2. Format 1 has no `format` file. */
 const dataFormats: DataFormats = { current: 3, migrations: new Map() }
 
 const fileName = 'format'
 
 /**
- * Brings the directory of a database to the current format, or states that format in a new one.
+ * Migrates a database directory to the current format, or records that format in a new directory.
  * Throws FORMAT_TOO_OLD, FORMAT_TOO_NEW or DATA_DAMAGED before it changes anything.
  */
 export async function prepareFormat(
@@ -67,7 +67,7 @@ async function writeFormat(directory: string, format: number): Promise<void> {
   await sync(directory)
 }
 
-/** Makes a file or directory durable, after replacing the file's content by `text`, if given. */
+/** Makes a file or directory durable, after replacing the file's content with `text`, if given. */
 async function sync(path: string, text?: string): Promise<void> {
   const file = await open(path, text === undefined ? 'r' : 'w', 0o600)
   try {

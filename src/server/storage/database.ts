@@ -51,16 +51,18 @@ export interface DatabaseOptions {
    * start.
    */
   readonly writeBufferBytes?: number
-  /** Memory for the indexes and Bloom filters of tables, which have about 2 % of their size. */
+  /**
+   * Memory for the indexes and Bloom filters of tables, which take about 2% of the tables' size.
+   */
   readonly indexCacheBytes?: number
   /** Size of the newest entries of each group's log that stay in memory. */
   readonly tailLimitBytes?: number
   /**
-   * Maximum age of the record of what is durable. A more recent loss at the end of the log can
+   * The maximum age of the durability watermark. A more recent loss at the end of the log can
    * remain undetected.
    */
   readonly watermarkIntervalMs?: number
-  /** Within this time all files are read and their checksums verified; never by default. */
+  /** The period within which the scrubber verifies every file's checksums; disabled by default. */
   readonly scrubMs?: number
   /** Optional files are kept open only with descriptors below this number. Default: none. */
   readonly spareDescriptors?: number
@@ -85,14 +87,14 @@ export interface Database {
   group(groupId: string): Promise<MeasuredStore>
   /**
    * Deletes the log and the rows of a group, if it exists. No replica may use its store. Its term
-   * and its vote stay.
+   * and vote are kept.
    */
   erase(groupId: string): Promise<void>
   writeTimes(): WriteTimes
   /** Damage found by the scrub. The database stays in use as long as possible. */
   damage(): RingsetError | undefined
   /**
-   * Marks the database as damaged: the next start sets it aside, and the other replicas heal its
+   * Marks the database as damaged: the next start quarantines it, and the other replicas heal its
    * groups. Durable when it returns.
    */
   giveUp(): void
@@ -265,8 +267,8 @@ class LevelDatabase implements Database {
       log,
       metrics,
       healing: () => [...meta.state.groups.values()].some(({ quarantined }) => quarantined),
-      // The two blocks of the meta file are small, and their content is in memory: they are written
-      // instead of read.
+      // The two blocks of the meta file are small, and their content is in memory: they are
+      // rewritten instead of verified.
       onPass: () => meta.write(() => meta.write(() => {}))
     })
     this.#scrub.start()
@@ -335,8 +337,8 @@ class LevelDatabase implements Database {
   }
 
   /**
-   * Writes the first batch: corrections by the recovery, the identity, and the super record on
-   * which all later ones are based.
+   * Writes the first batch: recovery corrections, the identity, and the super record on which all
+   * later ones are based.
    */
   async #writeBase(recovered: Recovered): Promise<void> {
     const { writer } = this.#parts!

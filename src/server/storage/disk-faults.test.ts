@@ -3,7 +3,7 @@ import { DiskFaults } from './disk-faults.ts'
 import { storageError } from './storage-errors.ts'
 import type { WriteBatch } from './write-batch.ts'
 
-/** The result of a batch. */
+/** A batch's result. */
 class FakeBatch {
   readonly reported: string[] = []
   error: Error | undefined

@@ -1,15 +1,15 @@
 import type { Random } from '@ringset/core/base/ports.ts'
 import type { WriteBatch } from './write-batch.ts'
 
-/** Faults of the disk. */
+/** An injected disk fault. */
 export interface DiskFault {
   /** Additional delay of each batch. */
   readonly delayMs: number
-  /** Maximum random delay in addition, uniformly distributed. */
+  /** The maximum additional random delay, uniformly distributed. */
   readonly jitterMs: number
   /**
-   * Failure of the next batch. `full`: nothing of it is written · `sync`: it is written, but may
-   * not be durable.
+   * How the next batch fails. `full`: nothing is written · `sync`: it is written, but may not be
+   * durable.
    */
   readonly failure: 'none' | 'full' | 'sync'
 }
@@ -63,7 +63,7 @@ export class DiskFaults {
   }
 }
 
-/** An error with LevelDB's text. */
+/** An error with LevelDB's message format. */
 function ioError(reason: string): Error {
   const error = new Error(`IO error: write-ahead log: ${reason}`)
   return Object.assign(error, { code: 'LEVEL_IO_ERROR' })

@@ -31,7 +31,7 @@ export interface BatchSource {
   takeBatch?(): WriteBatch | undefined
   /** Adds everything queued so far. */
   stage(batch: WriteBatch): void
-  /** The data of the last `stage` is in the database. */
+  /** Called once the data from the last `stage` is in the database. */
   wrote(): void
   /** CRC-32 of the staged state. The database's state checksum is the XOR over all sources. */
   stateChecksum(): number
@@ -51,7 +51,7 @@ export interface DiskWriterParts {
   readonly superWindowBytes: number
   /** Only in processes that allow fault injection. */
   readonly faults?: DiskFaults | undefined
-  /** Halts the writer if the files that it writes are no longer those of its directory. */
+  /** Halts the writer if the files that it writes are no longer in its directory. */
   checkDirectory?(): void
   fail(error: RingsetError): void
 }
@@ -60,16 +60,16 @@ export interface DiskWriterParts {
 export interface WriteTimes {
   /** The time since the start of the write in progress; 0 without one. */
   readonly pendingMs: number
-  /** The median of the last synced writes; 0 if there has been none for a minute. */
+  /** The median duration of the last synced writes; 0 if there has been none for a minute. */
   readonly recentMs: number
 }
 
 const recentSyncs = 5
 const recentForMs = 60_000
-/** No write is reported as done if the last check of the directory is older than this. */
+/** A write is acknowledged only if the directory was checked within this time. */
 const directoryCheckMs = 100
 const floorSteps = 8
-/** The memory of a larger batch is not kept for the next one. */
+/** A batch larger than this is not reused, so that its memory is freed. */
 const keptBatchBytes = 1024 * 1024
 /** Schedules microtasks: `resolved.then` costs a fraction of `queueMicrotask`. */
 const resolved = Promise.resolve()
@@ -78,11 +78,11 @@ interface SourceState {
   readonly source: BatchSource
   stateChecksum: number
   isQueued: boolean
-  /** It is part of the batch that is being written. */
+  /** Whether the source is part of the in-flight batch. */
   isWritten: boolean
 }
 
-/** The only writer to the database of a process. */
+/** The only writer to a process's database. */
 export class DiskWriter {
   readonly #parts: DiskWriterParts
   #sequence: number
@@ -100,7 +100,7 @@ export class DiskWriter {
   #served: (() => void)[] = []
   #isSynced = false
   #startMs = 0
-  /** A ring of the durations of the last synced writes. */
+  /** A ring buffer of recent synced write durations. */
   readonly #syncsMs = new Float64Array(recentSyncs)
   #syncs = 0
   #syncedAtMs = 0
@@ -136,14 +136,14 @@ export class DiskWriter {
     }
   }
 
-  /** Includes a source in the state checksum that has nothing to write. */
+  /** Adds a source with no pending writes to the state checksum. */
   adopt(source: BatchSource): void {
     this.#updateChecksum(this.#stateOf(source))
   }
 
   /**
-   * Queues the writes of `source`. `done` runs in a later turn, in the order of the calls; never
-   * after a failure.
+   * Queues the writes of `source`. `done` runs in a later turn, in call order; never after a
+   * failure.
    */
   enqueue(source: BatchSource, sync: boolean, done: () => void): void {
     this.#callbacks.push(done)

@@ -2,9 +2,9 @@ import { statSync } from 'node:fs'
 import { type FileHandle, open, readdir } from 'node:fs/promises'
 import { normalize, sep } from 'node:path'
 
-/** Held files at most: tables of about 16 GiB. */
+/** The maximum number of held files, enough for about 16 GiB of tables. */
 const heldFilesMax = 8_192
-/** They use at most this share of the descriptors for clients. */
+/** Held files use at most this fraction of the client file descriptors. */
 const heldFilesShare = 0.125
 const quietIntervalMs = 1_000
 /** The output of one compaction is often an input of the next. */
@@ -40,10 +40,7 @@ export class HeldFiles {
     this.#look(true)
   }
 
-  /**
-   * The descriptor of a file; undefined unless the file is held. It may be closed in any later
-   * turn.
-   */
+  /** A file's descriptor; undefined unless the file is held. It may be closed in any later turn. */
   descriptorOf(path: string): number | undefined {
     return this.#files.get(path)?.fd
   }
@@ -61,7 +58,7 @@ export class HeldFiles {
     for (const path of this.#files.keys()) if (!wanted.has(path)) await this.#release(path)
   }
 
-  /** Stops following the directory. All held files stay open until `close`. */
+  /** Stops watching the directory. All held files stay open until `close`. */
   freeze(): void {
     this.#isClosed = true
     clearTimeout(this.#timer)
@@ -73,7 +70,7 @@ export class HeldFiles {
     for (const path of this.#files.keys()) await this.#release(path)
   }
 
-  /** @param wasChanging a further change may have had the same time of modification. */
+  /** @param wasChanging another change may have happened within the same mtime. */
   #look(wasChanging: boolean): void {
     const before = this.#modifiedAtMs
     this.#modifiedAtMs = modifiedAtMs(this.#directory)
@@ -107,7 +104,7 @@ function newestFirst(a: string, b: string): number {
   return Number.parseInt(b, 10) - Number.parseInt(a, 10)
 }
 
-/** Does not wait for the disk, because the directory is in use. */
+/** Does not block on the disk, because a directory in active use is cached. */
 function modifiedAtMs(directory: string): number {
   try {
     return statSync(directory).mtimeMs

@@ -1,4 +1,4 @@
-/** The interface of the storage of a node, on disk and in memory. */
+/** A node's storage API, with on-disk and in-memory implementations. */
 
 export { type Database, openDatabase } from './database.ts'
 export { MemoryDisk } from './memory/memory-store.ts'

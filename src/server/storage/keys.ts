@@ -76,7 +76,7 @@ export interface KeyRange {
   readonly lt: Buffer
 }
 
-/** The keys of one group. */
+/** One group's keys. */
 export class RaftGroupKeys {
   readonly hardState: Buffer
   readonly progress: Buffer
@@ -138,6 +138,6 @@ export class RaftGroupKeys {
   }
 }
 
-/** Above all indexes and sequences. */
+/** An upper bound on all indexes and sequence numbers. */
 export const maxIndex = 2 ** 48 - 1
 export const maxGeneration = 2 ** 32 - 1

@@ -22,11 +22,11 @@ function loadedVersion(): string {
 }
 
 /**
- * On Node, `level` is a binding of LevelDB (`classic-level`). Its types contain only what browsers
- * also have; this interface adds what the storage needs of LevelDB itself.
+ * On Node, `level` is a LevelDB binding (`classic-level`). Its types cover only the
+ * browser-compatible API; this interface adds what the storage needs from LevelDB itself.
  */
 export interface Level extends LevelBinding<Buffer, Buffer> {
-  /** The bytes of the files that hold the range, including deleted rows. */
+  /** The size of the files that hold the range, including deleted rows. */
   approximateSize(start: Buffer, end: Buffer): Promise<number>
   compactRange(start: Buffer, end: Buffer): Promise<void>
 }
@@ -36,7 +36,7 @@ export type LevelIterator = Iterator<Level, Buffer, Buffer>
 /**
  * A batch with the methods that `abstract-level` requires of an implementation. Its public ones
  * cost three times as much, for encodings, hooks and events that the storage does not use.
- * `checkBinding` ensures that they exist, and that a written batch can be used again.
+ * `checkBinding` ensures that they exist, and that a written batch can be reused.
  */
 export interface LevelBatch {
   _put(key: Buffer, value: Buffer): void
@@ -46,7 +46,7 @@ export interface LevelBatch {
   _write(options: { readonly sync: boolean }): Promise<void>
 }
 
-/** It needs no closing: the garbage collector frees it. */
+/** The batch need not be closed: the garbage collector frees it. */
 export function createBatch(level: Level): LevelBatch {
   const batch = level.batch()
   level.detachResource(batch)

@@ -19,11 +19,13 @@ import type { Identity } from './rows/state-rows.ts'
 /**
  * A small file beside the database. It records what the node must know even when the database is
  * damaged or missing: its identity, the terms and votes of its groups, and how far the database was
- * durable. Two blocks are written in turn, so after a torn write the other one is intact.
+ * durable. Two blocks are written alternately, so after a torn write the other one is intact.
  */
 export interface MetaState {
   readonly identity: Identity
-  /** Sequence of a batch known to be durable: a database that ends before it has lost data. */
+  /**
+   * Sequence of a batch known to be durable: a database that ends before this batch has lost data.
+   */
   watermark: number
   /** LevelDB's files were found damaged while running: they must not be opened again. */
   databaseDamaged: boolean
@@ -33,7 +35,7 @@ export interface MetaState {
 export interface RaftGroupMeta {
   readonly term: number
   readonly vote: number
-  /** A row was found damaged while running: the group's rows must not be used again. */
+  /** A row was found damaged while running: the group's rows must not be reused. */
   readonly rowsDamaged: boolean
   /** A leader has not healed the group yet. */
   readonly quarantined: boolean
@@ -43,8 +45,8 @@ const sound: RaftGroupMeta = { term: 0, vote: 0, rowsDamaged: false, quarantined
 
 const blockBytes = 64 * 1024
 /**
- * The size of a block's header: magic u32, version u48, size u32, CRC-32 of the block with 0 in
- * this place.
+ * The size of a block's header: magic u32, version u48, size u32, CRC-32 of the block with this
+ * field zeroed.
  */
 const headerBytes = 18
 const checksumAt = 14
@@ -111,7 +113,7 @@ export class MetaFile {
     return true
   }
 
-  /** Durable with the next write. */
+  /** Becomes durable with the next write. */
   setQuarantined(group: string, quarantined: boolean): void {
     const known = this.state.groups.get(group)
     this.state.groups.set(group, { ...sound, ...known, quarantined })
@@ -124,13 +126,13 @@ export class MetaFile {
     this.writeNow()
   }
 
-  /** Durable when it returns, as `markRowsDamaged`. */
+  /** Durable on return, like `markRowsDamaged`. */
   markDatabaseDamaged(): void {
     this.state.databaseDamaged = true
     this.writeNow()
   }
 
-  /** The damaged data has been discarded. Durable with the next write. */
+  /** Records that the damaged data has been discarded. Becomes durable with the next write. */
   clearDamaged(): void {
     this.state.databaseDamaged = false
     for (const [name, group] of this.state.groups) {
@@ -151,7 +153,7 @@ export class MetaFile {
     fdatasyncSync(this.#file)
   }
 
-  /** Waits for the current write, because its descriptor might be re-used for another file. */
+  /** Waits for the current write, because its descriptor might be reused for another file. */
   async close(): Promise<void> {
     this.#waiting = []
     if (this.#writing) await new Promise<void>(resolve => this.#idle.push(resolve))
@@ -221,7 +223,7 @@ function decodeBlock(
     const state = unpack(block.subarray(headerBytes))
     return { state: { ...state, groups: new Map(state.groups) }, version }
   } catch (error) {
-    // The checksum is right, so this is not damage: nothing may be repaired or replaced.
+    // The checksum matches, so this is not damage: nothing may be repaired or replaced.
     const text = 'the meta file does not match the version in the `format` file'
     throw new RingsetError('FORMAT_TOO_OLD', text, {}, error)
   }

@@ -3,7 +3,10 @@ import type { RaftGroupKeys } from './keys.ts'
 import type { RaftGroupLog } from './log/raft-group-log.ts'
 import type { Install } from './rows/state-rows.ts'
 
-/** The rest of a group after damage. No leader would build on it, but it may be the last copy. */
+/**
+ * What remains of a Raft group's data after corruption. No leader would build on it, but it may be
+ * the last copy.
+ */
 export interface Remains {
   readonly log: RaftGroupLog
   readonly applied: number
@@ -29,6 +32,6 @@ export interface RaftGroupState {
    * rows are empty, and these stay stored.
    */
   remains: Remains | undefined
-  /** Above all generations that have rows in the database. */
+  /** Greater than all generations that have rows in the database. */
   nextGeneration: number
 }

@@ -40,9 +40,11 @@ export interface ReplicaStoreParts {
   fail(error: RingsetError): void
 }
 
-/** Dropped log records are deleted in groups of this size. A rest stays until the next start. */
+/**
+ * Dropped log records are deleted in groups of this size. Any remainder stays until the next start.
+ */
 const sweepRecords = 256
-/** A prime, so that the sample does not follow a pattern of the deleted rows. */
+/** A prime, so that sampling does not align with a pattern in the deleted rows. */
 const sampleEvery = 17
 /** Time slice for adding rows of a snapshot to a batch, so that the event loop is not blocked. */
 const installSliceMs = 1
@@ -71,7 +73,7 @@ export class LevelReplicaStore implements ReplicaStore, BatchSource {
   #installedChunks = 0
   /** Callbacks that wait until all rows of the snapshot so far are in the database. */
   readonly #installWritten: (() => void)[] = []
-  /** Callbacks after the current batch, or the one being built. */
+  /** Callbacks to run after the current batch, or the one being built. */
   #afterWrite: (() => void)[] = []
   #afterNextWrite: (() => void)[] = []
   readonly #stateChecksum: RaftGroupChecksum
@@ -80,7 +82,7 @@ export class LevelReplicaStore implements ReplicaStore, BatchSource {
   #unswept = 0
   #deletions = 0
 
-  /** @param fresh the database has nothing of the group yet. */
+  /** @param fresh the database has no data for the group yet. */
   constructor(parts: ReplicaStoreParts, state: RaftGroupState, fresh: boolean) {
     this.#parts = parts
     this.#state = state
@@ -321,7 +323,7 @@ export class LevelReplicaStore implements ReplicaStore, BatchSource {
     this.#parts.writer.enqueue(this, true, done)
   }
 
-  /** Replaces the log by an empty one that begins after an applied entry. */
+  /** Replaces the log with an empty one that begins after an applied entry. */
   #restartLog({ index, term }: Pick<SnapshotMeta, 'index' | 'term'>): void {
     this.#giveUpRemains()
     this.#state.applied = index
@@ -338,7 +340,7 @@ export class LevelReplicaStore implements ReplicaStore, BatchSource {
     const installing = this.#installing
     installing?.rows.stageSome(batch, installing.queued, installSliceMs)
     const waiting = installing?.queued.length ?? 0
-    // The stored record must not count a chunk with rows that still wait.
+    // The stored record must not count a chunk whose rows are still queued.
     if (waiting === 0) this.#installedChunks = this.#state.install?.chunks ?? 0
     this.#dirty.stage(batch, this.#installedChunks)
     this.#dirty.install = waiting > 0
@@ -418,8 +420,8 @@ export class LevelReplicaStore implements ReplicaStore, BatchSource {
   }
 
   /**
-   * Deletes from the last deleted record on. From the beginning of the log, LevelDB would iterate
-   * over all keys deleted since its last compaction.
+   * Resumes from the last deleted record. If it started from the beginning of the log, LevelDB
+   * would iterate over all keys deleted since its last compaction.
    */
   #sweepLogLater(): void {
     const { keys, log } = this.#state
@@ -462,8 +464,8 @@ export class LevelReplicaStore implements ReplicaStore, BatchSource {
   }
 
   /**
-   * Stops the process. After damage the next start sets the group's log and rows aside until a
-   * leader has sent others. A closed database is an error of the caller.
+   * Stops the process. After damage the next start quarantines the group's log and rows until a
+   * leader replaces them. A closed database is a caller error.
    */
   #unreadable(error: Error & { code?: string }): Error {
     if (error.code === 'LEVEL_DATABASE_NOT_OPEN') return error

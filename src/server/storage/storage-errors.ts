@@ -6,15 +6,14 @@ interface Reason {
   readonly code: ErrorCode
   readonly text: string
   /**
-   * What the error or one of its causes says: a code of Node or of the binding, or the text of the
-   * system.
+   * Matches the error or one of its causes: a Node or binding error code, or an OS error message.
    */
   readonly pattern: RegExp
 }
 
 /**
  * What LevelDB and the file system can report, most specific first. LevelDB has only two kinds of
- * its own, corruption and I/O error; the reason of an I/O error is in the text, as `strerror` of
+ * its own, corruption and I/O error; the reason for an I/O error is in the text, as `strerror` of
  * glibc, musl or macOS gives it.
  */
 const reasons: readonly Reason[] = [
@@ -49,7 +48,8 @@ const reasons: readonly Reason[] = [
     pattern: /ENOENT|ENOTDIR|EISDIR|no such file|not a directory|is a directory/i
   },
   {
-    // LevelDB maps tables into memory, and so reports a read behind the end of a shortened one.
+    // LevelDB memory-maps tables, and this is how it reports a read past the end of a truncated
+    // one.
     code: 'DATA_DAMAGED',
     text: 'a database file is truncated',
     pattern: /\.(ldb|sst): invalid argument/i
@@ -61,10 +61,10 @@ const reasons: readonly Reason[] = [
   }
 ]
 
-/** Any other error is a fault of this program. */
+/** Any other error is a bug in this program. */
 const systemError = /IO error: |\bLEVEL_|\bE[A-Z]+\b/
 
-/** What an error of LevelDB or of the file system means, with a code whose remedy fits. */
+/** Maps a LevelDB or file system error to an error code with a suitable remedy. */
 export function storageError(error: unknown): RingsetError {
   if (error instanceof RingsetError) return error
   const detail = textOf(error)
@@ -82,12 +82,12 @@ export function storageError(error: unknown): RingsetError {
   return new RingsetError('DISK_FAILED', text, { full: false, detail }, error)
 }
 
-/** Whether what was to be read is damaged, rather than out of reach for the moment. */
+/** Whether the data is corrupt rather than temporarily unreadable. */
 export function isDamage(error: unknown): boolean {
   return storageError(error).code === 'DATA_DAMAGED'
 }
 
-/** Throws every error that is not damage: another attempt may well read what is there. */
+/** Rethrows any error that does not indicate corruption, since a retry may succeed. */
 export function mustBeDamage(error: unknown): RingsetError {
   const meant = storageError(error)
   if (meant.code !== 'DATA_DAMAGED') throw meant
@@ -95,7 +95,8 @@ export function mustBeDamage(error: unknown): RingsetError {
 }
 
 /**
- * The texts of an error and of its causes, each with its code in front unless it begins with it.
+ * The messages of an error and its causes, each prefixed with its code unless it already starts
+ * with it.
  */
 function textOf(error: unknown): string {
   const texts: string[] = []
@@ -110,7 +111,7 @@ function textOf(error: unknown): string {
 /**
  * An I/O error while reading a file and one while writing it have the same text. A file that cannot
  * be read is as good as damaged: the other replicas can replace what it held, and the disk may have
- * sound sectors left.
+ * healthy sectors left.
  */
 function namesUnreadableFile(detail: string): boolean {
   const path = /IO error: (\S.*): (?:input\/output error|i\/o error)/i.exec(detail)?.[1]

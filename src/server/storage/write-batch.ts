@@ -7,14 +7,14 @@ const unsynced = { sync: false }
 
 /**
  * One atomic write to the database. Keys and values are copied when they are added, so the caller
- * may re-use its buffers immediately.
+ * may reuse its buffers immediately.
  */
 export class WriteBatch {
   readonly #level: Level
   readonly #batch: LevelBatch
   sizeBytes = 0
   operations = 0
-  /** The hashes of the keys of the batch's rows: see `PointReads.willWrite`. */
+  /** The hashes of the batch's row keys: see `PointReads.willWrite`. */
   rowHashes: number[] = []
   /** The batch has a term or vote that differs from the meta file, which must be written first. */
   metaFirst = false
@@ -43,7 +43,7 @@ export class WriteBatch {
     return this.#batch._write(sync ? synced : unsynced)
   }
 
-  /** Makes it an empty batch. It keeps its memory. */
+  /** Empties the batch but keeps its memory. */
   clear(): void {
     this.#batch._clear()
     this.sizeBytes = 0

@@ -4,7 +4,7 @@ import type { ClusterConfig } from '../schema/schema.ts'
 import { broken, type Judgement, kept, lacking } from './judgement.ts'
 import { advice } from './supervisors.ts'
 
-/* A recent backup exists off the machines, and can be restored. */
+/* The backup guarantee: a recent, restorable backup exists off the machines. */
 
 /** Where the repository is. For a `folder`, only its machine can tell whether it is mounted. */
 export type BackupPlace = 'none' | 'machine' | 'folder' | 'remote'
@@ -12,7 +12,7 @@ export type BackupPlace = 'none' | 'machine' | 'folder' | 'remote'
 /** What the nodes know about the backups that were made. Times are in ms since 1970. */
 export interface BackupHistory {
   readonly nowMs: number
-  /** The time since which the cluster runs. */
+  /** When the cluster started running. */
   readonly sinceMs: number
   /** The time of the newest complete backup; 0 if there is none. */
   readonly lastMs: number
@@ -29,9 +29,9 @@ export interface BackupFacts {
   readonly history?: BackupHistory | undefined
 }
 
-/** A day, and time for a late start and for the backup itself. */
+/** One day, plus slack for a late start and for the backup itself. */
 export const ageMaxMs = 26 * 3_600_000
-/** A plan cannot see whether a folder is mounted, so it counts less than a bucket. */
+/** A plan cannot see whether a folder is mounted, so it ranks below a bucket. */
 const strengths = { none: 0, machine: 1, folder: 2, remote: 3 }
 const placeRemedy =
   'set `backup.to` to an S3 bucket or a network folder; see docs/operate/guarantees.md#backups'
@@ -70,7 +70,7 @@ export function judgeBackups({ place, history }: BackupFacts): Judgement[] {
   return [kept(`the daily backups are kept ${where}${last}`, strength)]
 }
 
-/** A time in the future comes from a wrong clock. */
+/** A timestamp in the future indicates an incorrect clock. */
 const isRecent = (atMs: number, { nowMs }: BackupHistory): boolean =>
   Math.abs(nowMs - atMs) < ageMaxMs
 

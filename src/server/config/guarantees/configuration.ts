@@ -11,7 +11,7 @@ import { defaultOf, fieldNames, settableFields, valueIn } from '../settings.ts'
 import { broken, type Judgement, kept } from './judgement.ts'
 import { advice } from './supervisors.ts'
 
-/* The configuration in the files is in force. */
+/* The configuration guarantee: the configuration in the files is in effect. */
 
 /** The fields that were fixed at the first start of the cluster, or of a set. */
 export interface Foundation extends Pick<RoutingTable, 'slotCount' | 'tenants'> {
@@ -19,12 +19,12 @@ export interface Foundation extends Pick<RoutingTable, 'slotCount' | 'tenants'> 
 }
 
 export interface ConfigurationFacts {
-  /** Why a node could not start with its present file. */
+  /** Why a node could not start with its current file. */
   readonly unusable?: string | undefined
   /** The file, with the cluster-wide settings. */
   readonly config: ClusterConfig
   readonly foundation: Foundation | undefined
-  /** The fields and files that have changed since the start of the node. */
+  /** The fields and files that have changed since the node started. */
   readonly changed: readonly string[]
   readonly supervisor: string
 }
@@ -72,7 +72,7 @@ export function changedFields(before: ClusterConfig, after: ClusterConfig): stri
     .filter(name => !isDeepStrictEqual(valueIn(before, name), valueIn(after, name)))
 }
 
-/** What a first start with this configuration fixes. */
+/** The fields that become immutable when the cluster first starts with this configuration. */
 export function foundationOf({ cluster, sets }: ClusterConfig): Foundation {
   return { ...cluster, tenants: reserveSlots(cluster.slotCount, cluster.tenants), sets }
 }
@@ -107,15 +107,15 @@ export function differenceText({ field, configured, inForce }: Difference): stri
   return `\`${field}\` cannot change after the first start: ${inForce} still applies, and ${configured} has no effect`
 }
 
-/** A setting that needs something else. */
+/** A setting with a prerequisite. */
 interface Dependency {
-  /** A field, or a section with its dot. */
+  /** A field name, or a section name with a trailing dot. */
   readonly field: string
-  /** An operator would rely on a protection or a limit that does not exist. */
+  /** Set if an operator would be relying on a protection or limit that is not in effect. */
   readonly isSerious?: true
   /** The names of the fields among which `field` is matched. Default: `settableFields`. */
   readonly among?: () => readonly string[]
-  /** Returns what the field lacks to have an effect, if anything. */
+  /** Returns the field's unmet prerequisite, if any. */
   missing(config: ClusterConfig, tenants: readonly string[]): string | false | undefined
 }
 
@@ -212,7 +212,7 @@ const allDependencies = fromFeatureSettings((features): Dependency[] => [
 
 /**
  * The settings that are not at their defaults, and have no effect.
- * @param foundation default: that of the configuration.
+ * @param foundation derived from the configuration by default.
  */
 export function idleSettings(config: ClusterConfig, foundation: Foundation = foundationOf(config)) {
   const tenants = foundation.tenants.map(({ id }) => id)
@@ -228,7 +228,7 @@ export function idleSettings(config: ClusterConfig, foundation: Foundation = fou
   )
 }
 
-/** A sentence for each setting that a change makes, although it has no effect. */
+/** Returns a message for each changed setting that would have no effect. */
 export function idleChanges(
   before: ClusterConfig,
   after: ClusterConfig,

@@ -13,12 +13,12 @@ import {
 } from './losses.ts'
 
 /*
- * What a deployment guarantees. `deploy init` and the plans of changes judge this list by a
- * configuration. Each node judges it by what it observes, and reports the verdicts to `status`,
- * `doctor`, the console and Prometheus.
+ * What a deployment guarantees. `deploy init` and change plans evaluate these guarantees against a
+ * configuration. Each node evaluates them against what it observes, and reports the verdicts to
+ * `status`, `doctor`, the console and Prometheus.
  */
 
-/** What is known about each guarantee. A guarantee without facts is not judged. */
+/** What is known about each guarantee. A guarantee without facts is not evaluated. */
 export interface Facts {
   readonly 'message-copies'?: MessageFacts | undefined
   readonly 'file-copies'?: FileFacts | undefined
@@ -53,14 +53,14 @@ export function judge(facts: Facts): Verdict[] {
   })
 }
 
-/** Whether `ringset deploy` or the Helm chart has made the configuration. */
+/** Whether `ringset deploy` or the Helm chart generated the configuration. */
 export function isDeployment({ entry, tls }: ClusterConfig): boolean {
   return entry.publicUrl !== undefined && tls.useNodeCertificate
 }
 
 /**
  * What a deployment with this configuration guarantees while all its parts run.
- * @param storeHosts the machines with SeaweedFS.
+ * @param storeHosts the SeaweedFS machines.
  */
 export function plannedVerdicts(config: ClusterConfig, storeHosts?: readonly string[]): Verdict[] {
   const machines = machinesOf(config)
@@ -71,7 +71,7 @@ export function plannedVerdicts(config: ClusterConfig, storeHosts?: readonly str
   })
 }
 
-/** A sentence for each guarantee that is weaker after a change. */
+/** Describes each guarantee that a change weakens. */
 export function weakenings(before: readonly Verdict[], after: readonly Verdict[]): string[] {
   return guaranteeNames.flatMap(name => {
     const [old, next] = [before, after].map(all => all.find(({ promise }) => promise === name))

@@ -1,15 +1,15 @@
-/** The state of a guarantee. */
+/** A guarantee's state. */
 export interface Judgement {
   /**
-   * The severity. `warn`: the deployment has never met the guarantee. `fail`: it has, and does not
-   * keep it.
+   * The severity. `warn`: the deployment has never met the guarantee. `fail`: it once did, but no
+   * longer does.
    */
   readonly level: 'ok' | 'warn' | 'fail'
-  /** A sentence without a capital letter and a full stop. */
+  /** A sentence with no initial capital or final period. */
   readonly text: string
   /** What the operator should do. Empty when there is nothing to do. */
   readonly remedy: string
-  /** Orders the states of one guarantee: more is safer. Undefined if ringset cannot know it. */
+  /** Ranks the states of one guarantee: higher is safer. Undefined if ringset cannot know it. */
   readonly strength?: number | undefined
 }
 

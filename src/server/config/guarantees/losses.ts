@@ -5,17 +5,17 @@ import { hasSites } from '../rules/zone-rules.ts'
 import { type ClusterConfig, setOfRole } from '../schema/schema.ts'
 import { broken, type Judgement, kept, lacking } from './judgement.ts'
 
-/* Which losses the messages and the files survive. */
+/* Determines which failures the messages and attachments survive. */
 
 export interface Machine {
   readonly host: string
-  /** The site of the machine. Undefined in a deployment without sites. */
+  /** The machine's site. Undefined in a deployment without sites. */
   readonly site?: string | undefined
 }
 
 /** A Raft group. */
 export interface RaftGroup {
-  /** The name of the group in texts: `set s1`, or `the arbiter group`. */
+  /** The name of the group in messages: `set s1`, or `the arbiter group`. */
   readonly name: string
   readonly voters: readonly { readonly host: string; readonly isDown?: boolean }[]
 }
@@ -25,7 +25,7 @@ export interface MessageFacts {
   readonly groups: readonly RaftGroup[]
 }
 
-/** What a machine with SeaweedFS has answered. */
+/** The status reported by a SeaweedFS machine. */
 export interface StoreMember {
   readonly host: string
   /** The parts of SeaweedFS (`master`, `volume`, `filer`) that do not respond. */
@@ -43,7 +43,9 @@ export interface FileFacts {
     | { readonly kind: 'bundled'; readonly members: readonly StoreMember[] }
 }
 
-/** The largest loss that data survives. These are the strengths of both guarantees. */
+/**
+ * The largest failure that the data survives. Both guarantees use these values as their strengths.
+ */
 const survives = { nothing: 0, machine: 1, site: 2 }
 
 export const groupName = (setId: string | undefined): string =>
@@ -55,7 +57,7 @@ export function machinesOf(config: ClusterConfig): Machine[] {
   return [...zones].map(([host, zone]) => ({ host, site: isSpread ? zone : undefined }))
 }
 
-/** The groups as they are when all replicas of the configuration have their votes. */
+/** The Raft groups, assuming that every configured replica is a voter. */
 export function groupsOf({ nodes, sets }: ClusterConfig): RaftGroup[] {
   return [...sets.map(({ id }) => id), undefined].map(setId => ({
     name: groupName(setId),
@@ -65,7 +67,7 @@ export function groupsOf({ nodes, sets }: ClusterConfig): RaftGroup[] {
   }))
 }
 
-/** @param storeHosts the machines with SeaweedFS, which count as healthy. */
+/** @param storeHosts the SeaweedFS machines, which count as healthy. */
 export function filesOf(
   config: ClusterConfig,
   machines: readonly Machine[],
@@ -86,8 +88,8 @@ export function filesOf(
 }
 
 /**
- * What SeaweedFS is told as the data centre of each of its machines. It keeps the two copies of a
- * file in different ones.
+ * The data centre label of each SeaweedFS machine. SeaweedFS stores a file's two copies in
+ * different data centres.
  */
 export function storeDataCentres(machines: readonly Machine[], hosts: readonly string[]): string[] {
   const sites = hosts.map(host => siteOf(machines, host))
@@ -100,13 +102,13 @@ const siteOf = (machines: readonly Machine[], name: string): string =>
 const sitesIn = (machines: readonly Machine[]): number =>
   new Set(machines.flatMap(({ site }) => site ?? [])).size
 
-/** A majority needs three independent places. */
+/** A majority needs three independent failure domains. */
 function possibleOn(machines: readonly Machine[]): number {
   if (sitesIn(machines) >= 3) return survives.site
   return machines.length >= 3 ? survives.machine : survives.nothing
 }
 
-/** @param subject a noun in the plural. */
+/** @param subject a plural noun. */
 function survival(subject: string, machines: readonly Machine[]): Judgement {
   const strength = possibleOn(machines)
   if (strength === survives.site)
@@ -123,7 +125,7 @@ function survival(subject: string, machines: readonly Machine[]): Judgement {
 
 const spreadRemedy = 'run `ringset deploy machine rebalance`; see docs/operate/guarantees.md'
 
-/** Each group must keep its majority after each loss that the machines allow for. */
+/** Each Raft group must keep its quorum through any failure that the topology could tolerate. */
 export function judgeMessages({ machines, groups }: MessageFacts): Judgement[] {
   const possible = possibleOn(machines)
   const losses = [

@@ -1,6 +1,6 @@
 import { z } from 'zod'
 
-/** The file `installed.storeAccess`, which `ringset deploy` writes for the nodes. */
+/** The `installed.storeAccess` file, which `ringset deploy` writes for the nodes. */
 export const storeAccessSchema = z.object({
   hosts: z.array(z.string()),
   ports: z.object({ master: z.int(), volume: z.int(), filer: z.int() }),

@@ -1,13 +1,16 @@
-/** How an operator does the usual things. Each text completes a sentence of a remedy. */
+/**
+ * Supervisor-specific instructions for common operator tasks. Each text completes a sentence of a
+ * remedy.
+ */
 export interface Advice {
   /** Runs a command where the nodes run. */
   readonly ringset: string
   readonly startNode: string
   /** Restarts the nodes with a changed file. */
   readonly restart: string
-  /** Brings the configuration to all machines. */
+  /** Distributes the configuration to all machines. */
   readonly install: string
-  /** Spreads the users over more processes of the same machines. */
+  /** Spreads the users over more processes on the same machines. */
   readonly addProcesses: string
   readonly backupLog: string
   readonly proxyState: string
@@ -48,7 +51,7 @@ const ofContainers: Readonly<Record<string, Advice>> = {
   }
 }
 
-/** What runs this process. The Compose file and the Helm chart set the variable. */
+/** This process's supervisor. The Compose file and the Helm chart set the variable. */
 export function ownSupervisor(): string {
   return process.env.RINGSET_SUPERVISOR ?? ''
 }

@@ -2,7 +2,7 @@ import { isLoopback } from '@ringset/core/base/host-port.ts'
 import { listenHostOf } from '../node-ports.ts'
 import { type Rule, rolesOf } from './rule.ts'
 
-/** Rules for the section `entry`, by name. */
+/** Rules for the `entry` section, by name. */
 export const entryRules: Readonly<Record<string, Rule>> = {
   'demo-on-loopback': (config, report) => {
     if (config.entry.signIn !== 'demo') return

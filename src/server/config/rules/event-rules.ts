@@ -16,7 +16,7 @@ const allSinks = ({ events }: Parameters<Rule>[0]) =>
     events[list].map(({ id, types }, i) => ({ id, types, path: ['events', list, i] }))
   )
 
-/** Rules for the section `events`, by name. */
+/** Rules for the `events` section, by name. */
 export const eventRules: Readonly<Record<string, Rule>> = {
   'sink-id-unique': (config, report) => {
     const ids = new Set<string>()

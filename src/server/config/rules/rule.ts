@@ -2,7 +2,7 @@ import type { FieldPath } from '../checked-yaml.ts'
 import type { ClusterConfig, RoleConfig } from '../schema/schema.ts'
 
 export type Report = (path: FieldPath, text: string) => void
-/** A rule that involves several fields. It reports all places that break it. */
+/** A rule that involves several fields. It reports every violation. */
 export type Rule = (config: ClusterConfig, report: Report) => void
 
 interface PlacedRole<K extends RoleConfig['role']> {

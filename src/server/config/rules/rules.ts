@@ -9,7 +9,7 @@ import { fileRules } from './file-rules.ts'
 import { relayRules } from './relay-rules.ts'
 import { type Report, type Rule, rolesOf } from './rule.ts'
 
-/** Rules that involve several fields, by name. Each reports all places that break it. */
+/** Rules that involve several fields, by name. Each reports every violation. */
 const rules: Readonly<Record<string, Rule>> = {
   'slot-count-power-of-two': ({ cluster }, report) => {
     if ((cluster.slotCount & (cluster.slotCount - 1)) !== 0) {

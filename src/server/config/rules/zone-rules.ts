@@ -7,7 +7,7 @@ export function zonesIn({ nodes }: ClusterConfig): string[] {
   return [...new Set(nodes.map(({ zone }) => zone))]
 }
 
-/** The zone in which a set keeps its leader. Undefined unless it names the zone of a node. */
+/** The zone in which a set keeps its leader. Undefined unless it names a node's zone. */
 export function homeZoneOf(
   { sets = [], nodes }: Pick<ClusterConfig, 'nodes'> & Partial<ClusterConfig>,
   setId: string
@@ -35,8 +35,8 @@ export function twoSitesWarning(config: ClusterConfig): string | undefined {
 }
 
 /**
- * Groups that lose their majority with one zone although there are enough zones to avoid it. Only a
- * warning.
+ * Warns about groups that would lose their quorum with a single zone, even though there are enough
+ * zones to avoid that. Only a warning.
  */
 export function zoneWarnings(config: ClusterConfig): Violation[] {
   const zones = zonesIn(config)

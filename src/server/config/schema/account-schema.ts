@@ -22,7 +22,7 @@ const claim = (about: string) =>
     tradeOff: 'Users must not be able to change this claim. `email` is used only if it is verified.'
   })
 
-/** Settings of the sign-in method `accounts`. */
+/** Settings of the `accounts` sign-in method. */
 export const accounts = z.strictObject({
   passwordMinLength: count({
     range: { initial: 12, min: 8, max: 64 },
@@ -45,7 +45,7 @@ export const accounts = z.strictObject({
   })
 })
 
-/** Settings of the sign-in method `oidc`. */
+/** Settings of the `oidc` sign-in method. */
 export const oidc = z.strictObject({
   issuer: webAddress({
     about: 'Issuer of your OpenID Connect provider, without `/.well-known/openid-configuration`.',

@@ -29,7 +29,10 @@ export const directory = z.strictObject({
   })
 })
 
-/** With these methods, users may have got their tokens without a sign-in that creates a profile. */
+/**
+ * With these methods, users may have obtained their tokens without a sign-in that creates a
+ * profile.
+ */
 const openMethods = ['none', 'demo', 'jwt', 'webhook']
 
 /** The effect of `directory.unknownUsers`. */

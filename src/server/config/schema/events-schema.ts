@@ -3,11 +3,11 @@ import { count, file, id, line, listOf, milliseconds, settable, text, word } fro
 
 const dayMs = 86_400_000
 
-/** A kind of receiver of events. */
+/** A type of event sink. */
 export interface SinkType {
   /** The value of `events.sinks[].type`. */
   readonly name: string
-  /** Completes the name in the reference, without a final period. */
+  /** The description that follows the name in the reference, without a final period. */
   readonly about: string
   /** The schemes that its `url` may have. */
   readonly schemes: readonly string[]
@@ -19,14 +19,14 @@ export interface SinkType {
 // biome-ignore lint/suspicious/noEmptyInterface: features add the members
 export interface FeatureSinkFields {}
 
-/** The only type of sink that the core has. */
+/** The only sink type built into the core. */
 export const archiveSinkType: SinkType = {
   name: 'postgres',
   about: 'the archive of all messages, at `postgresql://…`; a cluster has at most one',
   schemes: ['postgresql', 'postgres']
 }
 
-/** The type of a sink that names none, and of the sinks that the console creates. */
+/** The default sink type, also used for sinks created in the console. */
 const defaultType = 'webhook'
 
 /** The fields that all types share. */
@@ -117,7 +117,7 @@ const journal = z.strictObject({
   })
 })
 
-/** The section `events`: the journal, and the systems that receive its events. */
+/** The `events` section: the journal, and the systems that receive its events. */
 export function eventsSection(types: readonly SinkType[]) {
   const type = word(types.map(({ name }) => name) as [string, ...string[]], defaultType, {
     about: types.map(({ name, about }) => `\`${name}\`: ${about}.`).join(' '),
@@ -137,7 +137,7 @@ export function eventsSection(types: readonly SinkType[]) {
 
 type EventsConfig = z.output<ReturnType<typeof eventsSection>>
 
-/** The sinks of the file, and the webhooks of the console. */
+/** The sinks from the configuration file, plus the webhooks created in the console. */
 export function sinksOf({ events }: { readonly events: EventsConfig }): SinkConfig[] {
   const ofConsole = events.webhooks.map(
     ({ record, ...fields }) => ({ ...sink.parse(fields), type: defaultType, record }) as SinkConfig
@@ -180,11 +180,11 @@ export const eventTypes = [
   'journal.gap',
   'sink.test'
 ] as const
-/** The types of the request log. They are not in the journal, and a sink must name them. */
+/** The request log's event types. They are not journaled, and a sink must opt in to them. */
 export const requestTypes = ['request.api', 'request.handler'] as const
 export type EventType = (typeof eventTypes | typeof requestTypes)[number]
 
-/** The types of the request log that a sink gets. */
+/** The request log event types that a sink receives. */
 export const requestTypesOf = ({ types }: Pick<SinkConfig, 'types'>): EventType[] =>
   requestTypes.filter(type => types.some(pattern => matchesType(pattern, type)))
 

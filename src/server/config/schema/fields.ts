@@ -38,7 +38,7 @@ const optionalMeta = (note: FieldNote) => ({ ...meta('text', note), optional: tr
 export const settable = <T extends z.ZodType>(schema: T): T =>
   schema.meta({ ...schema.meta(), settable: true })
 
-/** Also accepts a text with a unit. @param scale the unit of a plain number. */
+/** Also accepts a string with a unit. @param scale the unit of a plain number. */
 export const withUnits = (units: Units, schema: z.ZodNumber, scale = 1) =>
   z.preprocess((written: number | string, context) => {
     if (typeof written !== 'string') return written
@@ -99,7 +99,7 @@ export const absolutePath = (note: FieldNote) =>
     .optional()
     .meta(optionalMeta(note))
 
-/** 1–255: a replica id has one byte in packets. */
+/** 1–255: a replica id takes one byte in packets. */
 export const replicaNumber = (note: FieldNote) => z.int().min(1).max(255).meta(meta('count', note))
 
 const printable = /^[^\p{Cc}\p{Cs}]+$/u
@@ -164,7 +164,7 @@ function isNetwork(value: string): boolean {
   )
 }
 
-/** Empty by default. The description is that of one item. */
+/** Empty by default. The description describes a single item. */
 export const listOf = (item: z.ZodString, limit: number, { isSettable, ...note }: FieldNote) => {
   const list = z
     .array(item.meta(optionalMeta(note)))
@@ -173,7 +173,7 @@ export const listOf = (item: z.ZodString, limit: number, { isSettable, ...note }
   return isSettable ? settable(list) : list
 }
 
-/** The entry that stands for all users in a list of who is allowed. */
+/** The allow list wildcard that matches all users. */
 export const everyone = '*'
 
 /** Required: the prefix of uids. */

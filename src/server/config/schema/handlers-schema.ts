@@ -89,7 +89,7 @@ const service = z
     error: 'must be one word of letters, digits, _ and -'
   })
 
-/** Requests of clients to the operator's handlers. */
+/** Settings for client requests to operator-supplied handlers. */
 export const handlers = z.strictObject({
   silenceMs: milliseconds({
     range: { initial: 5_000, min: 2_000, max: 120_000 },

@@ -54,7 +54,7 @@ export const hook = z.strictObject({
   })
 })
 
-/** Whether the cluster has a hook that sees such a text of this user. */
+/** Whether a configured hook applies to this kind of text from this user. */
 export function hookWants(config: z.output<typeof hook>, kind: string, uid: string): boolean {
   if ((config.url ?? config.module) === undefined || config.exemptBots.includes(uid)) return false
   return kind === 'field' ? config.fields : kind !== 'room' || config.rooms

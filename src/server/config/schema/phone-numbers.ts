@@ -1,6 +1,6 @@
 import { z } from 'zod'
 
-/** The beginning of telephone numbers in the international format. */
+/** A phone number prefix in international format. */
 export const numberPrefix = z
   .string()
   .regex(/^\+\d{0,15}$/, { error: 'must be + followed by digits, in quotes' })
@@ -16,5 +16,5 @@ export function isNumberAllowed(rules: NumberRules, number: string): boolean {
   return rules.allowedPrefixes.some(matches) && !rules.deniedPrefixes.some(matches)
 }
 
-/** The audit log has only the beginning and the end of a number. */
+/** Masks the middle of a phone number for the audit log. */
 export const maskedNumber = (to: string): string => `${to.slice(0, 4)}…${to.slice(-2)}`

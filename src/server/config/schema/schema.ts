@@ -24,10 +24,10 @@ import {
   watermarks
 } from './tuning-schema.ts'
 
-/** Each node has a link to the leader of the arbiters, which accepts this many. */
+/** Each node has a link to the arbiter leader, which accepts this many. */
 const nodesMax = 4_096
 
-/** The sections of the core: types, defaults, bounds and documentation. */
+/** The core sections: types, defaults, bounds and documentation. */
 export const coreSchema = (sinkTypes: readonly SinkType[]) =>
   z.strictObject({
     cluster,

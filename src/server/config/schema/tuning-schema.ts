@@ -218,7 +218,7 @@ export const arbiter = z.strictObject({
   })
 })
 
-/** The decoded rows are in the heap of Node, which has a limit of 2 to 4 GiB. */
+/** The decoded rows are in the Node heap, which has a limit of 2 to 4 GiB. */
 export const cacheBytesMax = 2048 * mib
 
 export const storage = z.strictObject({

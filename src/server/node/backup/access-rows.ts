@@ -1,6 +1,6 @@
 /*
- * Reads what a replay of revocations needs from one replica: its revocation log, and the rows that
- * hold credentials. Nodes use it for their running replicas, and the CLI for data directories.
+ * Reads what revocation replay needs from one replica: its revocation log, and the rows that hold
+ * credentials. Nodes use it for their running replicas, and the CLI for data directories.
  */
 
 import { holdsPermissions } from '@ringset/core/protocol/revocations/record-permissions.ts'
@@ -16,10 +16,10 @@ const readBytes = 64 * 1024
 const readsPerPage = 64
 /** Sorts after all keys. */
 const keysEnd = '\x7f'
-/** The kinds of a router's rows that may be wanted, in the order of their keys. */
+/** The relevant kinds of router rows, in key order. */
 const routerKinds = ['group-home', 'group-info', 'record', revocationLogRow]
 
-/** A replica whose rows have the entries of `store` up to `applied`. */
+/** A replica whose rows reflect the entries of `store` up to `applied`. */
 export interface ReplicaRows {
   /** Empty for the arbiters. */
   readonly set: string
@@ -38,7 +38,7 @@ export function isAccessRow(set: string, key: string): boolean {
   return collection === revocationRecords.log.name || holdsPermissions(collection)
 }
 
-/** Reads a page. If a key occurs twice, the first value counts; an empty one is a deleted row. */
+/** Reads a page. If a key occurs twice, the first value wins; an empty one is a deleted row. */
 export async function readAccessRows(
   replica: ReplicaRows,
   after: string

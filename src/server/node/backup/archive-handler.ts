@@ -19,12 +19,12 @@ import { changeOf, type RequestOf, type ResponseOf } from '#services/control/con
 import type { RouteHandler } from '../control/route-handler.ts'
 import type { NodeParts } from '../node-parts.ts'
 
-/** A statement ends before the call of the control interface does. */
+/** The statement timeout, which is shorter than the control call's timeout. */
 const timeoutMs = 6_000
 const page = { limit: 1_000, limitBytes: 512 * 1024 }
 const rangesMax = 100
 
-/** Reads and repairs the archive for an operator, who has no credentials of the database. */
+/** Reads and repairs the archive for an operator, who has no database credentials. */
 export class ArchiveHandler {
   readonly #archive: Archive
   readonly #keeper: NodeParts['keeper']

@@ -20,10 +20,10 @@ type BackupCalls = Pick<
   | 'recordBackupFailure'
 >
 
-/** For each replica of the node. */
+/** Limit per local replica. */
 const snapshotsMax = 4
 
-/** The part of a node in `ringset backup create`. */
+/** The node side of `ringset backup create`. */
 export class BackupHandler {
   readonly #parts: NodeParts
   readonly #roles: NodeRoles
@@ -52,7 +52,8 @@ export class BackupHandler {
       return {}
     },
     recordBackup: async ({ atMs }) => {
-      // A copy has the name of its original, whose alert its backups must not end.
+      // A cloned cluster shares the original's name, so its backups must not clear the original's
+      // alert.
       if (!isProduction(this.#parts.keeper.view().table)) return {}
       this.#parts.log.info('backup_completed', { atMs })
       replaceFile(this.#lastBackupFile, `${atMs}\n`)

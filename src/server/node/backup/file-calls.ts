@@ -12,12 +12,12 @@ type FileCalls = Pick<
   'readFile' | 'checkFiles' | 'sampleFiles' | 'writeFile' | 'getFileStore' | 'takeFileStore'
 >
 
-/** For each set. */
+/** Sample size per set. */
 const sample = { files: 4, pages: 256 }
 
 const hasEntry = ({ roles }: NodeConfig): boolean => roles.some(({ role }) => role === 'entry')
 
-/** The calls of the control interface for the attachments. */
+/** The control interface calls for the attachments. */
 export function fileCalls(parts: NodeParts, routes: RouteHandler): FileCalls {
   const { config, node } = parts
   let opened: Promise<FileRecovery> | undefined
@@ -66,7 +66,7 @@ export function fileCalls(parts: NodeParts, routes: RouteHandler): FileCalls {
   }
 }
 
-/** A node without an entry point does not need these modules at its start. */
+/** A node without an entry point does not need these modules at startup. */
 async function openRecovery(parts: NodeParts, routes: RouteHandler): Promise<FileRecovery> {
   const { openFiles } = await import('../services/open-files.ts')
   const { FileRecovery } = await import('#services/files/file-recovery.ts')

@@ -3,10 +3,10 @@ import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
 
 type Send = (to: EndpointId, packet: Packet) => boolean
 
-/** After this time, or with this number of packets, a hold ends and its backup must start again. */
+/** A hold is aborted after this long or this many packets, and the backup must then restart. */
 const holdMaxMs = 2_000
 const heldPacketsMax = 10_000
-/** After one of these answers, a service may write a record in another set. */
+/** After one of these responses, a service may write a record in another set. */
 const serviceAnswers = [
   'RECORDS_READ_OK',
   'RECORDS_WRITE_OK',
@@ -17,9 +17,10 @@ const serviceAnswers = [
 const heldKinds: ReadonlySet<Packet['kind']> = new Set(['MOVE_REPORT', ...serviceAnswers])
 
 /**
- * The packets of a router. From its snapshot for a backup until all groups have theirs, it holds
- * those that can change the state of another group. No snapshot can then contain the effect of
- * something that another snapshot lacks (ADR 92). Messages and the router's group do not wait.
+ * Gates a router's outgoing packets. From the router's backup snapshot until all groups have taken
+ * theirs, it holds back packets that can change the state of another group. No snapshot can then
+ * contain the effect of something that another snapshot lacks (ADR 92). Messages and the router's
+ * group do not wait.
  */
 export class OutputGate {
   readonly #ownGroup: string
@@ -39,8 +40,8 @@ export class OutputGate {
   }
 
   /**
-   * Begins a hold; undefined during another one. The returned function ends it, and returns false
-   * if it has ended before.
+   * Begins a hold; undefined if one is already active. The returned function ends it, and returns
+   * false if it had already ended.
    */
   hold(): (() => boolean) | undefined {
     if (this.#hold !== undefined) return undefined

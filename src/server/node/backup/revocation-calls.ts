@@ -23,7 +23,7 @@ interface Services {
   context(): Promise<ServiceContext>
 }
 
-/** A node's part in the replay of revocations by `ringset restore` and `ringset recover`. */
+/** The node side of revocation replay for `ringset restore` and `ringset recover`. */
 export function revocationCalls(
   { runner }: NodeParts,
   roles: NodeRoles,

@@ -9,7 +9,7 @@ export interface ExportedRaftGroup {
   readonly gate: OutputGate | undefined
   /** The store of a router that is read for a recovery, whether it leads or not. */
   readonly localStore?: ReplicaStore | undefined
-  /** The replica has work to do. */
+  /** Signals that the replica has work to do. */
   wake(): void
 }
 
@@ -19,12 +19,12 @@ interface Chunk {
 }
 
 const chunkBytes = 512 * 1024
-/** An open snapshot keeps old files of the database, so an unused one is closed. */
+/** An open snapshot pins old database files, so an unused one is closed. */
 const snapshotIdleMs = 60_000
 
 const interrupted = (why: string): RingsetError => new RingsetError('BACKUP_INTERRUPTED', why)
 
-/** The snapshot of one group for a backup, on its leader. All waits end when it is closed. */
+/** The snapshot of one group for a backup, on its leader. Closing it cancels all waits. */
 export class SnapshotExport {
   readonly #group: ExportedRaftGroup
   readonly #onClosed: () => void
@@ -64,8 +64,8 @@ export class SnapshotExport {
   }
 
   /**
-   * All groups have their snapshots. Throws NOT_LEADER or BACKUP_INTERRUPTED if the group may have
-   * sent something to another one since its own.
+   * Called once all groups have taken their snapshots. Throws NOT_LEADER or BACKUP_INTERRUPTED if
+   * the group may have sent something to another one since its own snapshot.
    */
   async confirm(): Promise<void> {
     if (this.#endHold?.() === false) throw interrupted('timed out taking snapshots of the sets')

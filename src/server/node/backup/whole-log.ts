@@ -24,8 +24,9 @@ export function detachedMachine(): RouterMachine {
 }
 
 /**
- * The rows of a router as they would be after its whole log. A replica without a leader may not
- * know that its last entries were committed, although users have got acknowledgements for them.
+ * The rows of a router as they would be after applying its whole log. A replica without a leader
+ * may not know that its last entries were committed, although users have received acknowledgements
+ * for them.
  * @param source must have been opened in this turn, so that `store` still has the same rows.
  */
 export function withWholeLog(source: SnapshotSource, store: ReplicaStore): SnapshotSource {

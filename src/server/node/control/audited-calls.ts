@@ -70,7 +70,7 @@ const inSteps: readonly CallName[] = [
 ]
 const repeatMs = 10_000
 
-/** Writes the changes that holders of an admin credential have made through this node. */
+/** Audits the changes made through this node with an admin credential. */
 export function auditCalls(
   audit: AuditLog,
   node: string

@@ -5,7 +5,7 @@ import type { NodeRoles } from '../roles.ts'
 
 type Gateway = NodeRoles['transfers'][number]
 
-/** Starts and cancels drains of the gateways of this node. */
+/** Starts and cancels drains of this node's gateways. */
 export class DrainHandler {
   readonly #parts: NodeParts
   readonly #gateways: readonly Gateway[]

@@ -16,10 +16,10 @@ import type { NodeParts } from '../node-parts.ts'
 import type { EventExports } from '../services/event-exports.ts'
 import type { RouteHandler } from './route-handler.ts'
 
-/** The JSON of one response, below the limit of the control interface. */
+/** The maximum JSON size of a response, below the control interface's limit. */
 const responseCharacters = 4 * 1024 * 1024
 
-/** The calls of the control interface for events. */
+/** The control interface calls for events. */
 export function eventCalls(
   { keeper }: NodeParts,
   routes: RouteHandler,

@@ -7,7 +7,7 @@ import { chooseGateways, type RankedGateway } from '#services/entry/gateway-choi
 import type { GatewayLoads } from '#services/entry/gateway-loads.ts'
 import type { NodeParts } from '../node-parts.ts'
 
-/** The choice that an entry point makes for a client. Throws BAD_UID, NO_TABLE, USAGE. */
+/** Explains which gateways an entry point chooses for a client. Throws BAD_UID, NO_TABLE, USAGE. */
 export async function explainGateways(
   { config, keeper }: Pick<NodeParts, 'config' | 'keeper'>,
   loads: GatewayLoads,

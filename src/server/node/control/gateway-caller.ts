@@ -7,15 +7,15 @@ import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
 import { type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
 import type { RouteEnv } from '@ringset/core/roles/route'
 
-/** The gateway ends a request at its deadline. Its answer may take this much longer. */
+/** The gateway times out a request at its deadline. Its response may take this much longer. */
 const answerMs = 500
-/** A gateway that was lost or is stopping is avoided for this time. */
+/** A gateway that was lost or is stopping is avoided for this long. */
 const avoidMs = 2_000
 const pendingMax = 20_000
 
 type Result = PayloadOf<'REQUEST_OK'> | RingsetError
 
-/** Passes the requests of clients by HTTP to gateways, which know the instances of handlers. */
+/** Forwards HTTP clients' requests to gateways, which track the handler instances. */
 export class GatewayCaller {
   readonly #env: RouteEnv
   readonly #pending = new Map<number, { gateway: EndpointId; end(result: Result): void }>()
@@ -92,8 +92,9 @@ export class GatewayCaller {
   }
 
   /**
-   * A user has one gateway while that works, and so one budget. A packet for a gateway without a
-   * link would wait for one, and its outcome would be unknown. Throws UNREACHABLE.
+   * A user sticks to one gateway while it is healthy, so a single rate limit applies. A packet for
+   * a gateway without a link would wait for one, and its outcome would be unknown. Throws
+   * UNREACHABLE.
    */
   #gatewayOf(uid: string): EndpointId {
     const view = this.#env.table()

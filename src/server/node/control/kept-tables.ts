@@ -12,7 +12,7 @@ interface Wait {
   readonly end: () => void
 }
 
-/** Calls that wait for a newer routing table. */
+/** Calls waiting for a newer routing table. */
 export class TableWaits {
   readonly #waits = new Set<Wait>()
 
@@ -39,7 +39,7 @@ export class TableWaits {
     })
   }
 
-  /** The node has adopted a table of this epoch. */
+  /** Called when the node adopts a table with this epoch. */
   adopted(epoch: number): void {
     for (const wait of this.#waits) if (epoch > wait.epoch) wait.end()
   }
@@ -54,7 +54,10 @@ interface Kept {
   readonly atMs: number
   readonly isStored: boolean
   arrival?: TableArrival
-  /** How long it was in force. 0 for the newest one, and with moves: those are never stable. */
+  /**
+   * How long it was in effect. 0 for the newest one, and for tables with slot moves, which are
+   * never stable.
+   */
   lastedMs: number
 }
 
@@ -114,7 +117,7 @@ export class KeptTables {
       throw new RingsetError('EPOCH_NOT_KEPT', `this node does not have epoch ${epoch}`)
     }
     const contentHash = table === newest ? this.#keeper.view().contentHash : undefined
-    // With 16,384 slots the text has 600 KB, and commands ask several times a second.
+    // With 16,384 slots the text is 600 KB, and commands ask several times a second.
     const isKnown = contentHash !== undefined && contentHash === knownHash
     return { epoch: table.epoch, json: isKnown ? '' : JSON.stringify(table), contentHash }
   }

@@ -7,10 +7,10 @@ import { noteEffect } from '@ringset/core/protocol/work/effects.ts'
 import type { RequestOptions, RouteEnv } from '@ringset/core/roles/route'
 import { LogicCaller, type LogicRequest } from '@ringset/core/roles/transfer'
 
-/** For each set. */
+/** Limits per set. */
 const limits = { maxPending: 20_000, maxHeldBytes: 256 * 1024 * 1024, attemptMs: 2_000 } as const
 
-/** The retry queues with which the services of a node reach the logics of each set. */
+/** The retry queues with which the services of a node reach each set's logics. */
 export class LogicCallers {
   readonly #env: RouteEnv
   readonly #nodeId: string
@@ -52,7 +52,7 @@ export class LogicCallers {
 
   #of(setId: string): LogicCaller {
     return getOrInsert(this.#bySet, setId, () => {
-      // Each queue numbers its own requests. Its metrics would count as those of a gateway.
+      // Each queue numbers its own requests. Its metrics would be attributed to a gateway.
       const env = { ...this.#env, bootId: this.#env.random.id48(), metrics: noMetrics }
       return new LogicCaller(env, { setId, nodeId: this.#nodeId, ...limits })
     })

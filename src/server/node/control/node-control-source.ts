@@ -39,7 +39,7 @@ interface NodeServices {
   context(): Promise<ServiceContext>
 }
 
-/** The implementation of the control interface of this node. */
+/** The implementation of this node's control interface. */
 export function nodeControlSource(
   parts: NodeParts,
   roles: NodeRoles,

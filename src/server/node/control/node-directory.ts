@@ -12,7 +12,7 @@ const askEveryMs = 1_000
 type Description = PayloadOf<'DESCRIBE_OK'>
 
 /**
- * The control addresses of the nodes. The configuration of this node may be older than the routing
+ * The control addresses of the nodes. This node's configuration may be older than the routing
  * table, so the directory asks nodes that the table has at another address, or that are missing in
  * the configuration. Arbiters ask all such nodes, other nodes only the arbiters: that needs no
  * additional links, and a client can find every node in two steps.

@@ -23,7 +23,7 @@ export interface Steering {
   readonly supervised: boolean
   state(): string
   stop(graceful: boolean, restart: boolean): void
-  /** Ends the process at once. Its next start waits until `downMs` has passed. */
+  /** Terminates the process immediately. Its next start waits until `downMs` has passed. */
   crash(downMs: number): void
 }
 
@@ -51,7 +51,7 @@ export class NodeReport {
     this.#startedMs = parts.clock.nowMs()
   }
 
-  /** @param isBrief skip the health checks of the deployment. */
+  /** @param isBrief skip the deployment's health checks. */
   status(isBrief = false): NodeStatus {
     const { config, node, bootId, clock, keeper } = this.#parts
     const view = keeper.view()

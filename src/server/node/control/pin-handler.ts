@@ -21,9 +21,7 @@ type Carry = (
   textOf: (refusal: ErrorCode) => string | undefined
 ) => Promise<void>
 
-/**
- * Executes an operator's changes of pins, tenants and canary releases at the arbiter of this node.
- */
+/** Executes an operator's changes to pins, tenants and canary releases at this node's arbiter. */
 export class PinHandler {
   readonly #view: () => TableView
   readonly #carry: Carry
@@ -80,7 +78,7 @@ export class PinHandler {
     )
   }
 
-  /** @param changes whether the order changes the table. */
+  /** @param changes whether the command changes the table. */
   async #change(
     command: RoutingCommand,
     changes: (table: RoutingTable) => boolean
@@ -98,7 +96,7 @@ export class PinHandler {
 const { versionBytes, canaryNames, canaryRules } = tableLimits
 const ruleText = `a rule must have a version of at most ${versionBytes} bytes, 0 to 100 percent, and at most ${canaryNames} users and prefixes`
 
-/** The pin of a slot, for messages. */
+/** A slot's pin, for messages. */
 export function pinnedText(table: RoutingTable, slot: number, setId: string): string {
   const placement = placementAgainst(table, slot, setId)
   if (placement) return `slot ${slot} cannot be in ${setId}: ${placementText(placement)}`
@@ -137,7 +135,7 @@ function commandRefusalText(
 
 function tenantCommandOf(request: RequestOf<'changeTenant'>): RoutingCommand {
   const { change, tenant, prefix, sets, isExclusive, changedEpoch } = request
-  // A text above its limit could not be logged.
+  // An oversized string could not be written to the log.
   const hasPrefix = validPrefix(prefix) || change === 'place' || change === 'remove'
   if (![tenant, ...sets].every(validId) || sets.length > tableLimits.sets || !hasPrefix) {
     throw new RingsetError('USAGE', tenantRules)

@@ -95,7 +95,7 @@ describe('a fourth replica', () => {
     expect(await at(id).change('remove', old)).toMatchObject({ changed: true, learners: [] })
     expect(group.replica(id).status().membership.voters).not.toContain(old)
     expect(await at(id).change('remove', old)).toMatchObject({ changed: false })
-    // One of three may fail again, and the removed one is not needed.
+    // The group again tolerates one failure in three, without the removed replica.
     group.crash(group.nodes.find(node => node.id !== id && node.id !== old)!.id)
     group.cut(old)
     group.write(['after'])
@@ -120,7 +120,7 @@ describe('a fourth replica', () => {
     const { group, at } = operated()
     const id = await grown(group, at)
     const { id: leader, replica } = group.leader()
-    // The replica does not receive the entry of its removal.
+    // The replica does not receive the log entry that removes it.
     group.cut(id)
     await at(leader).change('remove', id)
     group.heal()
@@ -140,7 +140,7 @@ describe('a change', () => {
     const others = [1, 2, 3].filter(other => other !== id)
     group.lose = ({ from, to }) => others.includes(from) || others.includes(to)
     const code = await codeOf(at(id).change('add', fourth))
-    // A leader without responses steps down.
+    // A leader that gets no responses steps down.
     expect(code).toBe('PROPOSAL_DROPPED')
     group.heal()
     const next = group.leader().id

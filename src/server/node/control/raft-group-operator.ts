@@ -13,7 +13,7 @@ import {
 } from '@ringset/core/raft'
 import type { MemberChange, Members, ResponseOf } from '#services/control/control-source.ts'
 
-/** Result of a planned change of the leader. */
+/** The result of a leadership transfer. */
 export type HandOver = ResponseOf<'transferLeadership'>
 
 export interface OperatorPorts {
@@ -32,7 +32,7 @@ const targets: Record<
   (status: RaftStatus, id: ReplicaId) => MembershipTarget | undefined
 > = { add: withLearner, promote: withVoter, remove: without }
 
-/** Executes an operator's changes of a group at its leader, and waits until they are complete. */
+/** Executes an operator's Raft group changes on the leader, and waits until they are complete. */
 export class RaftGroupOperator {
   readonly #replica: ReplicaApi
   readonly #ports: OperatorPorts
@@ -67,10 +67,7 @@ export class RaftGroupOperator {
     }
   }
 
-  /**
-   * Throws the errors of the rule for the change, PROPOSAL_DROPPED when the leadership was lost,
-   * TIMEOUT.
-   */
+  /** Throws the change's validation errors, PROPOSAL_DROPPED if leadership was lost, or TIMEOUT. */
   async change(change: MemberChange, id: ReplicaId): Promise<Members & { changed: boolean }> {
     const target = targets[change](this.#replica.status(), id)
     if (target === undefined) return { changed: false, ...membersOf(this.#replica.status()) }

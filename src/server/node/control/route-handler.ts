@@ -27,7 +27,7 @@ import type { NodeParts } from '../node-parts.ts'
 import { GatewayCaller } from './gateway-caller.ts'
 import { LogicCallers } from './logic-callers.ts'
 
-/** The newest ownership epoch of the runs of a table. */
+/** Caches the highest ownership epoch among a table's slot ranges. */
 const layouts = new WeakMap<object, number>()
 
 const lookupMs = 2_000
@@ -41,7 +41,7 @@ export type UserObservation = PayloadOf<'LOOKUP_OK'>['users'][number]
  * an endpoint with a route client.
  */
 export class RouteHandler extends RouteRole {
-  /** For services that have their own calls. */
+  /** Exposed for services that make their own calls. */
   readonly link: { readonly env: RouteEnv; readonly route: RouteClient }
   readonly records: Records
   /** The rate limits of the users for whom services send requests. */
@@ -49,7 +49,7 @@ export class RouteHandler extends RouteRole {
   readonly gateways: GatewayCaller
   readonly #parts: NodeParts
   readonly #logics: LogicCallers
-  /** An epoch that the leading arbiter had after the start of this process. */
+  /** An epoch that the arbiter leader had after this process started. */
   #newestEpoch = Number.POSITIVE_INFINITY
   #confirmation: Promise<void> | undefined
 
@@ -105,7 +105,9 @@ export class RouteHandler extends RouteRole {
     this.#logics.tick()
   }
 
-  /** Through a logic of the user's set, like a gateway; while that is down, of the slot's set. */
+  /**
+   * Calls a logic in the user's set, as a gateway does, or in the slot's set if that one is down.
+   */
   callLogic<K extends LogicRequest>(
     slot: number,
     kind: K,
@@ -121,8 +123,8 @@ export class RouteHandler extends RouteRole {
   }
 
   /**
-   * Resolves when the routing table has all changes from before the start of this process, which
-   * the stored one may lack. Rejects with NO_TABLE.
+   * Resolves when the routing table has all changes from before this process started, which the
+   * stored one may lack. Rejects with NO_TABLE.
    */
   confirmTable(): Promise<void> {
     this.#confirmation ??= this.#askArbiters().catch(error => {
@@ -146,9 +148,7 @@ export class RouteHandler extends RouteRole {
     throw new RingsetError('NO_TABLE', "no arbiter has confirmed this node's routing table")
   }
 
-  /**
-   * The connections of a user, and whether the user is banned. Rejects with the code of the error.
-   */
+  /** The connections of a user, and whether the user is banned. Rejects with the error code. */
   async lookup(uid: string, deadlineMs = lookupMs): Promise<UserObservation> {
     const answer = await this.#ask<'LOOKUP'>(deadlineMs, options =>
       this.route.request({ key: uid }, 'LOOKUP', { uids: [uid] }, options)
@@ -156,7 +156,7 @@ export class RouteHandler extends RouteRole {
     return answer.payload.users[0]!
   }
 
-  /** Sends a request to the set that owns a slot or a key. Rejects with the code of the error. */
+  /** Sends a request to the set that owns a slot or a key. Rejects with the error code. */
   async call<K extends RequestKind>(
     key: string | number,
     kind: K,
@@ -216,7 +216,7 @@ export class RouteHandler extends RouteRole {
     )
   }
 
-  /** 0 while the leader of the set is unknown. */
+  /** 0 while the set's leader is unknown. */
   leaderOf(setId: string): number {
     return this.route.leaderOf(setId)
   }

@@ -26,13 +26,13 @@ import { proxyLockout } from '#services/control/proxy-lockout.ts'
 import type { NodeParts } from '../node-parts.ts'
 import { refuseDeletion } from './deleting-settings.ts'
 
-/** The arbiter of this node. Both functions throw unless it leads. */
+/** This node's arbiter. Both functions throw unless it is the leader. */
 interface SettingsStore {
   read(): { readonly settings: Settings; readonly history: readonly SettingsRevision[] }
   write(revision: SettingsRevision, listed: readonly AccessChange[]): Promise<void>
 }
 
-/** Reads the settings of this node, and changes those of the cluster at its arbiter. */
+/** Reads this node's settings, and changes the cluster-wide settings through its arbiter. */
 export class SettingsHandler {
   readonly #parts: NodeParts
   readonly #store: SettingsStore
@@ -113,7 +113,7 @@ export class SettingsHandler {
   }
 }
 
-/** The nginx of a deployment has these limits from the file, and would still apply them. */
+/** A deployment's nginx takes these limits from the file, and would keep enforcing them. */
 const proxyLimits = ['limits.connectionsPerAddress', 'presence.heartbeatMaxMs']
 
 /** Throws SETTING_INVALID for a change that has no effect, locks users out, or lets everyone in. */

@@ -6,12 +6,12 @@ import type { RequestOf, ResponseOf } from '#services/control/control-source.ts'
 import type { NodeParts } from '../node-parts.ts'
 import type { NodeRoles } from '../roles.ts'
 
-/** One call measures for this time. */
+/** The time budget of one call. */
 const callMs = 1_000
 
 type Size = { readonly slot: number; readonly sizeBytes: number }
 
-/** Reads small slots, and takes the sizes of large ones from the index of the database. */
+/** Reads small slots, and takes the sizes of large ones from the database's index. */
 export async function measureSlots(
   { runner, keeper, clock }: NodeParts,
   { routers }: NodeRoles,
@@ -25,7 +25,7 @@ export async function measureSlots(
   if (table === undefined) throw new RingsetError('NO_TABLE')
   const { role, store } = router
   const estimate = async (slot: number): Promise<number> => {
-    // The slots of a family share the keys of their rows.
+    // Slots in the same family share their row keys.
     const family = slotFamily(slot, table)
     const prefix = slotPrefix(family[0]!)
     const familyBytes = await store.estimateBytes(`${prefix}/`, `${prefix}0`)

@@ -32,15 +32,15 @@ const changeMs = 5_000
 
 type Done = (refusal: ErrorCode | undefined) => void
 
-/** Executes an operator's changes of the routing table at the arbiter of this node. */
+/** Executes an operator's routing table changes at this node's arbiter. */
 export class TableHandler {
   readonly #parts: NodeParts
   readonly #arbiter: Arbiter | undefined
-  /** Changes of pins and of rules of canary releases. */
+  /** Handles changes to pins and canary rules. */
   readonly pins: PinHandler
   readonly settings: SettingsHandler
 
-  /** @param arbiter the arbiter of this node, if it has one. */
+  /** @param arbiter this node's arbiter, if it has one. */
   constructor(parts: NodeParts, arbiter: Arbiter | undefined) {
     this.#parts = parts
     this.#arbiter = arbiter
@@ -142,7 +142,7 @@ export class TableHandler {
     return known + skippedEpochs
   }
 
-  /** Returns the epoch of a table with the moves, except those that have already ended. */
+  /** Returns the epoch of a table that includes the moves, except those that have already ended. */
   async move({ slots, to }: RequestOf<'moveSlots'>): Promise<number> {
     const { changes } = this.#leading()
     if (slots.length === 0) return this.#parts.keeper.view().epoch
@@ -162,8 +162,8 @@ export class TableHandler {
     const wrong = slots.find(slot => slot >= slotTotal(table))
     if (wrong !== undefined) throw slotUnknown(wrong)
     const named = slots.length === 0 ? table.moves.map(({ slot }) => slot) : slots
-    // Without slots, sends an abort without effect: a node that is not the leader must not report
-    // that there are no moves.
+    // If there are no slots, still sends a no-op abort: a node that is not the leader must not
+    // report that there are no moves.
     await this.#changed(
       [...new Set(named)],
       (batch, done) => changes.abort(batch, done),
@@ -172,7 +172,7 @@ export class TableHandler {
     return this.#parts.keeper.view().epoch
   }
 
-  /** The text names the first slot that causes the refusal. */
+  /** The error message identifies the first slot that causes the refusal. */
   #moveText(refusal: ErrorCode, slots: readonly number[], to: string): string | undefined {
     const { table } = this.#parts.keeper.view()
     const isRefused = (count: number): boolean =>
@@ -182,7 +182,7 @@ export class TableHandler {
     return moveText(refusal, slot, to)
   }
 
-  /** Returns the epoch of a table with the change. */
+  /** Returns the epoch of a table that includes the change. */
   async changeSet(command: RequestOf<'changeSet'>): Promise<number> {
     const { changes } = this.#leading()
     const change: SetChange = {
@@ -203,7 +203,7 @@ export class TableHandler {
     return this.#parts.keeper.view().epoch
   }
 
-  /** Returns the epoch of a table with the change. */
+  /** Returns the epoch of a table that includes the change. */
   async changeZone(
     step: 'drain' | 'undrain',
     zone: string,
@@ -223,7 +223,7 @@ export class TableHandler {
     this.#leading().permitLevel(level)
   }
 
-  /** Returns the epoch of a table with the choice. */
+  /** Returns the epoch of a table that includes the choice. */
   async resumeSets({ sets }: RequestOf<'resumeSets'>): Promise<number> {
     const { changes } = this.#leading()
     await this.#changed(
@@ -234,7 +234,7 @@ export class TableHandler {
     return this.#parts.keeper.view().epoch
   }
 
-  /** Returns the epoch of a table with the key. */
+  /** Returns the epoch of a table that includes the key. */
   async addKey(key: ApiKey): Promise<number> {
     const { changes } = this.#leading()
     if (!validApiKey(key)) {
@@ -248,7 +248,7 @@ export class TableHandler {
     return this.#parts.keeper.view().epoch
   }
 
-  /** Returns the epoch of a table with the change. */
+  /** Returns the epoch of a table that includes the change. */
   async setKeyScopes(key: Pick<ApiKey, 'hash' | 'scopes'>): Promise<number> {
     const { changes } = this.#leading()
     await this.#changed(
@@ -280,7 +280,7 @@ export class TableHandler {
     return this.#parts.keeper.view().epoch
   }
 
-  /** Returns the epoch of a table with the change. */
+  /** Returns the epoch of a table that includes the change. */
   async changeAccess(request: RequestOf<'changeAccess'>): Promise<number> {
     const { changes } = this.#leading()
     if (request.change === 'suspend' || request.change === 'resume') {

@@ -8,7 +8,7 @@ import type { NodeRoles } from '../roles.ts'
 const hopTracesMax = 8
 const hopTraceMaxMs = 60_000
 
-/** The call that traces sessions at this node. Throws BAD_SESSION, OVERLOADED. */
+/** Implements the call that traces sessions on this node. Throws BAD_SESSION, OVERLOADED. */
 export function hopTraces(network: Pick<PeerNetwork, 'traces'>): ControlCalls['traceHops'] {
   const open = new Map<string, { readonly trace: HopTrace; readonly timer: NodeJS.Timeout }>()
   const set = (session: string, forMs: number): HopTrace => {
@@ -28,7 +28,7 @@ export function hopTraces(network: Pick<PeerNetwork, 'traces'>): ControlCalls['t
   }
 }
 
-/** The traces of the gateways of this node. */
+/** The traces of this node's gateways. */
 export function traceCalls({ transfers }: NodeRoles): Pick<ControlCalls, 'setTrace' | 'readTrace'> {
   return {
     setTrace: async ({ uid, forMs }) => {

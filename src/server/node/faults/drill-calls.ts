@@ -3,7 +3,7 @@ import type { Steering } from '../control/node-report.ts'
 import type { NodeParts } from '../node-parts.ts'
 import { FaultHandler } from './fault-handler.ts'
 
-/** The calls of the control interface that only drills use. */
+/** The control interface calls that only drills use. */
 export function drillCalls(
   { config, node, faults, log }: NodeParts,
   steering: Steering

@@ -27,7 +27,7 @@ export class FaultHandler {
     if (faults !== undefined) log.warn('fault_control_enabled')
   }
 
-  /** Throws FAULT_CONTROL_OFF, and USAGE for an invalid order, which then has no effect. */
+  /** Throws FAULT_CONTROL_OFF, and USAGE for an invalid request, which then has no effect. */
   set(request: RequestOf<'setFaults'>): void {
     const faults = this.#faults
     if (faults === undefined) throw new RingsetError('FAULT_CONTROL_OFF')

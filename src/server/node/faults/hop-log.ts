@@ -42,7 +42,7 @@ export class HopLog {
 
   #write(): void {
     try {
-      // The line break ends what a killed process has written in part.
+      // The newline terminates any partial line left by a killed process.
       appendFileSync(this.#file, `\n${this.#pending}`)
       this.#leftBytes -= this.#pending.length
     } catch {

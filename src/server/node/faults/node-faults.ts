@@ -8,7 +8,7 @@ import { PressureFaults, type PressurePorts } from './pressure-faults.ts'
 /** Clock and random numbers for fault injection. */
 export interface NodeFaultPorts extends PressurePorts {
   nowMs(): number
-  /** From 0 to less than 1. */
+  /** A value in [0, 1). */
   float(): number
 }
 
@@ -52,12 +52,12 @@ export class NodeFaults {
     return this.#isolated.some(prefix => to.startsWith(prefix) || from.startsWith(prefix))
   }
 
-  /** Stops the event loop. Unlike SIGSTOP, this needs no other process to end it. */
+  /** Blocks the event loop. Unlike SIGSTOP, this needs no other process to resume it. */
   pause(ms: number): void {
     this.#ports.block(ms)
   }
 
-  /** Removes all faults after this time, unless it is called again. */
+  /** Removes all faults after this long, unless it is called again. */
   renew(leaseMs: number): void {
     this.#cancelLease?.()
     this.#cancelLease = this.#ports.after(leaseMs, () => this.stop())

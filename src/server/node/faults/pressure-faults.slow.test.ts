@@ -7,7 +7,10 @@ import { PressureFaults } from './pressure-faults.ts'
 setFlagsFromString('--expose-gc')
 const collectGarbage = runInNewContext('gc') as () => void
 
-/** The heap without garbage. That of earlier test files can need several collections. */
+/**
+ * The heap size after garbage collection. Garbage from earlier test files can take several
+ * collections.
+ */
 function heapBytes(): number {
   for (let before = Number.POSITIVE_INFINITY; ; ) {
     collectGarbage()

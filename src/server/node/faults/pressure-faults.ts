@@ -1,4 +1,4 @@
-/** Injected shortage of resources. */
+/** Injected resource pressure. */
 export interface Pressure {
   /** Blocks the event loop for this share of each 100 ms, as if other processes used the CPU. */
   readonly stalledShare: number
@@ -13,16 +13,16 @@ export interface PressurePorts {
   block(ms: number): void
 }
 
-/** The period of Linux for the CPU limit of a container. */
+/** The period over which Linux enforces a container's CPU quota. */
 const periodMs = 100
-/** The heap grows in steps of a few milliseconds, so that the node continues between them. */
+/** The heap grows in steps of a few milliseconds, so that the node keeps running between them. */
 const stepBytes = 2 ** 20
 const stepMs = 10
 /** Size of an object with one field, and of the reference to it. */
 const objectBytes = 40
 const none: Pressure = { stalledShare: 0, heldBytes: 0 }
 
-/** Takes CPU time and memory from the present process. */
+/** Consumes CPU time and memory in this process. */
 export class PressureFaults {
   readonly #ports: PressurePorts
   readonly #held: object[][] = []

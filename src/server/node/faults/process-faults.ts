@@ -9,7 +9,7 @@ const killedExitCode = 137
 
 const fileIn = (nodeFolder: string): string => join(nodeFolder, 'down-until')
 
-/** Ends this process without any cleanup. See `stayDown`. */
+/** Terminates this process without any cleanup. See `stayDown`. */
 export function crash(nodeFolder: string, downMs: number): void {
   writeFileSync(fileIn(nodeFolder), `${Date.now() + downMs}`)
   process.kill(process.pid, 'SIGKILL')

@@ -13,9 +13,9 @@ import type { ClusterConfig } from '#config/schema/schema.ts'
 
 /** The configuration file of a node as it is now. */
 export interface PresentFile {
-  /** The configuration in the file, or that of the node's start if the file cannot be used. */
+  /** The configuration in the file, or the startup configuration if the file cannot be used. */
   readonly config: ClusterConfig
-  /** Identifies the content. Only that of a deployment is needed, and is always known. */
+  /** Identifies the content. Only deployments need it, and there it is always set. */
   readonly id: string
   readonly unusable?: string
   /** The fields and files whose changes need a restart of this node. */
@@ -35,12 +35,12 @@ interface WatchOptions {
 
 const rereadMs = 1_000
 
-/** Compares the files that a node has read at its start with their present content. */
+/** Compares the files that a node has read at startup with their current content. */
 export class ConfigWatch {
   readonly #options: WatchOptions
   /**
    * The contents of the hook's module and of the environment file at the start, by path. The node
-   * reads all other files again by itself.
+   * reloads all other files automatically.
    */
   readonly #codeFiles: ReadonlyMap<string, string>
   #text: string | undefined
@@ -71,7 +71,7 @@ export class ConfigWatch {
     return { ...this.#parsed, changed: [...this.#parsed.changed, ...this.#changedFiles] }
   }
 
-  /** The number of lines in the file `revisions` beside the configuration; 0: it is unreadable. */
+  /** The number of lines in the `revisions` file beside the configuration; 0: it is unreadable. */
   revision(): number {
     const { configFile } = this.#options
     if (configFile === undefined) return 0

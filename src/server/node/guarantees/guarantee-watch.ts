@@ -49,13 +49,13 @@ export const emptyReport: Report = {
 
 const checkMs = 15_000
 
-/** Collects the facts about the deployment's guarantees on one node, and judges them. */
+/** Collects the facts about the deployment's guarantees on one node, and evaluates them. */
 export class GuaranteeWatch {
   readonly store: StoreWatch
   readonly #options: GuaranteeOptions
   readonly #file: ConfigWatch
   readonly #repository: RepositoryWatch
-  /** Whether this is the one node of its machine that examines what the machine's nodes share. */
+  /** Whether this node is responsible for checking its machine's shared resources. */
   readonly #isFirstOfMachine: boolean
   readonly #startedMs: number
   #timer: NodeJS.Timeout | undefined
@@ -100,7 +100,7 @@ export class GuaranteeWatch {
     return this.#check(true)
   }
 
-  /** The number of nodes that Prometheus should scrape, by the file as it is now. */
+  /** The number of nodes that Prometheus should scrape, according to the current file. */
   monitoredNodes(): number {
     return this.#file.present().config.nodes.filter(node => node.monitorPort !== undefined).length
   }
@@ -153,7 +153,7 @@ export class GuaranteeWatch {
     const { slotCount, tenants } = file.config.cluster
     return {
       unusable: file.unusable,
-      // A restart would not bring these fields into force, so the present file counts for them.
+      // A restart would not apply these fields, so they are taken from the current file.
       config: {
         ...config,
         cluster: { ...config.cluster, slotCount, tenants },
@@ -180,7 +180,10 @@ export class GuaranteeWatch {
   }
 }
 
-/** The voters according to the routing table. It has no state of arbiters, but of their nodes. */
+/**
+ * The voters according to the routing table. The table tracks the state of the arbiters' nodes, not
+ * of the arbiters themselves.
+ */
 function groupsIn({ sets, arbiters }: RoutingTable, { nodes }: ClusterConfig): RaftGroup[] {
   const hosts = new Map(nodes.map(({ id, host }) => [id, host]))
   const processes = sets.flatMap(({ routers, transfers }) => [...routers, ...transfers])

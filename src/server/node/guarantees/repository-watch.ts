@@ -15,18 +15,18 @@ type BackupState = NonNullable<NodeStatus['backups']>
 const recheckMs = { intact: 3_600_000, faulty: 300_000 }
 const networkTypes = /^(nfs4?|cifs|smb3|ceph|lustre|gpfs|beegfs|9p|virtiofs|fuse\..+)$/
 
-/** Knows where the repository is, and whether it still has the last backup. */
+/** Tracks where the repository is, and whether it still has the last backup. */
 export class RepositoryWatch {
   readonly #config: ClusterConfig
   readonly #checkRepository: CheckRepository | undefined
   #place: BackupPlace
   #result: Omit<BackupState, 'place'> = { check: 'unchecked', storedAtMs: 0, fault: '' }
-  /** The backup that was the last one when the newest check began. */
+  /** The latest backup as of the start of the most recent check. */
   #checkedBackupMs = 0
   #dueAtMs = 0
   #running: Promise<void> | undefined
 
-  /** @param checkRepository undefined if another node of the machine has this task. */
+  /** @param checkRepository undefined if another node on the machine is responsible for this. */
   constructor(config: ClusterConfig, checkRepository: CheckRepository | undefined) {
     this.#config = config
     this.#checkRepository = config.backup.to === undefined ? undefined : checkRepository
@@ -69,7 +69,7 @@ export class RepositoryWatch {
   #findPlace(): BackupPlace {
     const place = backupPlaceOf(this.#config)
     if (place !== 'folder' || process.platform !== 'linux') return place
-    // Unlike `statfs`, this does not wait for the server of the folder.
+    // Unlike `statfs`, this does not wait for the remote file server.
     const mounts = readFileSync('/proc/self/mounts', 'utf8')
     return isOnNetwork(this.#config.backup.to!, mounts) ? 'remote' : 'machine'
   }

@@ -18,11 +18,14 @@ const answerMs = 4_000
 const answerBytesMax = 64 * 1024 * 1024
 const paths = { master: '/cluster/status', volume: '/status', filer: '/status' }
 
-/** Asks each part of the bundled SeaweedFS directly. Through nginx, one machine hides another. */
+/**
+ * Probes each component of the bundled SeaweedFS directly, because nginx would mask a failed
+ * machine.
+ */
 export class StoreWatch {
   /**
-   * The answers of the machines with SeaweedFS. Undefined before the first answers, and without
-   * such a store.
+   * The responses of the SeaweedFS machines. Undefined before the first responses, and without such
+   * a store.
    */
   members: readonly StoreMember[] | undefined
   readonly #config: ClusterConfig
@@ -40,8 +43,7 @@ export class StoreWatch {
   }
 
   /**
-   * Asks the machines of the store, and never rejects. Concurrent calls share one round of
-   * requests.
+   * Polls the store's machines, and never rejects. Concurrent calls share one round of requests.
    */
   check(): Promise<void> {
     this.#running ??= this.#askAll()
@@ -52,7 +54,7 @@ export class StoreWatch {
     return this.#running
   }
 
-  /** Throws FILE_STORE_FAILED if the store could only let an upload wait. */
+  /** Throws FILE_STORE_FAILED if an upload to the store would just hang. */
   async mustAcceptUploads(): Promise<void> {
     if (this.#canWrite()) return
     await this.check()
@@ -75,13 +77,13 @@ export class StoreWatch {
 
   async #askAll(): Promise<void> {
     if (!this.exists) return
-    // The machines of the store change without a restart of the node.
+    // The store's machines can change without a node restart.
     const access = storeAccessSchema.parse(parseJson(textOf(installed.storeAccess) ?? ''))
     this.members = await Promise.all(access.hosts.map(host => this.#ask(access, host)))
   }
 
   async #ask(access: StoreAccess, host: string): Promise<StoreMember> {
-    // A machine may not reach its own public address.
+    // A machine may be unable to reach its own public address.
     const address = host === this.#node.host ? '127.0.0.1' : host
     const parts = Object.keys(paths) as (keyof typeof paths)[]
     const answers = await Promise.all(

@@ -17,7 +17,7 @@ import {
 } from './disk-growth.ts'
 
 const sampleEveryMs = timeUnits.h
-/** After a longer outage, the former growth says little. */
+/** After a longer outage, earlier growth is a poor predictor. */
 const outageMaxDays = 2 * growthDays
 /** The forecast reports no date that is more than this many days ahead. */
 const horizonDays = 730
@@ -25,7 +25,7 @@ const horizonDays = 730
 export interface DiskForecastOptions {
   readonly folder: DataFolder
   readonly nodeId: string
-  /** Changes in place. */
+  /** Updated in place. */
   readonly config: {
     readonly retention: Retention
     readonly storage: { readonly reserveBytes: number }
@@ -61,8 +61,9 @@ export interface Forecast {
 }
 
 /**
- * Keeps a daily sample of the disk in the folder of the node, and says when the disk is full. It
- * needs no other process, so it also works on a node without routers, and while a set is down.
+ * Keeps a daily sample of the disk in the folder of the node, and predicts when the disk will be
+ * full. It needs no other process, so it also works on a node without routers, and while a set is
+ * down.
  */
 export class DiskForecast {
   readonly #options: DiskForecastOptions
@@ -77,7 +78,7 @@ export class DiskForecast {
   }
 
   /**
-   * The forecast, based on the present free space and the present retention. Undefined before the
+   * The forecast, based on the current free space and the current retention. Undefined before the
    * first sample.
    */
   get current(): Forecast | undefined {
@@ -111,7 +112,7 @@ export class DiskForecast {
 
   /**
    * Takes a sample if one is due. It never rejects.
-   * @param ownBytes the size of the data of this node to which retention applies.
+   * @param ownBytes the size of this node's data that is subject to retention.
    */
   async check(ownBytes: () => number): Promise<void> {
     const atMs = this.#options.wallMs()
@@ -140,7 +141,7 @@ export class DiskForecast {
     const known = this.#samples ?? (await this.#read(nodeId))?.samples ?? []
     const isRecent = known.some(one => one.day < day && one.day >= day - outageMaxDays)
     const earlier = isRecent ? known.filter(one => one.day < day) : []
-    // Compactions and backups need space only for a while, so the lowest use of a day counts.
+    // Compactions and backups need space only for a while, so each day's lowest usage is recorded.
     const lower = known.find(one => one.day === day && one.usedBytes <= usedBytes)
     const samples = [...earlier.slice(1 - samplesMax), lower ?? { day, usedBytes, retainedBytes }]
     const diskName = [nodeId, ...others.map(({ id }) => id)].sort()[0]!
@@ -177,13 +178,13 @@ export class DiskForecast {
   }
 }
 
-/** The longest of the policies by age. Infinite if the cluster or a tenant has none. */
+/** The longest age-based retention period. Infinite if the cluster or a tenant has none. */
 function retentionMsOf({ maxAgeMs, tenants }: Retention): number {
   const ages = [maxAgeMs, ...tenants.map(tenant => tenant.maxAgeMs)]
   return Math.max(...ages.map(ageMs => ageMs || Number.POSITIVE_INFINITY))
 }
 
-/** Containers on one machine have different hostnames, but the boot id of their common kernel. */
+/** Containers on one machine have different hostnames, but share the kernel's boot id. */
 async function diskIdOf(directory: string): Promise<number> {
   const machine = textOf('/proc/sys/kernel/random/boot_id') ?? hostname()
   return hashValue(extendHash(emptyHash, `${machine} ${(await stat(directory)).dev}`))

@@ -4,7 +4,7 @@ import { type DiskSample, daysUntilFull } from './disk-growth.ts'
 interface Disk {
   /** The usable size, without the reserve. */
   readonly sizeBytes: number
-  /** The bytes of the messages of a day. */
+  /** The message bytes written on a given day. */
   written(day: number): number
   /** The bytes that other programs add on a day. */
   other?(day: number): number

@@ -1,6 +1,6 @@
-/** Estimates when a disk will be full, if it continues to fill as it did. */
+/** Estimates when a disk will be full, if it continues to fill at its past rate. */
 
-/** The use of a disk at the moment of a day at which it was lowest. */
+/** A disk's lowest usage on one day. */
 export interface DiskSample {
   /** The day of the sample, as `dayOf` returns it. */
   readonly day: number
@@ -9,13 +9,16 @@ export interface DiskSample {
   readonly retainedBytes: number
 }
 
-/** The growth follows from this many changes between samples at most. */
+/** The maximum number of sample-to-sample deltas used to estimate growth. */
 export const growthDays = 14
 /** This many samples always include two monthly cleanups. */
 export const samplesMax = 70
-/** With fewer changes, an import that lasts past midnight could decide the result. */
+/** With fewer deltas, an import that runs past midnight could dominate the estimate. */
 const changesMin = 5
-/** Once messages expire, a disk that has not grown in this many changes has stopped growing. */
+/**
+ * Once messages expire, a disk that has not grown in this many sample intervals has stopped
+ * growing.
+ */
 const recentChanges = 4
 /** Messages stay a little longer than their policy says, and the growth is an estimate. */
 const plateauTolerance = 1.1
@@ -29,7 +32,7 @@ const dailyChanges = (samples: readonly DiskSample[], figure: Figure): number[] 
     .slice(1)
     .map((sample, i) => (sample[figure] - samples[i]![figure]) / (sample.day - samples[i]!.day))
 
-/** How a figure grows, in bytes per day. */
+/** How a measurement grows, in bytes per day. */
 interface Trend {
   /** The growth on a day without a cleanup. */
   readonly usual: number
@@ -41,9 +44,9 @@ interface Trend {
 
 /**
  * The usual growth is a winsorized mean of the daily changes: the two or three highest and lowest
- * count as the next one. So an import, a deleted folder or a larger disk has no effect, but quiet
- * weekends have. A deletion that recurs, such as a log rotation, is no outlier: the net growth is
- * the mean over one period. Undefined with too few samples.
+ * are clamped to the next value. So an import, a deleted folder or a larger disk has no effect, but
+ * quiet weekends do. A deletion that recurs, such as a log rotation, is not an outlier: the net
+ * growth is the mean over one period. Undefined with too few samples.
  */
 function trendOf(samples: readonly DiskSample[], figure: Figure): Trend | undefined {
   const changes = dailyChanges(samples, figure)
@@ -66,7 +69,7 @@ const mean = (values: readonly number[]): number =>
   values.reduce((sum, one) => sum + one, 0) / values.length
 
 /**
- * The lasting growth in bytes per day; undefined with too few samples.
+ * The long-term growth in bytes per day; undefined with too few samples.
  * @param samples ascending by day, at most one for each day.
  */
 export function growthPerDay(samples: readonly DiskSample[], figure: Figure): number | undefined {
@@ -91,14 +94,16 @@ export function daysUntilFull(samples: readonly DiskSample[], now: DiskState): n
   return daysAtGrowth(net, samples, { ...now, spareBytes })
 }
 
-/** Extrapolates a growth in bytes per day, of which retention may end a part. */
+/**
+ * Extrapolates a growth rate in bytes per day, allowing for the part that retention will level off.
+ */
 function daysAtGrowth(growth: number, samples: readonly DiskSample[], now: DiskState): number {
   if (growth <= 0) return Number.POSITIVE_INFINITY
   const unlimitedDays = now.spareBytes / growth
   const retainedGrowth = growthPerDay(samples, 'retainedBytes') ?? 0
   if (retainedGrowth <= 0) return unlimitedDays
-  // Data that grows steadily has the size of its age times its growth. If that age exceeds the
-  // policy, messages expire already, and the measured growth is what remains despite that.
+  // With steady growth, the data's size equals its age times its growth rate. If that age exceeds
+  // the policy, messages expire already, and the measured growth is what remains despite that.
   const ageDays = now.retainedBytes / retainedGrowth
   if (ageDays > plateauTolerance * now.retentionDays) {
     const recentGrowth = Math.max(0, ...dailyChanges(samples, 'usedBytes').slice(-recentChanges))

@@ -3,7 +3,7 @@ import type { Log, Metrics } from '@ringset/core/base/ports.ts'
 
 export interface DiskGuardOptions {
   readonly directory: string
-  /** With less free space, the disk counts as nearly full. 0: never. */
+  /** Below this much free space, the disk counts as nearly full. 0: never. */
   readonly reserveBytes: number
   readonly log: Log
   readonly metrics: Metrics
@@ -18,14 +18,14 @@ interface DiskSpace {
   readonly sizeBytes: number
 }
 
-/** Pause between hand-overs: a failed one blocks its group each time. */
+/** Delay between hand-overs: a failed one blocks its group each time. */
 const restMs = 10_000
 /** The free space must exceed the reserve by this share before the disk counts as free again. */
 const marginShare = 0.1
 
 /**
  * Monitors the free space of the data directory. A full disk would stop the process. Before that,
- * its routers reject messages and its leaders hand leadership over. Operations that free space or
+ * its routers reject messages and its leaders transfer leadership. Operations that free space or
  * need little of it continue.
  */
 export class DiskGuard {

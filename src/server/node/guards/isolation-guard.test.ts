@@ -4,7 +4,7 @@ import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
 import { expect, it } from 'vitest'
 import { IsolationGuard } from './isolation-guard.ts'
 
-/** The letter of a node id is its machine. The guard is that of a1. */
+/** The letter in a node id identifies its machine. The guard runs on a1. */
 it.each([
   ['no node', 'a1 b1 c1', '', true],
   ['only its own machine', 'a2 b1 c1', 'a2', true],

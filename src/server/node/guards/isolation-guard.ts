@@ -6,14 +6,14 @@ import { onOtherMachines, peerAddresses } from '@ringset/core/protocol/paths/mac
 import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import type { PeerNetwork } from '@ringset/net/peers/peer-network.ts'
 
-/** The time for new connections after the last link has closed. */
+/** The grace period for reconnecting after the last link closes. */
 const graceMs = 500
 
 type Network = Pick<PeerNetwork, 'nodeId' | 'view' | 'reaches' | 'interest' | 'nowMs' | 'lagMs'>
 
 /**
- * Detects that the machine of this node reaches no other machine and can serve no set by itself.
- * Its HTTP servers then fail at once, so that clients and load balancers move to another machine.
+ * Detects that this node's machine cannot reach any other machine or serve any set on its own. Its
+ * HTTP servers then fail immediately, so that clients and load balancers move to another machine.
  */
 export class IsolationGuard {
   readonly #network: Network
@@ -25,7 +25,7 @@ export class IsolationGuard {
   #aloneSinceMs: number | undefined
   #wasIsolated = false
 
-  /** @param address of the peer port of this node. */
+  /** @param address the address of this node's peer port. */
   constructor(network: Network, address: string, log: Log) {
     this.#network = network
     this.#address = address

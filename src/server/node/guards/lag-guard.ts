@@ -1,20 +1,17 @@
 export interface LagGuardOptions {
-  /**
-   * A delay of the event loop above this value endangers the leadership. About half an election
-   * timeout.
-   */
+  /** Event loop lag above this value puts leadership at risk. About half an election timeout. */
   readonly lateMs: number
-  /** This number of late turns … */
+  /** The number of late turns within `withinMs` that triggers a leadership transfer. */
   readonly times: number
-  /** … within this time starts a hand-over. */
+  /** The window in which late turns are counted. */
   readonly withinMs: number
   /**
-   * Pause between hand-overs: if all processes are slow, the leadership must not move repeatedly.
+   * Delay between hand-overs: if all processes are slow, the leadership must not move repeatedly.
    */
   readonly restMs: number
 }
 
-/** A leader with this many commands at once is late because of its own work. */
+/** A leader with this many commands in flight is lagging because of its own load. */
 const busyCommands = 128
 
 /** The work of a process. */
@@ -31,9 +28,9 @@ export function lagGuardOptions(electionMinMs: number): LagGuardOptions {
 }
 
 /**
- * Monitors the delay of the event loop. One long stall causes an election. Repeated shorter stalls
- * do not, but they delay the group each time. The leader then hands its leadership over while it
- * can, unless its load explains the stalls: the load would follow the leadership.
+ * Monitors event loop lag. One long stall causes an election. Repeated shorter stalls do not, but
+ * they delay the group each time. The leader then transfers leadership while it can, unless its
+ * load explains the stalls: the load would follow the leadership.
  */
 export class LagGuard {
   readonly #options: LagGuardOptions
@@ -50,7 +47,7 @@ export class LagGuard {
 
   /**
    * The event loop was late by `lateMs`.
-   * @returns whether to hand leadership over now. The caller confirms it with `handedOver`.
+   * @returns whether to transfer leadership now. The caller confirms it with `handedOver`.
    */
   turn(nowMs: number, lateMs: number): boolean {
     const { lateMs: limitMs, times, withinMs } = this.#options

@@ -14,7 +14,7 @@ export interface RepairGuardOptions {
   repair(): void
 }
 
-/** Pause between hand-overs: a failed one blocks its group each time. */
+/** Delay between hand-overs: a failed one blocks its group each time. */
 const restMs = 10_000
 
 /**

@@ -4,14 +4,14 @@ import { archiveOf } from '#config/schema/events-schema.ts'
 import type { NodeParts } from '../node-parts.ts'
 import type { NodeRoles } from '../roles.ts'
 
-/** The size of the data of this node that leaves its disk when messages expire. */
+/** The size of this node's data that is subject to message retention. */
 export function retainedBytes({ config, keeper, metrics }: NodeParts, roles: NodeRoles): number {
   if (roles.routers.length === 0) return 0
   const tableBytes = metrics.values().gauges.get('storage_table_bytes') ?? 0
   const { table } = keeper.view()
-  // The files of archived messages stay, and those in an S3 store may be on other disks.
+  // Attachments of archived messages are kept, and those in an S3 store may be on other disks.
   if (table === undefined || archiveOf(config) || config.files.s3.url) return tableBytes
-  // Several replicas of a set may share the disk with its one folder of files.
+  // Several replicas of a set may share a disk, and with it a single attachment directory.
   return roles.routers
     .filter(({ setId, replica }) => table.sets.some(isFirstReplica(setId, replica.status().id)))
     .flatMap(({ role }) => partitionsOf(table).map(role.figures().fileBytes))

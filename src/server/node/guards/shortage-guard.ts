@@ -4,7 +4,7 @@ import type { Shortage } from '#services/control/control-source.ts'
 import type { WriteTimes } from '#storage/disk-writer.ts'
 import type { CpuShares } from '../observe/cpu-meter.ts'
 
-/** Everything that tells whether a node has enough of its resources. */
+/** The measurements used to detect resource shortages on a node. */
 export interface ResourceReading {
   readonly writes: WriteTimes
   /** See `RecurringLag`. */
@@ -17,21 +17,18 @@ export interface ResourceReading {
   readonly uptimeMs: number
 }
 
-/** Healthy disks, also those of cloud providers, sync within a few tens of milliseconds. */
+/** Healthy disks, including those of cloud providers, sync within a few tens of milliseconds. */
 export const slowWriteMs = 250
 export const hungWriteMs = 5_000
 export const starvedLagMs = 250
-/**
- * The share of the time, or of the scheduler's periods, from which a process counts as short of CPU
- * time.
- */
+/** The fraction of time, or of scheduler periods, at which a process is considered CPU-starved. */
 const starvedShare = 0.5
-/** The metrics of a younger process include the time for loading its code. */
+/** In a process younger than this, the metrics include the time spent loading code. */
 const startMs = 45_000
-/** A faster link delays packets only during a large transfer. */
+/** A link faster than this delays packets only during a large transfer. */
 const slowBytesPerSecond = 2_500_000
 
-/** The resources that are short, each with its figure. */
+/** The resource shortages, each with its measurement. */
 export function shortagesOf(reading: ResourceReading): Shortage[] {
   return [diskShortage, cpuShortage, linkShortages, brokenLinks].flatMap(find => find(reading))
 }
@@ -83,7 +80,7 @@ const percent = (share: number): string => `${Math.round(100 * share)} %`
 const duration = (ms: number): string =>
   ms < 1_000 ? `${Math.round(ms)} ms` : `${(ms / 1_000).toFixed(1)} s`
 
-/** Finds the shortages of a node, and logs the beginning and the end of each. */
+/** Detects a node's resource shortages, and logs when each starts and ends. */
 export class ShortageGuard {
   readonly #read: () => ResourceReading
   readonly #log: Log
@@ -94,7 +91,7 @@ export class ShortageGuard {
     this.#log = log
   }
 
-  /** The present shortages. The node also calls it once a second. */
+  /** The current shortages. The node also calls it once a second. */
   check(): Shortage[] {
     const shortages = shortagesOf(this.#read())
     const present = new Map(shortages.map(it => [`${it.resource} ${it.peer} ${it.isHung}`, it]))

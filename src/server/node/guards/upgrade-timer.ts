@@ -9,7 +9,7 @@ interface UpgradeTimerOptions {
   /** The highest feature level that the node knows. */
   readonly knownLevel: number
   readonly log: Log
-  /** Gets the duration; 0 if no upgrade waits. */
+  /** Receives the duration; 0 if no upgrade is pending. */
   onMeasured(unfinalizedMs: number): void
 }
 
@@ -33,7 +33,7 @@ export class UpgradeTimer {
     this.#savedMs = savedMs
   }
 
-  /** Never rejects. @param level of the cluster; undefined without a routing table. */
+  /** Never rejects. @param level the cluster's level; undefined without a routing table. */
   async check(level: number | undefined, wallMs: number): Promise<void> {
     const { path, knownLevel, log, onMeasured } = this.#options
     if (level === undefined || level >= knownLevel) return onMeasured(0)

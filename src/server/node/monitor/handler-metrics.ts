@@ -7,7 +7,7 @@ import type { Exposition, Labels } from '../observe/exposition.ts'
 
 type GatewayStatus = NodeStatus['transfers'][number]
 
-/** What the status of a node says about the handlers of one gateway. */
+/** One gateway's handler statistics, for the node status. */
 export function handlerStatus(
   { instances, figures, pauses }: HandlerRequests,
   nowMs: number

@@ -6,14 +6,14 @@ import { checksOf, healthOf } from '#services/health/health.ts'
 import type { NodeReport } from '../control/node-report.ts'
 import type { NodeParts } from '../node-parts.ts'
 
-/** Only this many nodes apply the cluster-wide checks, because each of them asks all nodes. */
+/** Only this many nodes run the cluster-wide checks, because each of them queries all nodes. */
 const collectorsMax = 3
 /** The monitor port has no authentication, so these intervals bound the work that it can cause. */
 const intervalsMs = { own: 250, cluster: 5_000 } as const
 /** Prometheus also treats a sample of this age as stale. */
 const staleMs = 300_000
 
-/** Applies the health checks for `/readyz` and `/metrics`. It does nothing unless it is asked. */
+/** Runs the health checks for `/readyz` and `/metrics`, on demand only. */
 export class HealthWatch {
   readonly #parts: NodeParts
   readonly #report: NodeReport
@@ -87,7 +87,7 @@ export class HealthWatch {
     this.#isCollecting = false
   }
 
-  /** Connects again after the certificate of the node has changed. */
+  /** Reconnects after the node's certificate has changed. */
   async #control(): Promise<ClusterControl | undefined> {
     const { ClusterControl } = await import('#services/control/cluster-control.ts')
     const { secrets } = this.#parts

@@ -12,10 +12,10 @@ import type { NodeRoles } from '../roles.ts'
 type Point = ResponseOf<'readHistory'>['points'][number]
 type Figures = Record<string, number>
 
-/** The health checks judge the load by its mean over two minutes. */
+/** The health checks use the mean load over two minutes. */
 const recentPoints = 24
 
-/** Figure → the counter whose rate it is. */
+/** Maps each rate metric to its underlying counter. */
 const counters = {
   pushes: 'transfer_pushed_messages_total',
   shed: 'transfer_shed_messages_total',
@@ -38,7 +38,9 @@ export class History {
     this.#before = { atMs: parts.clock.nowMs(), totals: this.#read().totals }
   }
 
-  /** Adds a point if a step has ended. The node calls this when it is awake anyway. */
+  /**
+   * Adds a point if the sampling interval has elapsed. The node calls this when it is awake anyway.
+   */
   check(): void {
     const { clock } = this.#parts
     const step = Math.floor(clock.wallMs() / historyStepMs)

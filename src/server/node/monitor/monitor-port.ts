@@ -11,7 +11,7 @@ export interface MonitorPortOptions {
   readonly clock: Clock
   readonly log: Log
   readonly timeouts?: HttpTimeouts
-  /** In the text format of Prometheus. */
+  /** In the Prometheus text format. */
   metrics(): string
   /** Why the node, or one of its gateways, should get no new clients; empty if it is ready. */
   unreadiness(gateway?: string): readonly string[]
@@ -77,7 +77,7 @@ export async function openMonitorPort(options: MonitorPortOptions): Promise<Moni
 }
 
 /**
- * Sends one line of words, for the shell script of a proxy: the epoch, and the drained nodes.
+ * Sends one space-separated line for the proxy's shell script: the epoch, and the drained nodes.
  * @param query `features` adds the word without which a 3.0.0 proxy sends no PROXY header.
  */
 function sendDrained(

@@ -15,8 +15,8 @@ import { addHandlers } from './handler-metrics.ts'
 import { metricHelp } from './metric-help.ts'
 
 /**
- * All metrics of a node in the text format of Prometheus. The cost depends on the number of roles,
- * not on that of users or connections.
+ * All metrics of a node in the Prometheus text format. The cost depends on the number of roles, not
+ * on the number of users or connections.
  *
  * @param roles undefined while the node starts.
  */
@@ -89,7 +89,7 @@ function addHost(out: Exposition, { config: { watermarks } }: NodeParts): void {
   }
 }
 
-/** Adds the series of shortages, which exist only during a shortage. */
+/** Adds the shortage series, which exist only during a shortage. */
 function addShortages(out: Exposition, { shortages }: NodeParts): void {
   for (const { resource, peer, via, figure, isHung } of shortages.check()) {
     if (resource === 'link') out.gauge('slow_link_bytes_per_second', figure, { peer })
@@ -99,7 +99,7 @@ function addShortages(out: Exposition, { shortages }: NodeParts): void {
   }
 }
 
-/** Adds the series of the disk forecast, which exist only while their values are known. */
+/** Adds the disk forecast series, which exist only while their values are known. */
 function addForecast(out: Exposition, { forecast }: NodeParts): void {
   const { diskName: disk = '', growthBytesPerDay, fullInMs } = forecast.current ?? {}
   if (growthBytesPerDay === undefined) return
@@ -173,7 +173,7 @@ function addReplica(out: Exposition, replica: ReplicaApi, labels: Labels): void 
   }
 }
 
-/** Lets a rule notice a set of which no node responds. */
+/** Lets an alert rule detect a set in which no node is responding. */
 function addSets(out: Exposition, { sets, runs }: RoutingTable): void {
   const slots = new Map(sets.map(({ id }) => [id, 0]))
   for (const { setId, count } of runs) slots.set(setId, (slots.get(setId) ?? 0) + count)

@@ -7,7 +7,7 @@ const connectMs = 5_000
 
 /**
  * Reports the expiry of the certificate that a proxy presents to users. Each machine may have its
- * own, so the proxy of this machine is asked first. Without an answer, the last value stays.
+ * own, so this machine's proxy is asked first. Without a response, the last value is kept.
  */
 export function watchPublicCertificate(
   publicUrl: string,

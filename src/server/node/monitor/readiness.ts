@@ -6,7 +6,7 @@ import type { NodeRoles } from '../roles.ts'
 
 /** Decides whether load balancers should use a node, and whether a rolling restart may continue. */
 export class Readiness {
-  /** Sets whose replica has been in its group since the start of the node. */
+  /** Sets whose replica has been in its group since the node started. */
   readonly #joined = new Set<string>()
   readonly #parts: Pick<NodeParts, 'config' | 'node'>
 
@@ -15,8 +15,8 @@ export class Readiness {
   }
 
   /**
-   * Why a running node is not ready. A later loss of a leader is no reason: all nodes of the set
-   * would be unready at once, also for their other sets (I-5).
+   * Why a running node is not ready. A later loss of a leader does not count: all nodes of the set
+   * would be unready at once, even for their other sets (I-5).
    *
    * @param gateway only this one counts, for the load balancer of its set.
    */

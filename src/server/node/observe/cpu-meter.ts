@@ -2,11 +2,13 @@ import { readFileSync } from 'node:fs'
 
 /** How the recent time was spent. The first three are shares of the elapsed time, from 0 to 1. */
 export interface CpuShares {
-  /** The share in which the main thread ran. */
+  /** The fraction of time in which the main thread ran. */
   readonly running: number
-  /** The share in which the main thread could run, but waited for a CPU. */
+  /** The fraction of time in which the main thread was runnable but waiting for a CPU. */
   readonly waiting: number
-  /** The share in which the host of this virtual machine gave its CPUs to other machines. */
+  /**
+   * The fraction of time in which the host of this virtual machine gave its CPUs to other machines.
+   */
   readonly stolen: number
   /** The share of the scheduler's periods in which the control group has exceeded its quota. */
   readonly throttled: number
@@ -18,7 +20,7 @@ const intervalMs = 10_000
 type Totals = ReturnType<typeof totalsOf>
 type Read = (path: string) => string | undefined
 
-/** Tells why a process lacks CPU time. Only Linux reports it; elsewhere all shares are 0. */
+/** Measures why a process is starved of CPU. Only Linux reports it; elsewhere all shares are 0. */
 export class CpuMeter {
   readonly #read: Read
   #before: { readonly atMs: number; readonly totals: Totals } | undefined
@@ -47,7 +49,7 @@ export class CpuMeter {
   }
 }
 
-/** See proc(5), and the kernel's documentation of the bandwidth control of its scheduler. */
+/** See proc(5) and the kernel's documentation on scheduler bandwidth control. */
 function totalsOf(read: Read) {
   const [ranNs = 0, waitedNs = 0] = numbersIn(read('/proc/self/schedstat'))
   const ticks = numbersIn(read('/proc/stat')?.split('\n', 1)[0]).slice(0, 8)
@@ -63,8 +65,8 @@ function totalsOf(read: Read) {
 }
 
 /**
- * Reads `cpu.stat` of this process's control group, in version 1 or 2 of control groups. A
- * container sees its own group as the root.
+ * Reads `cpu.stat` for this process's cgroup, under cgroup v1 or v2. A container sees its own group
+ * as the root.
  */
 function groupStatistics(read: Read): string {
   const groups = read('/proc/self/cgroup') ?? ''

@@ -6,13 +6,16 @@ export type MetricType = 'counter' | 'gauge' | 'histogram'
 
 export const expositionContentType = 'text/plain; version=0.0.4; charset=utf-8'
 
-/** The bounds that are published. They are the same on all nodes, so that buckets can be added. */
+/**
+ * The exported histogram bucket bounds. They are the same on all nodes, so that buckets can be
+ * summed.
+ */
 const durationBoundsMs = { lowest: 2 ** -2, highest: 2 ** 16 }
 const otherBounds = { lowest: 1, highest: 2 ** 20 }
 
 /**
- * The name of a metric in Prometheus, by its conventions: a prefix, `_total` at the end of a
- * counter, and seconds instead of milliseconds.
+ * A metric's name under the Prometheus conventions: a prefix, `_total` at the end of a counter, and
+ * seconds instead of milliseconds.
  */
 export function exposedName(name: string, type: MetricType): string {
   const stem = (type === 'counter' ? name.replace(/_total$/, '') : name)
@@ -23,7 +26,7 @@ export function exposedName(name: string, type: MetricType): string {
 
 const divisorOf = (name: string): number => (/_ms(_total)?$/.test(name) ? 1_000 : 1)
 
-/** One response in the text format of Prometheus, version 0.0.4. */
+/** One response in the Prometheus text format, version 0.0.4. */
 export class Exposition {
   readonly #common: Labels
   readonly #help: Readonly<Record<string, string>>

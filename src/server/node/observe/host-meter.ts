@@ -4,7 +4,7 @@ import { availableParallelism, cpus, freemem, totalmem } from 'node:os'
 export interface HostReading {
   /** CPUs that this process may use. */
   readonly processors: number
-  /** Time of all CPUs of the machine since it started. */
+  /** CPU time across all of the machine's CPUs since boot. */
   readonly busyMs: number
   readonly idleMs: number
   /** In a container with a memory limit, both refer to that limit. */
@@ -30,7 +30,7 @@ export function readHost(): HostReading {
     busyMs,
     idleMs,
     memoryBytes: isLimited ? limitBytes : totalmem(),
-    // The usage of a control group includes the page cache, which the system can take back.
+    // The usage of a control group includes the page cache, which the system can reclaim.
     availableBytes: isLimited
       ? Math.max(0, Math.min(freemem(), limitBytes - process.memoryUsage.rss()))
       : freemem()
@@ -38,8 +38,8 @@ export function readHost(): HostReading {
 }
 
 /**
- * The lowest memory limit of the control groups above this process, such as a slice of systemd.
- * Node reads only that of its own group.
+ * The lowest memory limit of the control groups above this process, such as a systemd slice. Node
+ * reads only its own group's limit.
  */
 export function inheritedLimitBytes(read = (path: string) => readFileSync(path, 'utf8')): number {
   const optional = (path: string): string => {

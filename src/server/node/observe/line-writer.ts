@@ -1,8 +1,8 @@
 import { writeFileSync } from 'node:fs'
 
 /**
- * Writes lines of the log synchronously. Lines that a full disk or a full pipe does not accept are
- * dropped and counted: logging must neither block nor stop the node.
+ * Writes log lines synchronously. Lines that a full disk or a full pipe does not accept are dropped
+ * and counted: logging must neither block nor stop the node.
  */
 export class LineWriter {
   readonly #file: number

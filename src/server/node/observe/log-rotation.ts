@@ -27,7 +27,7 @@ export interface LogRotationOptions {
   nowMs(): number
 }
 
-/** Pause after a failure, for example on a full disk. */
+/** Delay after a failure, for example on a full disk. */
 const retryMs = 60_000
 
 /**

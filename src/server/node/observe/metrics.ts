@@ -22,7 +22,7 @@ export interface MetricsRegistry extends Metrics {
 const maxNames = 1000
 
 /**
- * Metrics of one process. Recording costs a map look-up and an addition. The first use of a name
+ * Metrics of one process. Recording costs a map lookup and an addition. The first use of a name
  * determines its type: counter, gauge or distribution. At most 1,000 names are kept.
  */
 export function createMetrics(): MetricsRegistry {

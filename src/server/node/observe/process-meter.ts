@@ -4,7 +4,7 @@ import type { Distribution } from '@ringset/core/base/collections/buckets.ts'
 export interface ProcessReading {
   readonly rssBytes: number
   readonly heapUsedBytes: number
-  /** User and system time since the start of the process. */
+  /** User and system time since the process started. */
   readonly cpuMicros: number
   /** Delay of ticks since about ten seconds before the last reading. */
   readonly eventLoopDelayMs: Distribution
@@ -19,7 +19,7 @@ export class ProcessMeter {
   #reading: ProcessReading['eventLoopDelayMs'] = { count: 0, mean: 0, p50: 0, p99: 0, max: 0 }
 
   /**
-   * A timer of the process was `lateMs` late. The process reports its own timers, because a monitor
+   * Records that a timer fired `lateMs` late. The process reports its own timers, because a monitor
    * with one more timer would wake it up 20 times a second.
    */
   late(lateMs: number): void {

@@ -11,8 +11,8 @@ interface SharedWithRoles {
 }
 
 /**
- * What the entry points, the API servers and the control port of a node share. Most nodes never get
- * such a call, so the code is loaded with the first one.
+ * Administration code shared by a node's entry points, API servers and control port. It is loaded
+ * on first use, because most nodes never need it.
  */
 export class Administration {
   readonly audit: AuditLog

@@ -20,7 +20,7 @@ const creation: GroupChange = {
   }
 }
 
-/** With a list in Markdown, each first visit would load a library. */
+/** Avoids Markdown lists, which would make every first visit load a library. */
 const welcome = `Welcome to **ringset**! Some things to try:
 • *Switch user* opens a tab for a second name.
 • Type \`@\` to mention a member.
@@ -28,15 +28,15 @@ const welcome = `Welcome to **ringset**! Some things to try:
 • The \`+\` above the conversations creates groups and enters rooms.`
 
 /**
- * Creates the open group of demo mode with its first message, unless a group has that name. Several
- * entry points may do this at the same time.
+ * Creates the open demo group with its first message, unless a group has that name. Several entry
+ * points may do this at the same time.
  */
 export async function ensureDemoGroup(routes: RouteHandler): Promise<void> {
   const id = randomInt(1, 2 ** 48)
   try {
     const request = { uid: '', session, id, change: creation }
     const { msgid } = await routes.call(name, 'GROUP_CHANGE', request)
-    // An earlier attempt may have ended after the creation, which has the first msgid.
+    // An earlier attempt may have stopped after creating the group, which uses the first msgid.
     if (msgid > 1) return
   } catch (error) {
     if (error instanceof RingsetError && ['GROUP_EXISTS', 'GROUP_DISSOLVED'].includes(error.code))

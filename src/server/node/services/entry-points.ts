@@ -19,10 +19,10 @@ import type { NodeParts } from '../node-parts.ts'
 import type { Administration } from './administration.ts'
 import { ensureDemoGroup } from './demo-group.ts'
 
-/** The check of a token waits this long for the set of its user. */
+/** How long a token check waits for the user's set. */
 const lookupMs = 1_000
 
-/** The console operates the whole cluster, so its code is above the node and is passed in. */
+/** The console operates the whole cluster, so its code lives in a higher layer and is injected. */
 export type StartConsole = (
   parts: NodeParts,
   routes: RouteHandler,
@@ -71,7 +71,7 @@ export class EntryPoints {
     const roles = node.roles.filter(role => role.role === 'api')
     if (roles.length === 0) return
     followArbiters(parts)
-    // The arbiters may be down at the first call. After a failure, each call asks again.
+    // The arbiters may be down on the first call. After a failure, each call asks again.
     routes.confirmTable().catch(() => {})
     const { startApiServer } = await import('#services/api/api.ts')
     const dispatcher = await administration.dispatcher()
@@ -113,7 +113,7 @@ export class EntryPoints {
     const { startEntryServer } = await import('#services/entry/entry-server.ts')
     const { entryServices } = await import('./entry-services.ts')
     const context = await administration.context()
-    // A wrong hook must stop the start, and not fail the first request.
+    // A misconfigured hook must fail at startup, not on the first request.
     await shared.hookService()
     const webConsole = await this.#startConsole?.(parts, routes, context.directory, administration)
     if (webConsole !== undefined) this.#servers.push(webConsole)
@@ -157,7 +157,7 @@ export class EntryPoints {
       })
       this.#servers.push(server)
     }
-    // After the services have set their handlers.
+    // Must run after the services have set their handlers.
     this.#handleDueRecords(parts, routes)
   }
 
@@ -190,11 +190,11 @@ export function allowedPages({ cluster, entry, nodes }: ClusterConfig): AllowedP
   return { origins: cluster.origins, loopback: entry.signIn === 'demo', entryPoints }
 }
 
-/** Gateways on the same node always have the other descriptors for clients. */
+/** The remaining descriptors are reserved for clients of gateways on the same node. */
 const descriptorShare = 0.5
-/** A socket, and a file of the chat page. */
+/** One for the socket and one for a chat page file. */
 const descriptorsPerConnection = 2
-/** One address may have this share of the connections of an entry point. */
+/** One address may have this share of an entry point's connections. */
 const addressShare = 0.1
 /** An address may download this much, one compressed chat page, for each anonymous request. */
 const pageLoadBytes = 384 * 1024
@@ -211,7 +211,7 @@ function connectionLimits({ limits, cluster, entry, nodes }: ClusterConfig, serv
   }
 }
 
-/** Limit of the connections of each port of an API server. */
+/** The maximum number of connections per API server port. */
 const apiConnections = 2_048
 
 /** Back ends have few addresses, and many connections from each. */
@@ -222,7 +222,7 @@ function apiLimits(config: ClusterConfig, servers: number) {
 }
 
 /**
- * Keeps links to the arbiters, which bring each new routing table. The other roles have links
+ * Keeps links to the arbiters, which deliver each new routing table. The other roles have links
  * anyway, but a node may have only an entry point or an API server.
  */
 function followArbiters({ config, network }: NodeParts): void {

@@ -17,7 +17,7 @@ import type { RouteHandler } from '../control/route-handler.ts'
 import type { NodeParts } from '../node-parts.ts'
 import { openFiles } from './open-files.ts'
 
-/** The core's services of an entry point. Only nodes with an entry point load this module. */
+/** An entry point's core services. Only nodes with an entry point load this module. */
 export function entryServices(
   parts: NodeParts,
   routes: RouteHandler,

@@ -17,10 +17,10 @@ import type { NodeParts } from '../node-parts.ts'
 /** Kept for each sink: this many successful attempts, and as many failed ones. */
 const keptAttempts = 50
 
-/** A test ends before the call of the control interface does. */
+/** The sink test timeout, which is shorter than the control call's timeout. */
 const testMs = 6_000
 
-/** What the exporters of a node have done for one sink since its start. */
+/** Delivery statistics for one sink since the node started. */
 interface SinkRecord {
   events: number
   failures: number
@@ -45,7 +45,7 @@ export function openRequestLog(
 }
 
 /**
- * The exporters of a node: one for each sink and each set of which the node has a logic. It also
+ * A node's exporters: one for each sink and each set of which the node has a logic. It also
  * connects the request log of the node to its sinks.
  */
 export class EventExports {
@@ -143,7 +143,7 @@ export class EventExports {
     }
   }
 
-  /** Does not wait for receivers: one that hangs must not delay the stop of the node. */
+  /** Does not wait for receivers: one that hangs must not delay node shutdown. */
   close(): void {
     this.#isClosed = true
     this.#stopExcept([])

@@ -77,7 +77,7 @@ describe('a request', () => {
   })
 
   it('cannot hide values from the count behind a charset', async () => {
-    // The character has the byte of a quotation mark.
+    // This character's encoding contains the byte for a quotation mark.
     const body = Buffer.from(
       JSON.stringify({ group: '\u4e22', uids: Array(7_000).fill(0) }),
       'utf16le'

@@ -7,12 +7,12 @@ import { checkShape, type ShapeLimits } from '@ringset/core/protocol/work/json-s
 import { max_items, required, values } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
 import { isStruct } from '@ringset/net/rpc/plain.ts'
 
-/* What is checked of a request before it is converted, which takes much longer (ADR 310). */
+/* Cheap checks on a request before its much more expensive conversion (ADR 310). */
 
 /** A user can name all members of a group that is not large. */
 export const userShape: ShapeLimits = { values: 6_000, depth: 32 }
 /**
- * The limits for the shape of a key's request. That many values of three bytes fill the largest
+ * Shape limits for requests made with an API key. That many values of three bytes fill the largest
  * request.
  */
 export const keyShape: ShapeLimits = { values: 262_144, depth: 32 }
@@ -20,9 +20,9 @@ export const keyShape: ShapeLimits = { values: 262_144, depth: 32 }
 /** The options of a field in api.proto. */
 export interface FieldRules {
   readonly isRequired: boolean
-  /** The texts that the field allows. Undefined if any text is allowed. */
+  /** The allowed values. Undefined if any string is allowed. */
   readonly words: readonly string[] | undefined
-  /** The items of a list, or the values of a `Struct`. */
+  /** The maximum number of list items or `Struct` values. */
   readonly itemsMax: number
 }
 
@@ -48,7 +48,7 @@ export function checkItems(field: DescField, count: number): void {
   throw new RingsetError('BAD_REQUEST', `${field.jsonName} may have at most ${itemsMax} ${items}`)
 }
 
-/** Checks the lists of a parsed request. Other mistakes are left to its conversion. */
+/** Checks the lists of a parsed request. Other errors are left to its conversion. */
 export function admitParsed(schema: DescMessage, json: unknown): void {
   if (typeof json !== 'object' || json === null) return
   for (const field of schema.fields) {
@@ -84,7 +84,7 @@ export function admitBinary(schema: DescMessage, bytes: Uint8Array, limits: Shap
 
   const scanStruct = (owner: DescField, struct: DescMessage, end: number): void => {
     let fields = 0
-    /** @param type undefined for an entry of the map: a text, and the `Value` with the number 2. */
+    /** @param type undefined for a map entry: a string, and a `Value` as field 2. */
     const scan = (type: DescMessage | undefined, to: number, depth: number): void => {
       while (reader.pos < to) {
         checkItems(owner, Math.floor(++fields / fieldsPerStructValue))
@@ -141,7 +141,7 @@ function isPacked(field: DescField, wireType: WireType): boolean {
   return hasNumbers && wireType === WireType.LengthDelimited
 }
 
-/** Requests have no numbers of a fixed size except `double`. */
+/** Requests have no fixed-width numbers except `double`. */
 function wireTypeOf(field: DescField | undefined): WireType {
   if (field?.scalar === ScalarType.DOUBLE) return WireType.Bit64
   const hasLength = field?.scalar === ScalarType.STRING || field?.scalar === ScalarType.BYTES

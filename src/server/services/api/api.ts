@@ -19,13 +19,13 @@ export interface ApiServerOptions {
   readonly grpcPort?: number | undefined
   /** Without it, the ports are not encrypted. */
   readonly certificate?: Certificate | undefined
-  /** Of each port. */
+  /** Limits per port. */
   readonly limits: HttpLimits
   readonly metrics: Metrics
 }
 
 export interface ApiServer {
-  /** The port for HTTP, then that for gRPC. */
+  /** The HTTP port, followed by the gRPC port. */
   readonly ports: readonly number[]
   /** Gives calls in progress a short time to finish, then closes all connections. */
   close(): Promise<void>
@@ -65,6 +65,6 @@ async function listen(server: Server, host: string, port: number): Promise<void>
   await once(server.listen({ host, port, backlog: listenBacklog }), 'listening').catch(cause => {
     throw listenFailure(cause, { host, port })
   })
-  // Such as a lack of descriptors for one connection.
+  // Ignore errors such as running out of file descriptors for one connection.
   server.on('error', () => {})
 }

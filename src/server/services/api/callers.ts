@@ -15,31 +15,33 @@ import type { ServiceContext } from '../foundation/context/context.ts'
 import { keyShape, userShape } from './admission.ts'
 
 export const requestBytes = 1024 * 1024
-/** Limit of the calls of one key that are in progress at one server. */
+/** The maximum number of concurrent calls per key and server. */
 export const callsPerKey = 256
 /** The rate limit of a user or a bot at one server. */
 export const userCallsPerSecond = 50
-/** This many calls of one key may wait for handlers. Its other calls remain for messages. */
+/**
+ * This many calls per key may wait for handlers. The rest of its quota is reserved for messages.
+ */
 const handlerCallsMax = 128
-/** This many requests to sets count as one call of a key. */
+/** This many requests to sets count as one call against a key's limit. */
 const requestsPerCall = 8
 
 /** An API key, the holder of a certificate, or a user of the console. */
 export interface Caller extends Omit<ApiOperator, 'via'> {
   readonly via: ApiOperator['via'] | 'api'
-  /** Operators have none. */
+  /** Undefined for operators. */
   readonly key?: ApiKey
   readonly tenant?: Tenant | undefined
-  /** For the key of a bot: its uid. */
+  /** The bot's uid, for a bot key. */
   readonly bot?: string
-  /** For the key of a bot and the token of a user: the only user as whom it acts. */
+  /** The only user that a bot key or user token may act as. */
   readonly actsAs?: string
-  /** For the token of a user: its sign-in. */
+  /** The sign-in id, for a user token. */
   readonly signInId?: number | undefined
   /** Whether it may use this uid, group or room. */
   owns(name: string): boolean
   hasScope(scope: string): boolean
-  /** Counts further calls for its rate limit. */
+  /** Charges additional calls against the rate limit. */
   charge(calls: number): void
 }
 
@@ -47,7 +49,7 @@ export function operatorCaller(operator: ApiOperator): Caller {
   return { ...operator, owns: () => true, hasScope: () => true, charge: () => {} }
 }
 
-/** What a call does, as far as the limits differ. */
+/** Classifies calls by the limits that apply to them. */
 export type CallClass = 'plain' | 'handler' | 'sync'
 
 /** The limits on the number of calls at one server. */
@@ -56,8 +58,8 @@ export class CallLimits {
   readonly ofKeys: Limiter
   readonly ofUsers: Limiter
   /**
-   * The limiter for calls of `Sync`. Other users decide how often a user calls `Sync`, so it does
-   * not count for `ofUsers`.
+   * The limiter for `Sync` calls. Other users decide how often a user calls `Sync`, so it does not
+   * count for `ofUsers`.
    */
   readonly ofSync: Limiter
   readonly ofHandlers: Limiter
@@ -135,7 +137,10 @@ export class KeyCaller implements Caller {
     return budgets.admit(this.name, budgets.keyWork, this.payingTenant)
   }
 
-  /** Its name in `TenantWork`, where a key without a tenant is its own. Undefined for a user. */
+  /**
+   * Its name in `TenantWork`, where a key without a tenant counts as its own tenant. Undefined for
+   * a user.
+   */
   get payingTenant(): string | undefined {
     return this instanceof UserCaller ? undefined : this.key.tenant || `key ${this.name}`
   }
@@ -145,19 +150,19 @@ export class KeyCaller implements Caller {
     this.charge(Math.max(messages, Math.floor(requests / requestsPerCall), 1) - 1)
   }
 
-  /** Receives the body of a call. A key pays for its bytes as work, so `read` gets no meter. */
+  /** Receives a call's body. A key pays for its bytes as work, so `read` gets no meter. */
   receive(_: CallClass, read: (meter?: InputMeter) => Promise<Buffer>): Promise<Buffer> {
     return read()
   }
 
-  /** Resolves when a refusal for a limit may be sent. */
+  /** Resolves when a rate limit rejection may be sent. */
   delayRefusal(): Promise<void> {
     return this.limits.context.budgets.delayRefusal(`${this.name}\nkey`)
   }
 
   /**
-   * Whether the key's connections may bypass the limit `parsing` of their address now. Frames that
-   * are not calls, such as pings of HTTP/2, have no other limit, so the key of a tenant may only
+   * Whether the key's connections may bypass their address's `parsing` limit now. Frames that are
+   * not calls, such as HTTP/2 pings, have no other limit, so a tenant's key may bypass it only
    * while it has the process to itself.
    */
   readonly isUnpaced = (): boolean =>
@@ -200,7 +205,7 @@ export class UserCaller extends KeyCaller {
     return budgets.admit(this.name, callClass === 'sync' ? budgets.delivery : budgets.work)
   }
 
-  /** The limit on work has paid for the requests of the call. */
+  /** The call's requests were already charged against the work limit. */
   override end(): void {}
 
   override receive(
@@ -227,7 +232,7 @@ interface TokenPorts extends ServiceContext {
   readonly tokenKeys: Current<readonly Buffer[]>
 }
 
-/** Finds the users of connect tokens. */
+/** Resolves connect tokens to users. */
 export class UserCallers {
   readonly #ports: TokenPorts
   readonly #tokens: ConnectTokens
@@ -278,7 +283,7 @@ export class UserCallers {
 
 export const isToken = (secret: string): boolean => /^rs\d+\./.test(secret)
 
-/** Finds the callers with `UserKeys`. A replaced key or a ban counts after a second. */
+/** Authenticates callers with `UserKeys`. A replaced key or a ban takes effect after a second. */
 export class BotCallers {
   readonly #limits: CallLimits
   readonly #validHashes = new LRUCache<string, Promise<string | undefined>>({
@@ -330,7 +335,7 @@ export class KeyCallers {
       throw new RingsetError('API_KEY_INVALID', 'the `Authorization: Bearer KEY` header is missing')
     }
     this.#refresh()
-    // The time of this look-up depends only on a hash, which reveals nothing about a key.
+    // The time of this lookup depends only on a hash, which reveals nothing about a key.
     const caller = this.#byHash.get(hashOfApiKey(secret))
     if (caller === undefined) throw new RingsetError('API_KEY_INVALID')
     const refusal = keyRefusal(caller.key, this.#table!, this.#limits.context.clock.wallMs())

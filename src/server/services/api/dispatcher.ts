@@ -68,7 +68,7 @@ interface Answered {
 export interface PlannedCall {
   readonly title: string
   readonly effects: readonly string[]
-  /** Resolves with a sentence about the result. The caller writes the entry of the audit log. */
+  /** Resolves with a summary of the result. The caller writes the entry of the audit log. */
   run(): Promise<string>
 }
 
@@ -94,17 +94,17 @@ export interface DispatcherOptions {
   readonly nodeId: string
   readonly methods: MethodTable
   readonly audit: AuditLog
-  /** Resolves when the table has no key that was revoked before the start of this process. */
+  /** Resolves when the table has no key that was revoked before this process started. */
   confirmKeys(): Promise<void>
   /** Throws while this node cannot reach the rest of the cluster. */
   refuseIfIsolated?(): void
-  /** Gets each finished call. */
+  /** Called with each finished call. */
   readonly recordRequest?: RecordRequest
 }
 
 /**
- * Checks, executes and records the calls of keys and tokens, of the command line and of the
- * console. No method can be reached otherwise.
+ * Checks, executes and records calls from keys, tokens, the CLI and the console. No method can be
+ * reached otherwise.
  */
 export class Dispatcher {
   readonly #ports: ApiPorts
@@ -143,7 +143,7 @@ export class Dispatcher {
   }
 
   /**
-   * Checks and describes a call of the console, without an effect. Rejects with BAD_REQUEST.
+   * Checks and describes a console call without executing it. Rejects with BAD_REQUEST.
    * @param json the request, as in the HTTP API.
    */
   async plan(operator: ApiOperator, name: string, json: object): Promise<PlannedCall> {
@@ -169,7 +169,7 @@ export class Dispatcher {
     }
   }
 
-  /** A call of an authenticated operator. Rejects with the errors of the cluster as they are. */
+  /** Serves a call from an authenticated operator. Cluster errors are passed through unchanged. */
   async serve(
     operator: ApiOperator,
     { method, request, idempotencyKey }: EncodedCall
@@ -186,7 +186,7 @@ export class Dispatcher {
     const read = (own = {}) => requestOfJson(method.input, JSON.stringify({ ...json, ...own }))
     if (asAdministrator) {
       if (!this.#ports.config.console.enabled) throw consoleIsOff()
-      // A sign-in of the chat page lasts for weeks, so it has fewer permissions than the console.
+      // A chat page sign-in lasts for weeks, so it has fewer permissions than the console.
       const operator = { name: uid, uid, isPerson: true, isOnChatPage: true }
       return await this.#answer(operatorCaller({ ...operator, via: 'console' }), method, read)
     }
@@ -225,7 +225,7 @@ export class Dispatcher {
     })
   }
 
-  /** Ends the calls that wait for events, and the background work of features. */
+  /** Ends pending long polls and stops the features' background work. */
   close(): void {
     this.#ports.devices.close()
     this.#options.methods.close()
@@ -257,7 +257,7 @@ export class Dispatcher {
       caller = await this.authenticate(incoming.header('authorization'), incoming.method)
       const outcome = await this.#charged(incoming, caller)
       this.#record(method, caller, startMs)
-      // The duration of `Sync` is the time until an event, and that of `Request` the time of a
+      // The duration of `Sync` measures the wait for an event, and that of `Request` measures the
       // handler.
       if (method !== 'Sync' && method !== 'Request')
         this.#metrics.observe('api_call_ms', this.#ports.clock.nowMs() - startMs)
@@ -278,12 +278,14 @@ export class Dispatcher {
     }
   }
 
-  /** Everything that the call does, up to the encoding of its answer, is charged to the caller. */
+  /**
+   * Everything that the call does, up to the encoding of its response, is charged to the caller.
+   */
   async #charged(incoming: Incoming, caller: KeyCaller): Promise<Outcome> {
     const { method, connection } = incoming
     const work = caller.begin(classOf(method))
     const leave = caller.enter(classOf(method))
-    // The answer stays in memory until the client has read it.
+    // The response stays in memory until the client has read it.
     const closed = new Promise<void>(connection.onClose)
     if (!hasEffects(method) && method !== ServerApi.method.sync) {
       void closed.then(() => work.cancel(callerLeft))
@@ -295,7 +297,7 @@ export class Dispatcher {
         return { pieces, isReplayed }
       })
     } catch (error) {
-      // What `Sync` stores is only its own position.
+      // `Sync` stores only its own position.
       throw method === ServerApi.method.sync ? error : afterEffect(error, work.effect)
     } finally {
       leave()
@@ -352,7 +354,7 @@ export class Dispatcher {
     const request = method.resolve?.(given) ?? given
     refuseOwn(caller, method, request)
     const { actsAs } = caller
-    // The requests of a user take the path of a device, on which the isolation of tenants applies.
+    // User requests take the same path as device requests, where tenant isolation is enforced.
     if (actsAs === undefined && !method.names(request).every(name => caller.owns(name))) {
       const text =
         caller.tenant && `the key may use only names that begin with ${caller.tenant.prefix}`
@@ -411,7 +413,7 @@ export class Dispatcher {
   }
 
   async #once(call: Call, { output }: DescMethod, run: () => Promise<object>): Promise<Answered> {
-    // The answers of users would displace those of back ends. The routers know their keys.
+    // Caching responses for users would evict those for back ends. Routers deduplicate users' keys.
     const isUser = call.caller.actsAs !== undefined && call.caller.bot === undefined
     if (call.idempotency === undefined || isUser) return { answer: await run() }
     const { id, contentId } = call.idempotency
@@ -440,7 +442,7 @@ function idempotencyOf(
   request: object,
   header: string | undefined
 ): Idempotency | undefined {
-  // The draft of the IETF writes the value in quotes, and most clients do not.
+  // The IETF draft quotes the value, but most clients do not.
   const given = header?.replace(/^"(.*)"$/, '$1')
   if (given === undefined || !hasEffects(method)) return undefined
   if (!/^[ -~]{1,255}$/.test(given)) {

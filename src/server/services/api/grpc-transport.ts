@@ -33,13 +33,13 @@ import { binaryRequests } from './wire.ts'
 type Stream = ServerReadableStream<Buffer, Buffer>
 
 const callsPerConnection = 100
-/** Time for the first call of a connection with a valid key, and for the message of a call. */
+/** Timeout for a connection's first authenticated call, and for receiving a call's message. */
 const requestMs = 10_000
 const idleMs = 600_000
 
-/** Limit of the data that one address has sent without a key, and that no call has read. */
+/** The maximum unread data that one address may send without a key. */
 const unreadBytesPerAddress = 16 * 1024 * 1024
-/** Limits of the decoded headers: of one call, and of all calls before a valid key or token. */
+/** Limits on the decoded headers: per call, and across all calls before a valid key or token. */
 const headerBytesPerCall = 16 * 1024
 const anonymousHeaderBytes = 128 * 1024
 /** The flag and the length before each message. */
@@ -51,10 +51,10 @@ interface Connection {
   /** `grpc` and `input` are undefined during the TLS handshake. `input` is what `grpc` reads. */
   readonly grpc?: Server
   readonly input?: Socket
-  /** Whether the client has presented the key of a back end. */
+  /** Whether the client has presented a back end's key. */
   hasKey: boolean
   /**
-   * The bytes that no call has read, also those of refused calls: the library keeps their data
+   * The bytes that no call has read, including those of refused calls: the library keeps their data
    * until the client ends them.
    */
   unreadBytes: number
@@ -73,7 +73,7 @@ const grpcStatuses: Readonly<Record<number, status>> = {
   503: status.UNAVAILABLE
 }
 
-/** Serves the methods by gRPC, with the same limits of connections as `HttpServer`. */
+/** Serves the methods over gRPC, with the same connection limits as `HttpServer`. */
 export class GrpcTransport {
   /** Does not listen yet. */
   readonly server: NetServer
@@ -82,7 +82,7 @@ export class GrpcTransport {
   readonly #origins: ClientOrigins
   readonly #pacer: SocketPacer
   readonly #connections = new Set<Connection>()
-  /** The connections that have not shown a key or a token yet, oldest first. */
+  /** The connections that have not presented a key or a token yet, oldest first. */
   readonly #anonymous = new Set<Connection>()
   readonly #unreadBytes = new WeakMap<ClientOrigin, number>()
 
@@ -103,7 +103,7 @@ export class GrpcTransport {
     })
   }
 
-  /** Lets clients finish their calls, and makes them open no more. */
+  /** Lets in-flight calls finish and stops clients from starting new ones. */
   drain(): void {
     for (const { grpc } of this.#connections) grpc?.tryShutdown(() => {})
   }
@@ -163,7 +163,7 @@ export class GrpcTransport {
     for (const method of ServerApi.methods) {
       const handler = (stream: Stream, done: sendUnaryData<Buffer>) =>
         this.#serve(connection, method, stream, done)
-      // The bytes are those of a unary call, but the key is checked before the message is read.
+      // The wire format is that of a unary call, but the key is checked before the message is read.
       grpc.register(grpcPathOf(method), handler, same, same, 'clientStream')
     }
     for (const path of reflectionPaths) {
@@ -195,7 +195,7 @@ export class GrpcTransport {
     }
   }
 
-  /** Returns the new sum of the connection's address. */
+  /** Returns the new total for the connection's address. */
   #addUnread(connection: Connection, changeBytes: number): number {
     const addedBytes = Math.max(changeBytes, -connection.unreadBytes)
     const sumBytes = (this.#unreadBytes.get(connection.origin) ?? 0) + addedBytes
@@ -204,7 +204,10 @@ export class GrpcTransport {
     return sumBytes
   }
 
-  /** Each request counts as a call of the key. The next one is read when its answer is sent. */
+  /**
+   * Each request counts as one call against the key's limit. The next one is read when its response
+   * is sent.
+   */
   async #reflect(
     connection: Connection,
     stream: ServerDuplexStream<Buffer, Buffer>
@@ -252,7 +255,7 @@ export class GrpcTransport {
       },
       connection: {
         hold: () => {},
-        // The library also reports this after the answer.
+        // The library also reports this after the response.
         onClose(listener) {
           if (stream.cancelled) listener()
           else stream.once('cancelled', listener)
@@ -265,7 +268,8 @@ export class GrpcTransport {
 }
 
 /**
- * Ends the server of a closed connection, and removes its handlers, which refer to the socket.
+ * Shuts down the server of a closed connection, and removes its handlers, which refer to the
+ * socket.
  *
  * The native part of a session keeps the server reachable while its settings are unacknowledged.
  * The socket keeps the error of a failed session, whose stack trace refers to that native part. The

@@ -57,7 +57,7 @@ export function httpTransport(
         receive: async () => Buffer.from(queryOf(request))
       })
       const problem = 'problem' in outcome ? outcome.problem : undefined
-      // An EventSource never connects again after any status but 200.
+      // An EventSource never reconnects after any status but 200.
       const isEventSource = header('accept')?.includes('text/event-stream') === true
       const mayPass = problem?.retry === true || problem?.status === 500
       if (response.headersSent || (isEventSource && mayPass)) stream.end(problem)
@@ -89,7 +89,10 @@ export function httpTransport(
   }
 }
 
-/** Lets the pages of `cluster.origins` read the answer (CORS). Returns whether this is one. */
+/**
+ * Lets the pages of `cluster.origins` read the response (CORS). Returns whether the request is from
+ * such a page.
+ */
 function allowPage(
   { headers }: IncomingMessage,
   response: ServerResponse,
@@ -97,7 +100,7 @@ function allowPage(
 ): boolean {
   if (headers.origin === undefined || !isAllowedPage(headers.origin, headers.host, pages))
     return false
-  // No answer depends on cookies, and only an allowed page gets this header.
+  // No response depends on cookies, and only an allowed page gets this header.
   response.setHeader('access-control-allow-origin', '*')
   response.setHeader('access-control-expose-headers', 'date, retry-after')
   return true
@@ -112,7 +115,10 @@ function sendDescription(server: HttpServer, response: ServerResponse, descripti
   }
 }
 
-/** As JSON. A client that connects again keeps its URL, so the header has the later position. */
+/**
+ * Returns the query as JSON. A client that reconnects keeps its URL, so the header has the later
+ * position.
+ */
 function queryOf({ url = '', headers }: IncomingMessage): string {
   const fields = Object.fromEntries(new URLSearchParams(url.slice(eventsPath.length)))
   return JSON.stringify({ ...fields, since: headers['last-event-id'] || fields.since })

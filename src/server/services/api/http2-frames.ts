@@ -3,22 +3,22 @@ import { PieceBudget, pieceLimits } from '@ringset/net/piece-budget.ts'
 const prefaceBytes = 24
 const headerBytes = 9
 const frameTypes = { data: 0, headers: 1 }
-/** A call may have this many frames of data without a size: its message, and its end. */
+/** Each call is allowed this many DATA frames of any size, for its message and end of stream. */
 const smallFramesPerCall = 3
 
 /**
- * Follows the frames that a client of HTTP/2 sends (RFC 9113, section 4.1). The library of gRPC
- * keeps each piece of an unfinished message, and reports none of them.
+ * Tracks the frames that an HTTP/2 client sends (RFC 9113, section 4.1). The gRPC library buffers
+ * each piece of an unfinished message, and reports none of them.
  */
 export class Http2Frames {
-  /** Set when the frames of data have been too small: see `PieceBudget`. */
+  /** Set when the DATA frames have been too small: see `PieceBudget`. */
   isFragmented = false
   readonly #pieces = new PieceBudget()
   readonly #header = Buffer.alloc(headerBytes)
   #filledBytes = 0
   #skippedBytes = prefaceBytes
 
-  /** Returns the size of the frames of data that begin in this part of the connection. */
+  /** Returns the size of the DATA frames that begin in this part of the connection. */
   take(chunk: Buffer): number {
     let dataBytes = 0
     for (let at = 0; at < chunk.length; ) {

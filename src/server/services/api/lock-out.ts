@@ -1,4 +1,4 @@
-/** The checks that keep the administrators from ending their own access. */
+/** Checks that prevent administrators from locking themselves out. */
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { operatorRecords } from '@ringset/core/protocol/records/operator-records.ts'
 import type { Caller } from './callers.ts'
@@ -27,8 +27,8 @@ export async function refuseCreator(call: Call, method: AnyMethod, request: obje
 }
 
 /**
- * Rejects with FORBIDDEN if an API key is about to end the access of the last administrator. The
- * creator of a key from the command line is unknown.
+ * Rejects with FORBIDDEN if an API key is about to lock out the last administrator. The creator of
+ * a key from the command line is unknown.
  */
 export async function keepAnAdministrator(call: Call, uid: string): Promise<void> {
   const { caller, config, accounts, asBackend } = call

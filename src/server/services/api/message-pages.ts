@@ -3,7 +3,7 @@ import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
 import { isContent } from '@ringset/core/protocol/packets/message-header.ts'
 import { pageBefore, type ReadPage } from '@ringset/sdk/client/conversations/page-before.ts'
 
-/** The content messages of one page of a history, oldest first. */
+/** The content messages in one history page, oldest first. */
 export interface MessagePage {
   readonly messages: readonly Message[]
   readonly latest: number
@@ -12,10 +12,13 @@ export interface MessagePage {
   readonly next: number | undefined
 }
 
-/** Whether a page must end, although it has only this number of messages. */
+/** Whether a page must end, even though it has only this many messages. */
 type IsFull = (count: number) => boolean
 
-/** A run of other messages is skipped after this many. The search takes up to 32 reads. */
+/**
+ * After this many consecutive non-content messages, a search skips the rest of the run. The search
+ * takes up to 32 reads.
+ */
 const runMessages = 32
 const readMessagesMax = 1_000
 
@@ -74,9 +77,9 @@ export async function contentAfter(
 }
 
 /**
- * The msgid that is farthest from a message, towards `bound`, without a content message after the
- * lower one of the two. Such messages have the same ordinal, so a binary search finds it. A user
- * can add any number of reactions, and a large group any number of joins.
+ * Finds the end of a run of non-content messages, searching from a message towards `bound`. Such
+ * messages have the same ordinal, so a binary search finds it. A user can add any number of
+ * reactions, and a large group any number of joins.
  */
 async function endOfRun(read: ReadPage, from: Message, bound: number): Promise<number> {
   const eraStart = from.msgid - (from.msgid % eraMessages)

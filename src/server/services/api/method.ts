@@ -27,13 +27,13 @@ export interface ApiFiles {
   ): Promise<{ id: string; url: string }>
 }
 
-/** What methods use of their node. */
+/** The node services available to API methods. */
 export interface ApiPorts extends ServiceContext {
-  /** The accepted cluster secrets. The first one signs. */
+  /** The accepted cluster secrets. The first one is used for signing. */
   readonly tokenKeys: Current<readonly Buffer[]>
   files(): Promise<ApiFiles>
   readonly devices: SyncDevices
-  /** One attempt of a request to a handler, at a gateway of the user's set. */
+  /** Makes one attempt at a handler request, through a gateway in the user's set. */
   askGateway(
     uid: string,
     deviceId: string,
@@ -68,33 +68,33 @@ export interface Call extends ApiPorts {
   readonly origin: Origin | undefined
   /** Throws unless the caller may send texts to this number, and UNSUPPORTED if nobody can. */
   textSender(phone: string): SendText
-  /** Set by a method whose answer must not be returned to a retry. */
+  /** Set by a method whose response must not be returned to a retry. */
   isPartial: boolean
 }
 
-/** What a call that waits needs to know of its request. */
+/** The request details that a long-polling call needs. */
 export interface Origin {
   /** The key or the token. */
   readonly secret: string
   readonly connection: SyncConnection
-  /** Rejects if the secret is not valid any more. */
+  /** Rejects if the secret is not valid anymore. */
   verify(): Promise<unknown>
 }
 
-/** Texts that are the same in each retry of a call, at any server. */
+/** Identifiers that are stable across retries of a call, on any server. */
 export interface Idempotency {
-  /** The value of the header `Idempotency-Key`. */
+  /** The value of the `Idempotency-Key` header. */
   readonly given: string
-  /** From the method and the header. For routers that compare the content themselves. */
+  /** Derived from the method and the header. For routers that compare the content themselves. */
   readonly id: string
-  /** Also from the request. */
+  /** Like `id`, but also derived from the request content. */
   readonly contentId: string
 }
 
 /** How the audit log records the calls of a method. */
 export interface Audit<Request> {
   /**
-   * `people`: only the calls of operators. For the daily work of back ends, which would fill the
+   * `people`: only the calls of operators. Use it for routine back-end calls, which would fill the
    * log.
    */
   readonly of: 'all' | 'people'
@@ -108,7 +108,7 @@ export interface Confirmation<Request, Response> {
   result(response: Response, request: Request): string
 }
 
-/** The holder of a connect token, or of the key of a bot. */
+/** The holder of a connect token, or of a bot's key. */
 export type Principal = 'user' | 'bot'
 
 /** Opens a method to callers who act as a user (`Call.actor`). */
@@ -137,14 +137,14 @@ export interface Method<Request, Response, State = unknown> {
    * only reads. A key with a tenant cannot write as a user whom the operator has banned.
    */
   authors?(request: Request): readonly string[]
-  /** Required for a method with effects. */
+  /** Required for a method with side effects. */
   readonly audit?: Audit<Request>
   readonly confirmation?: Confirmation<Request, Response>
-  /** Whether the method can end the access of the users that it names. See lock-out.ts. */
+  /** Whether the method can lock out the users that it names. See lock-out.ts. */
   readonly locksOut?: boolean
   /** Converts the names in a request to their stored form, before anything else sees them. */
   resolve?(request: Request): Request
-  /** The uids for which a mistake would look like a success: see `refuseMistakenUids`. */
+  /** The uids for which a typo would look like a success: see `refuseMistakenUids`. */
   targets?(request: Request): readonly string[]
   /** @param state see `ApiExtension.open`. */
   run(request: Request, call: Call, state: State): Promise<Response>
@@ -155,13 +155,13 @@ export type Methods<State = unknown> = {
   readonly [Name in MethodName]: Method<ApiRequest<Name>, ApiResponse<Name>, State>
 }
 
-/** Sends a text to one telephone. */
+/** Sends an SMS to one phone number. */
 export type SendText = (text: string) => Promise<unknown>
 
 /** What a feature adds to the server API. */
 export interface ApiExtension<State = unknown> {
   readonly methods: Partial<Methods<State>>
-  /** Creates what the calls at one node share, when the first of them needs it. */
+  /** Lazily creates the state shared by all calls on a node. */
   open?(context: ServiceContext): State
   close?(state: State): void
   /** Implements `Call.textSender`. Only one feature can provide this. */
@@ -180,7 +180,7 @@ export function inRange(name: string, value: number, min: number, max: number): 
   throw new RingsetError('BAD_REQUEST', `${name} must be from ${min} to ${max}`)
 }
 
-/** The one of these fields that a request has. Throws BAD_REQUEST. */
+/** Returns whichever one of these fields is set. Throws BAD_REQUEST. */
 export function oneOf<T>(fields: Readonly<Record<string, T | undefined>>): T {
   const [only, ...others] = Object.values(fields).filter(value => value !== undefined)
   if (only !== undefined && others.length === 0) return only
@@ -195,7 +195,10 @@ export interface ConversationFields {
   readonly session?: string | undefined
 }
 
-/** The conversation as `uid` names it. Throws BAD_REQUEST, BAD_UID and BAD_SESSION. */
+/**
+ * Resolves the conversation from the point of view of `uid`. Throws BAD_REQUEST, BAD_UID and
+ * BAD_SESSION.
+ */
 export function sessionAt(uid: string, { to, group, session }: ConversationFields): string {
   const given = oneOf({ to, group, session })
   if (to !== undefined) return p2pSession(uid, to)
@@ -207,7 +210,7 @@ export function ownsSession({ caller }: Call, session: string): boolean {
   return caller.actsAs !== undefined || namesOfSession(session).every(name => caller.owns(name))
 }
 
-/** An item of a user that may belong to a conversation, and may refer to a message of another. */
+/** A user's item, which may belong to one conversation and refer to a message in another. */
 interface PlacedItem {
   readonly session?: string | undefined
   readonly about?: { readonly session: string } | undefined

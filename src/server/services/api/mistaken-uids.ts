@@ -5,14 +5,14 @@ import { accountUid } from '../foundation/accounts/accounts.ts'
 import { currentUid } from '../foundation/users/retired-uids.ts'
 import type { Call } from './method.ts'
 
-/** See `CheckUser`. It never names a user outside the tenant of the caller. */
+/** See `CheckUser`. It never names a user outside the caller's tenant. */
 export async function checkUser(call: Call, uid: string): Promise<ApiResponse<'checkUser'>> {
   const { accounts, caller, config, directory } = call
   checkUid(uid)
   const knowsUsers = config.entry.signIn === 'accounts' || config.entry.signIn === 'oidc'
   if (!knowsUsers || (await accounts.get(uid))) return { unknown: false }
   const similarUid = await currentUid(call, accountUid(uid) ?? uid)
-  // Before the profile, which an earlier call with the same mistake may have created.
+  // Check this before the profile, which an earlier call with the same mistake may have created.
   if (similarUid !== uid && caller.owns(similarUid) && (await accounts.get(similarUid))) {
     return { unknown: true, similarUid }
   }
@@ -26,8 +26,9 @@ export function ignoreUnknownUser(error: RingsetError): undefined {
 }
 
 /**
- * Any uid can be banned or erased, so a mistaken one would succeed and leave the user signed in.
- * The call does not go to the similar user instead: both may exist. Rejects with USER_UNKNOWN.
+ * Any uid can be banned or erased, so a call with a mistyped uid would succeed and leave the user
+ * signed in. The call does not go to the similar user instead: both may exist. Rejects with
+ * USER_UNKNOWN.
  */
 export async function refuseMistakenUids(call: Call, uids: readonly string[]): Promise<void> {
   const refuse = async (uid: string): Promise<void> => {

@@ -4,13 +4,13 @@ import { slotTotal } from '@ringset/core/protocol/table/slot-of.ts'
 import type { Call } from './method.ts'
 import { pageCursorOf, pageTokenOf } from './page-token.ts'
 
-/** Limits of one page. */
+/** Limits per page. */
 const requestsMax = 256
 const slotsAtOnce = 32
 
 /**
- * A page of the users or groups that the caller owns. It goes by slots, so it is complete also
- * while they move. `isPartial`: it has skipped slots of a set that is down.
+ * A page of the users or groups that the caller owns. It iterates by slot, so it is complete even
+ * while slots move. `isPartial`: it has skipped slots of an unavailable set.
  */
 export async function namePage(
   call: Call,
@@ -36,7 +36,7 @@ export async function namePage(
     return { names: [], next: '' }
   }
   for (let requests = 0; slot < end && requests < requestsMax && names.length < namesPage; ) {
-    // One slot may fill the page, or most slots may be empty. So the number doubles.
+    // One slot may fill the page, or most slots may be empty, so the batch size doubles each round.
     const length = after === '' ? Math.min(requests + 1, slotsAtOnce, end - slot) : 1
     const reads = Array.from({ length }, (_, i) =>
       call

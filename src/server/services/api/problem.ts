@@ -4,7 +4,10 @@ import { RingsetError } from '@ringset/core/base/errors.ts'
 import type { Problem } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
 import type { Plain } from '@ringset/net/rpc/plain.ts'
 
-/** The codes by their HTTP status. Other codes follow from their entries: see `statusOf`. */
+/**
+ * Error codes by HTTP status. The status of any other code is derived from its entry: see
+ * `statusOf`.
+ */
 export const statusCodes: Readonly<Record<number, readonly ErrorCode[]>> = {
   400: [
     'BAD_REQUEST',
@@ -79,7 +82,7 @@ function statusOf(code: ErrorCode): number {
   )
 }
 
-/** Anything that was thrown, as callers see it. */
+/** Converts any thrown value to the problem that callers see. */
 export function problemOf(thrown: unknown): Plain<Problem> {
   const error = thrown instanceof RingsetError ? thrown : new RingsetError('INTERNAL')
   const code = error.code === 'MESSAGE_ID_REUSED' ? 'IDEMPOTENCY_KEY_REUSED' : error.code
@@ -87,7 +90,7 @@ export function problemOf(thrown: unknown): Plain<Problem> {
   const status = statusOf(code)
   const retry = errorCodes[code].retry || status === 503
   const retryAfterMs = Math.ceil(Number(error.facts.retryAfterMs)) || defaultRetryMs
-  // Texts about the cluster can name its processes and addresses.
+  // Cluster error messages can reveal process names and addresses.
   const detail = status < 500 && code === error.code ? error.message : summary
   const text = { type: `urn:ringset:error:${code}`, title: summary, detail, remedy }
   const hasReason = code === 'HANDLER_REFUSED' || code === 'SYNC_INTERRUPTED'

@@ -1,6 +1,6 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
 
-/** Limits of the answers that one server remembers. */
+/** Limits on the responses that one server caches. */
 export const answerLimits = { bytes: 32 * 1024 * 1024, ageMs: 86_400_000 } as const
 const entryBytes = 400
 
@@ -17,7 +17,10 @@ interface Share {
   bytes: number
 }
 
-/** Answers to calls with an `Idempotency-Key`. When it is full, the largest share gives up some. */
+/**
+ * Caches responses to calls with an `Idempotency-Key`. When it is full, it evicts from the key with
+ * the largest share.
+ */
 export class RememberedAnswers {
   readonly #shares = new Map<string, Share>()
   readonly #limitBytes: number
@@ -28,7 +31,7 @@ export class RememberedAnswers {
   }
 
   /**
-   * Returns the earlier answer, or else marks the call as in progress; `end` must then follow.
+   * Returns the earlier response, or else marks the call as in progress; `end` must then follow.
    * Throws IDEMPOTENCY_KEY_REUSED and IDEMPOTENCY_KEY_IN_USE.
    */
   begin(owner: string, id: string, contentId: string, nowMs: number): string | undefined {

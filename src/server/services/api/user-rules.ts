@@ -8,7 +8,7 @@ const both = ['user', 'bot'] as const
 const user = ['user'] as const
 const bot = ['bot'] as const
 
-/** The methods of the core that users and bots may call. They act as that user (`Call.actor`). */
+/** The core methods that users and bots may call. They act as that user (`Call.actor`). */
 const rules: {
   readonly [Name in MethodName]?: readonly [readonly Principal[], UserRule['ownField']]
 } = {
@@ -81,7 +81,7 @@ const ofGuests: ReadonlySet<string> = new Set<MethodName>([
   'leaveGroup'
 ])
 
-/** The conversations that the request of a guest names. Throws FORBIDDEN, BAD_UID, BAD_SESSION. */
+/** The conversations named in a guest's request. Throws FORBIDDEN, BAD_UID, BAD_SESSION. */
 export function sessionsOfGuest(
   uid: string,
   method: DescMethod,

@@ -21,7 +21,7 @@ import { StreamMessageRequestSchema } from '@ringset/net/rpc/gen/ringset/api/v1/
 import { type Fields, isStruct, isValue } from '@ringset/net/rpc/plain.ts'
 import { admitBinary, admitParsed, checkItems, rulesOf } from './admission.ts'
 
-/** Values for the texts that a request omits, by their names. */
+/** Defaults for omitted string fields, by name. */
 export type Defaults = Readonly<Record<string, string>>
 
 /** A request whose structure is within the limits. */
@@ -140,7 +140,7 @@ function plainValue(field: DescField, value: unknown, name: string): unknown {
 }
 
 /**
- * The JSON form of an answer, with only the fields of the schema. It differs from the standard
+ * The JSON form of a response, with only the fields of the schema. It differs from the standard
  * mapping in two ways that its parsers accept: defaults are present, and 64-bit integers are
  * numbers. All are below 2^53.
  */

@@ -7,7 +7,7 @@ import { type ClusterStatus, clusterStatus } from './cluster-status.ts'
 import { atLeader } from './leader-calls.ts'
 
 /**
- * The part of `ClusterControl` that changes of the routing table need.
+ * The part of `ClusterControl` needed for routing table changes.
  * @typeParam N the calls to a node.
  */
 export interface TableCluster<N> {
@@ -26,10 +26,10 @@ export interface TableCluster<N> {
 
 export const operatorTimeoutMs = 5_000
 export const pollMs = 200
-/** Time that a change waits for responding nodes. */
+/** How long to wait for a change to reach all responsive nodes. */
 const spreadMs = 3_000
 const spreadPollMs = 50
-/** For this time after a status of all nodes, the node with the newest table speaks for them. */
+/** For this long after polling all nodes, only the node with the newest table is queried. */
 const recentLookMs = 5_000
 /**
  * Errors after which a request is retried. Retrying a change that already took effect is harmless.
@@ -45,7 +45,7 @@ export const passingErrors: readonly ErrorCode[] = [
   'OVERLOADED'
 ]
 
-/** Sends changes of the routing table to the leader of the arbiters, and reads the result. */
+/** Sends routing table changes to the arbiter leader, and reads the result. */
 export class ArbiterCalls<N> {
   readonly #cluster: TableCluster<N>
   readonly #plainTimeoutMs: number
@@ -56,7 +56,7 @@ export class ArbiterCalls<N> {
 
   /**
    * @param timeoutMs for finding a leader and a responding node.
-   * @param over aborted: stop waiting.
+   * @param over abort it to stop waiting.
    */
   constructor(cluster: TableCluster<N>, timeoutMs: number, over?: AbortSignal) {
     this.#cluster = cluster
@@ -72,7 +72,7 @@ export class ArbiterCalls<N> {
     return this.#cluster.sample({ isBrief: true })
   }
 
-  /** Throws the errors of the arbiters. */
+  /** Throws the arbiters' errors. */
   ask<T>(ask: (node: N) => Promise<T>): Promise<T> {
     const look = async () => {
       const leader = this.#leader

@@ -6,12 +6,15 @@ import type { NodeStatus } from './control-source.ts'
 type Reporter = Pick<NodeStatus, 'backups' | 'metrics' | 'uptimeMs' | 'supervisor'>
 
 /**
- * The places of a repository, the best first. Each machine may have its own repository, and one
- * good backup is enough.
+ * Repository locations, best first. Each machine may have its own repository, and one good backup
+ * is enough.
  */
 const places: readonly BackupPlace[] = ['remote', 'folder', 'machine', 'none']
 
-/** What these nodes know together. Undefined if they expect no backups, and none has failed. */
+/**
+ * Combines the backup facts of these nodes. Undefined if they expect no backups, and none has
+ * failed.
+ */
 export function backupFactsOf(
   nodes: readonly Reporter[],
   table: RoutingTable | undefined,

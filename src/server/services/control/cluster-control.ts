@@ -14,7 +14,7 @@ export interface NodePlace {
   readonly controlAddress: string
 }
 
-/** One node at one time: its status, or the reason why there is none. */
+/** A point-in-time sample of one node: its status, or why that is unavailable. */
 export interface NodeSample extends NodePlace {
   readonly status: NodeStatus | undefined
   readonly error: ErrorCode | undefined
@@ -23,20 +23,20 @@ export interface NodeSample extends NodePlace {
   readonly receivedAtMs?: number
 }
 
-/** All nodes at about the same time. */
+/** A sample of all nodes, taken at about the same time. */
 export interface ClusterSample {
   /** Monotonic milliseconds, for rates between two samples. */
   readonly atMs: number
-  /** In the order of the configuration, then those that it lacks. */
+  /** In configuration order, followed by nodes that are not in the configuration. */
   readonly nodes: readonly NodeSample[]
   /** The newest table that any node has. */
   readonly table: RoutingTable | undefined
 }
 
 interface SampleOptions {
-  /** Accept no previous result, in spite of `staleAfterMs`. */
+  /** Never use a cached result, regardless of `staleAfterMs`. */
   readonly isFresh?: boolean
-  /** The nodes may skip the health checks of the deployment. Callers that poll should set it. */
+  /** The nodes may skip the deployment's health checks. Callers that poll should set it. */
   readonly isBrief?: boolean
 }
 
@@ -45,33 +45,39 @@ interface ClusterControlOptions {
   readonly credential: string
   readonly timeoutMs?: number
   /**
-   * `nodes` is only the beginning: each sample also has the nodes that these report, at the address
+   * `nodes` is only a seed list: each sample also has the nodes that these report, at the address
    * where they respond, and omits nodes that have left the cluster.
    */
   readonly follow?: boolean
   /**
-   * A sample waits at most this long for a node, and then has its previous result. The request
+   * A sample waits at most this long for a node, and then uses its previous result. The request
    * continues. For live views, which a stalled node must not delay.
    */
   readonly staleAfterMs?: number
 }
 
 /**
- * Time for the first response of each address, so that a dead machine does not delay the others.
+ * The timeout for the first response from each address, so that a dead machine does not delay the
+ * others.
  */
 const discoverMs = 2_000
-/** Time for a node that has left the cluster. Configurations may list its dead machine for long. */
+/**
+ * Timeout for a node that has left the cluster. Configurations may list its dead machine for a long
+ * time.
+ */
 const absentMs = 100
 /** If a set is down, each node would wait for it in turn. */
 const apiTimeoutsMax = 2
-/** Timeout for a node that responds to get a table that another one has. */
+/** Timeout for a table to propagate to a responsive node. */
 const spreadMs = 5_000
-/** Shorter than the timeout of a call. */
+/** Shorter than the timeout for a call. */
 const tableWaitMs = 1_000
 
-/** Timeouts are stretched to this multiple of the usual time of a status, or of a node's lag. */
+/** Timeouts are scaled to this multiple of the typical status latency, or of a node's lag. */
 const timeoutsPerAnswer = 5
-/** The slowdown of a second attempt, if no node has refused the connection or responded. */
+/**
+ * The timeout multiplier for a second attempt, used if no node responded or refused the connection.
+ */
 const silentSlowdown = 4
 
 /** The control clients of all nodes of a cluster. */
@@ -96,7 +102,7 @@ export class ClusterControl {
   #newest: string | undefined
   #hasChangedTable = false
   readonly #timeoutMs: number
-  /** The factor by which the nodes are slow, according to the last sample. */
+  /** The nodes' slowdown factor, according to the last sample. */
   #nodesSlowdown = 1
 
   constructor(options: ClusterControlOptions) {
@@ -120,8 +126,8 @@ export class ClusterControl {
   }
 
   /**
-   * The factor for all timeouts, 1 or more. It grows while this process or most nodes are starved,
-   * so that a slow cluster is not taken for a dead one.
+   * The multiplier for all timeouts, 1 or more. It grows while this process or most nodes are
+   * starved, so that a slow cluster is not mistaken for a dead one.
    */
   readonly slowdown = (): number => Math.max(ownSlowdown(), this.#nodesSlowdown)
 
@@ -139,8 +145,8 @@ export class ClusterControl {
   }
 
   /**
-   * Finds all nodes through some of them. If none responds, throws the first refusal, or else
-   * UNREACHABLE.
+   * Discovers all nodes from a list of seed addresses. If none responds, throws the first refusal,
+   * or else UNREACHABLE.
    * @param addresses separated by commas.
    */
   static async discover(
@@ -200,8 +206,8 @@ export class ClusterControl {
   }
 
   /**
-   * Reads the status of all nodes at once. A node that does not respond is part of the result; it
-   * causes no error.
+   * Reads the status of all nodes concurrently. An unresponsive node appears in the result instead
+   * of causing an error.
    */
   async sample({ isFresh = false, isBrief = false }: SampleOptions = {}): Promise<ClusterSample> {
     if (isFresh) this.#previous.clear()
@@ -221,7 +227,9 @@ export class ClusterControl {
     return { atMs: performance.now(), nodes: present, table }
   }
 
-  /** Asks again with longer timeouts if the responses show that the first ones were too short. */
+  /**
+   * Retries with longer timeouts if the responses show that the initial timeouts were too short.
+   */
   async #samplePatiently(isBrief: boolean): Promise<NodeSample[]> {
     const before = this.slowdown()
     const fromMs = Date.now()
@@ -275,7 +283,7 @@ export class ClusterControl {
       : within(this.#staleAfterMs, asked).then(sample => sample ?? previous)
   }
 
-  /** Asks all known addresses of a node at once. */
+  /** Tries all of a node's known addresses in parallel. */
   async #sampleNode(id: string, isBrief: boolean): Promise<NodeSample> {
     const clients = this.#clients.get(id)!
     const sentAtMs = Date.now()
@@ -311,7 +319,7 @@ export class ClusterControl {
   /**
    * If this object has changed the routing table, waits until each node that responds has the
    * change. Otherwise the next command of a script could see the state from before the change.
-   * Returns the nodes that have not got it in time.
+   * Returns the nodes that did not receive it in time.
    */
   async awaitChanges(): Promise<string[]> {
     if (!this.#hasChangedTable) return []
@@ -333,7 +341,7 @@ export class ClusterControl {
     return (await Promise.all(waits)).flat()
   }
 
-  /** The first response of any node, or the error of the last one when all fail. */
+  /** The first response from any node, or the error of the last one when all fail. */
   async any<T>(
     ask: (client: ControlClient) => Promise<T>,
     timeoutsMax = Number.POSITIVE_INFINITY
@@ -374,9 +382,10 @@ function worthAnother(error: unknown): boolean {
 }
 
 /**
- * The nodes that respond, and those that the cluster misses. Configurations may still list a node
- * that has left. The table decides about nodes with replicas, and the configuration of the last
- * started process about nodes with only gateways, logics or entry points.
+ * The responsive nodes, plus unresponsive ones that still belong to the cluster. Configurations may
+ * still list a node that has left. The table is authoritative for nodes with replicas, and the
+ * configuration of the most recently started process for nodes with only gateways, logics or entry
+ * points.
  */
 function presentNodes(nodes: readonly NodeSample[], table: RoutingTable): NodeSample[] {
   const [youngest] = nodes

@@ -23,7 +23,10 @@ import { handlerStatsViews, handlerViews } from './handler-views.ts'
 import { type StoppedRaftGroup, stoppedRaftGroups, stoppedText } from './histories.ts'
 import type { HandlerStatsView, HandlerView, RelayView, SinkView } from './service-views.ts'
 
-/** A replica that lacks more entries is behind. Arbiters log few, and each is a routing table. */
+/**
+ * A replica missing more entries than this is lagging. Arbiters write few entries, each a routing
+ * table.
+ */
 export const behindEntriesMax = { router: 1_000, arbiter: 20 } as const
 
 export interface RaftGroupView {
@@ -31,10 +34,10 @@ export interface RaftGroupView {
   readonly leader: string | null
   readonly term: number
   readonly commit: number
-  /** Whether a change of the members is in progress (joint consensus). */
+  /** Whether a membership change is in progress (joint consensus). */
   readonly joint: boolean
   readonly replicas: readonly ReplicaView[]
-  /** Present if replicas have gone back in time, and the group does not continue by itself. */
+  /** Set if replicas have rolled back and the group cannot recover automatically. */
   readonly stopped?: { readonly cause: StoppedRaftGroup['cause']; readonly text: string }
 }
 
@@ -43,23 +46,23 @@ export interface ReplicaView {
   readonly node: string
   /**
    * Role in Raft, or `learner` (no vote yet), `quarantined` (may have lost data and does not vote),
-   * `halted` (another replica has another history), `waiting` (not added yet), `removed`,
+   * `halted` (another replica has a different history), `waiting` (not added yet), `removed`,
    * `unreachable`.
    */
   readonly role: string
   /**
-   * Whether the replica counts for majorities, according to the leader. Without a leader, according
-   * to the replica or the table.
+   * Whether the replica counts towards the quorum, according to the leader. Without a leader,
+   * according to the replica or the table.
    */
   readonly voter: boolean
   /** Highest entry that the replica has, according to the leader. 0 without a leader. */
   readonly match: number
   readonly applied: number
-  /** Present if the replica runs, but its leader has had no response from it recently. */
+  /** Set if the replica is running, but its leader has had no response from it recently. */
   readonly isolated?: true
-  /** Present if the replica runs, but lacks many committed entries. */
+  /** Set if the replica is running but is missing many committed entries. */
   readonly isBehind?: true
-  /** Present for a leading arbiter that makes no changes, because nodes have a newer table. */
+  /** Set on an arbiter leader that refuses changes because some nodes have a newer table. */
   readonly stateLost?: true
 }
 
@@ -72,9 +75,9 @@ export interface TransferView {
   readonly sends: number
   readonly acks: number
   readonly pushes: number
-  /** Present if it sends its clients away, because it cannot reach its set. */
+  /** Set if the gateway is turning clients away because it cannot reach its set. */
   readonly isCutOff?: true
-  /** Present if it runs and should serve, but is down in the routing table. */
+  /** Set if the gateway is running and should be serving, but the routing table marks it down. */
   readonly downInTable?: true
 }
 
@@ -83,7 +86,7 @@ export interface LogicView {
   readonly node: string
   readonly state: string
   readonly requests: number
-  /** Present if it runs and should serve, but is down in the routing table. */
+  /** Set if the logic is running and should be serving, but the routing table marks it down. */
   readonly downInTable?: true
 }
 
@@ -107,16 +110,16 @@ export type SetFence = NonNullable<RouterStatus['fence']>
 export interface SetView {
   readonly id: string
   /**
-   * The state of the set: `active`, `draining`, `lost`, `fenced`, `resuming`, `unavailable` while
-   * its router group has no leader, or `unlisted` if nodes have its roles although it was removed
-   * or is not added yet.
+   * The set's state: `active`, `draining`, `lost`, `fenced`, `resuming`, `unavailable` while its
+   * router group has no leader, or `unlisted` if nodes have its roles although it was removed or is
+   * not added yet.
    */
   readonly state: string
-  /** The fence of a set that has gone back in time, and refuses all requests. */
+  /** The fence of a set that has rolled back, and refuses all requests. */
   readonly fence?: SetFence
   /** The site in which the set keeps its leader, if it has one. */
   readonly home?: string
-  /** Present if the leader is in another site. */
+  /** Set if the leader is in another site. */
   readonly isAway?: true
   readonly slots: number
   readonly users: number
@@ -124,7 +127,7 @@ export interface SetView {
   readonly appends: number
   /** Slots that have moved away, but whose old data is not deleted yet. */
   readonly leaving: number
-  /** Messages that wait for delivery to other sets, by set. */
+  /** Messages queued for other sets, by destination set. */
   readonly outboxes: readonly OutboxView[]
   readonly router: RaftGroupView
   readonly transfers: readonly TransferView[]
@@ -133,32 +136,30 @@ export interface SetView {
 
 export interface MoveView {
   readonly slot: number
-  /** The present owner. */
+  /** The current owner. */
   readonly from: string
   readonly to: string
   /** Epoch of the table that started the move. */
   readonly epoch: number
 }
 
-/**
- * Progress of the scrubber of a node: it repeatedly verifies the checksums of all database files.
- */
+/** Progress of the node's scrubber, which periodically verifies all database file checksums. */
 export interface ScrubView {
-  /** Progress of the present pass, 0 to 1. */
+  /** Progress of the current pass, 0 to 1. */
   readonly share: number
-  /** End of the last full pass, in ms since 1970; 0: none yet. */
+  /** End of the last full pass, in ms since 1970; 0 if none yet. */
   readonly finishedAtMs: number
   /** Number of damaged files since the data directory was created. */
   readonly damagedFiles: number
-  /** The last damaged file is not repaired yet. */
+  /** Whether the last damaged file is still awaiting repair. */
   readonly repairPending: boolean
 }
 
 export interface NodeView {
   readonly id: string
-  /** Failure domain. Empty while no node that knows it responds. */
+  /** Failure domain. Empty if no responsive node knows it. */
   readonly zone: string
-  /** Present if the zone of the node is drained. */
+  /** Set if the node's zone is drained. */
   readonly isDrained?: true
   /**
    * `starting`, `running`, `stopping`, `unreachable`, or `WRONG_NODE` when another process uses the
@@ -166,9 +167,9 @@ export interface NodeView {
    */
   readonly state: string
   readonly pid: number
-  /** The version of its program; empty while it does not respond. */
+  /** The node's software version; empty if it is not responding. */
   readonly version: string
-  /** The highest feature level that its program knows; 0 while it does not respond. */
+  /** The highest feature level that the node supports; 0 while it does not respond. */
   readonly knownLevel: number
   readonly epoch: number
   readonly uptimeMs: number
@@ -177,9 +178,9 @@ export interface NodeView {
   readonly eventLoopP99Ms: number
   readonly roles: readonly string[]
   readonly controlAddress: string
-  /** Null for a node that does not respond or does not scrub. */
+  /** Null for a node that is not responding or does not scrub. */
   readonly scrub: ScrubView | null
-  /** Used share of the disk of its data directory, 0 to 1, if it is known. */
+  /** Disk utilization of the data directory, from 0 to 1, if known. */
   readonly diskShare?: number | undefined
 }
 
@@ -187,9 +188,9 @@ export interface NodeView {
 export interface ClusterStatus {
   readonly cluster: string
   readonly clusterId: string
-  /** Only a cluster in production changes other systems. */
+  /** Only a cluster in production mode modifies external systems. */
   readonly mode: ClusterMode
-  /** What admits no users until a restore or a recovery ends; missing if all are admitted. */
+  /** The scope that is closed to users until a restore or recovery finishes; absent if none is. */
   readonly closed?: 'cluster' | 'slots' | undefined
   readonly epoch: number
   /** Feature level of the cluster; 0 without a table. */
@@ -205,18 +206,18 @@ export interface ClusterStatus {
   /** The names of the drained zones. Missing if there are none. */
   readonly drainedZones?: readonly string[]
   readonly sinks: readonly SinkView[]
-  /** Over all sets that have a leader. Missing without an archive. */
+  /** Aggregated over all sets that have a leader. Missing without an archive. */
   readonly archive?: ArchiveHealth | undefined
-  /** Present if the cluster has relays. */
+  /** Set if the cluster has relays. */
   readonly relays?: readonly RelayView[]
   /** The instances that run handlers. Missing if there are none. */
   readonly handlers?: readonly HandlerView[]
   /**
-   * The metrics of the handlers that are stored, run, or have had requests. Missing if there are
-   * none.
+   * Statistics for each handler that is registered, is running, or has received requests. Missing
+   * if there are none.
    */
   readonly handlerFigures?: readonly HandlerStatsView[]
-  /** Entry points of the nodes that respond. */
+  /** Entry points of the responsive nodes. */
   readonly entries: readonly EntryView[]
   /** The address for users, if one is configured. */
   readonly publicUrl?: string | undefined
@@ -318,7 +319,7 @@ export function pendingLevel({
   return { level: highest, waitsFor }
 }
 
-/** The different versions of the nodes that respond, oldest first. */
+/** The distinct versions of the responsive nodes, oldest first. */
 export function nodeVersions({ nodes }: Pick<ClusterStatus, 'nodes'>): string[] {
   return [...new Set(nodes.flatMap(({ version }) => version || []))].sort(compareVersions)
 }
@@ -562,7 +563,7 @@ function roleOf({ role, membership, quarantined, lineage }: ReplicaStatus): stri
   return membership === 'learner' ? 'learner' : role
 }
 
-/** If two replicas report that they lead, the one with the higher term is the leader. */
+/** If two replicas claim leadership, the one with the higher term wins. */
 function leaderOf<T extends RouterStatus | ArbiterStatus>(
   members: readonly Placed<T>[]
 ): Placed<T> | undefined {

@@ -23,17 +23,17 @@ export interface ControlClientOptions {
   readonly address: string
   /** The expected node. Default: the one in `address`, or any. */
   readonly nodeId?: string
-  /** PEM text of the credential of an admin or a node. */
+  /** An admin or node credential, in PEM format. */
   readonly credential: string
-  /** Timeout of each call, including the connection. */
+  /** Timeout for each call, including the connection. */
   readonly timeoutMs?: number
-  /** The factor of all timeouts. Default: `ownSlowdown`. */
+  /** The multiplier for all timeouts. Default: `ownSlowdown`. */
   readonly slowdown?: () => number
   /** Called before each request that may change the routing table. */
   readonly onTableChange?: () => void
 }
 
-/** These calls lead to a new routing table. */
+/** These calls produce a new routing table. */
 const tableChanges: ReadonlySet<CallName> = new Set([
   'changeReplica',
   'placeReplica',
@@ -97,8 +97,8 @@ const storeTimeoutMs = 30_000
 const apiTimeoutMs = 30_000
 const maxAnswerBytes = 16 * 1024 * 1024
 /**
- * gRPC has no timeout for an attempt to connect. At the former address of a node, the attempt lasts
- * for minutes. So a channel is replaced after this time without a connection.
+ * gRPC has no timeout for a connection attempt. An attempt to reach a node's former address hangs
+ * for minutes. So a channel is replaced after this long without a connection.
  */
 const renewChannelMs = 10_000
 
@@ -112,7 +112,7 @@ export class ControlClient {
   readonly calls: ControlCalls
   readonly #timeoutMs: number
   readonly #slowdown: () => number
-  /** The newest table that this node has given. It is not transferred again. */
+  /** The newest table received from this node. It is not transferred again. */
   #lastTable: { readonly hash: number; readonly table: RoutingTable } | undefined
   readonly #onTableChange: (() => void) | undefined
   readonly #credentials: NodeCredentials
@@ -146,7 +146,7 @@ export class ControlClient {
       'grpc-node.flow_control_window': 4 * 1024 * 1024,
       'grpc.initial_reconnect_backoff_ms': 50,
       'grpc.max_reconnect_backoff_ms': 500,
-      // A restarted container has another address. The default would hide that for 30 s.
+      // A restarted container gets a new address. The default would hide that for 30 s.
       'grpc.dns_min_time_between_resolutions_ms': 500,
       'grpc.use_local_subchannel_pool': 1,
       'grpc.service_config_disable_resolution': 1,
@@ -155,7 +155,7 @@ export class ControlClient {
     })
   }
 
-  /** @param isBrief skip the health checks of the deployment. */
+  /** @param isBrief skip the deployment's health checks. */
   status(isBrief = false): Promise<NodeStatus> {
     return this.calls.status({ isBrief })
   }
@@ -191,7 +191,7 @@ export class ControlClient {
     }
   }
 
-  /** The routing table of the node. Throws NO_TABLE if it has none. */
+  /** The node's routing table. Throws NO_TABLE if it has none. */
   async table(epoch?: number): Promise<RoutingTable> {
     return await this.#table({ epoch, newerThan: undefined, waitMs: 0 })
   }
@@ -231,7 +231,7 @@ export class ControlClient {
     return await this.#unary(wireOf(NodeControl.method[name]), request, deadline)
   }
 
-  /** A method of the server API. See `ClusterControl.api`. */
+  /** A server API method. See `ClusterControl.api`. */
   async callApi(method: DescMethod, request: object, idempotencyKey: string): Promise<unknown> {
     await this.#connected(this.#deadline(this.#timeoutMs))
     const isToken = method.name === 'IssueToken'
@@ -312,7 +312,7 @@ function tableOf({ json }: { readonly json: string }): RoutingTable {
   return JSON.parse(json) as RoutingTable
 }
 
-/** The first arguments of a call of grpc-js. */
+/** The leading arguments of a grpc-js call. */
 function wireOf(method: DescMethod) {
   const write = (request: object): Buffer => encodePlain(method.input, request)
   const read = (bytes: Buffer): unknown => decodePlain(method.output, bytes)

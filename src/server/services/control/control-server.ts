@@ -36,13 +36,13 @@ export interface ControlServerOptions {
   /** 0 selects a free port; see `ControlServer.port`. */
   readonly port: number
   readonly credential: Current<Credential>
-  /** Limit of unfinished handshakes. At most 256, which is also the default. */
+  /** The maximum number of unfinished handshakes. At most 256, which is also the default. */
   readonly unauthenticatedConnections?: number
   readonly source: ControlSource
   readonly log: Log
-  /** Executes a call of the server API. Without it, the port has only `source`. */
+  /** Executes a server API call. Without it, the port has only `source`. */
   readonly serveApi?: (operator: ApiOperator, call: EncodedCall) => Promise<Buffer>
-  /** A call with the credential of an admin has succeeded. */
+  /** Called after a call with an admin credential succeeds. */
   readonly onAdminCall?: (name: CallName, request: never, admin: string) => void
 }
 
@@ -52,7 +52,7 @@ export interface ControlServer {
   close(): Promise<void>
 }
 
-/** The largest request has a position in the journal of each slot. */
+/** The largest request contains one journal position per slot. */
 const maxRequestBytes = 2 * 1024 * 1024
 const maxConcurrentCalls = 100
 const maxDrainMs = 86_400_000
@@ -61,10 +61,10 @@ const maxWaitMs = 10_000
 const maxSlots = tableLimits.slotTotal
 const closeGraceMs = 1000
 const unauthenticatedMax = 256
-/** A starved command makes its handshakes with all nodes at once. */
+/** Generous, because a CPU-starved command handshakes with all nodes at once. */
 const handshakeMs = 10_000
 
-/** Starts the control interface of one node. Throws ALREADY_RUNNING when the port is in use. */
+/** Starts one node's control interface. Throws ALREADY_RUNNING when the port is in use. */
 export async function startControlServer(options: ControlServerOptions): Promise<ControlServer> {
   const server = droppingEndedStreams(
     new Server({
@@ -76,7 +76,7 @@ export async function startControlServer(options: ControlServerOptions): Promise
     })
   )
   const streams = new WatchStreams(options.source)
-  /** The remote address of a connection, as gRPC writes it → the holder of its certificate. */
+  /** Maps a connection's remote address, in gRPC's format, to its certificate holder. */
   const operators = new Map<string, ApiOperator>()
   const served = handlers(options, streams, operators)
   for (const method of NodeControl.methods) {
@@ -89,7 +89,7 @@ export async function startControlServer(options: ControlServerOptions): Promise
     )
   }
   addApi(server, options, operators)
-  // The listener has already done TLS on the connections that gRPC receives.
+  // The listener has already completed the TLS handshake on the connections that gRPC receives.
   const injector = server.createConnectionInjector(ServerCredentials.createInsecure())
   const { credential, log, unauthenticatedConnections = unauthenticatedMax } = options
   const listener = new TlsListener({
@@ -122,7 +122,7 @@ export async function startControlServer(options: ControlServerOptions): Promise
   }
 }
 
-/** Limits of requests. Each function throws USAGE. */
+/** Request validators. Each function throws USAGE. */
 const checks: { readonly [Name in CallName]?: (request: RequestOf<Name>) => void } = {
   table: ({ waitMs }) =>
     mustBe(waitMs <= maxWaitMs, `the wait time must be at most ${maxWaitMs} ms`),
@@ -192,7 +192,7 @@ function addApi(
         const method = await loadMethod(name)
         callback(null, await serveApi(operator, { method, request: call.request, idempotencyKey }))
       } catch (error) {
-        // The remedy of BAD_REQUEST is about HTTP.
+        // The remedy text for BAD_REQUEST is specific to HTTP.
         const isUsage = error instanceof RingsetError && error.code === 'BAD_REQUEST'
         const shown = isUsage ? new RingsetError('USAGE', error.message) : error
         callback(refusal(log, name, shown))

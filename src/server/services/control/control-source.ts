@@ -6,8 +6,8 @@ import type { InputOf, OutputOf, Plain } from '@ringset/net/rpc/plain.ts'
 type Service = typeof NodeControl.method
 export type CallName = Exclude<keyof Service, 'watch'>
 /**
- * The calls of the control interface that have one response. `control.proto` describes them. The
- * node implements them, and the client has the same functions.
+ * The unary control interface calls. `control.proto` describes them. The node implements them, and
+ * the client has the same functions.
  */
 export type ControlCalls = {
   readonly [Name in CallName]: (request: InputOf<Service[Name]>) => Promise<OutputOf<Service[Name]>>
@@ -49,7 +49,7 @@ export function changeOf<T extends string>(changes: readonly T[], given: string)
   throw new RingsetError('USAGE', `the valid changes are ${changes.join(', ')}`)
 }
 
-/** Numbers of the replicas of a group. */
+/** The replica ids of a Raft group. */
 export interface Members {
   readonly voters: readonly number[]
   readonly learners: readonly number[]
@@ -65,5 +65,8 @@ export interface ControlSource extends ControlCalls {
   sight(): NodeObservation
 }
 
-/** Limit of `FailProcess`. The probes of the Helm chart restart a node after a longer pause. */
+/**
+ * The maximum duration of a `FailProcess` fault. The probes of the Helm chart restart a node after
+ * a longer pause.
+ */
 export const processFaultMaxMs = 60_000

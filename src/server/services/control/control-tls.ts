@@ -33,12 +33,12 @@ function refusalIn(first: Buffer): RingsetError | undefined {
   return new RingsetError('UNAUTHENTICATED', first.subarray(start + goAwayBytes).toString())
 }
 
-/** A cluster has many nodes, and the clients of all have the same credential. */
+/** Cached, because the clients for all nodes share one credential. */
 let parsed: { readonly text: string; readonly credential: Credential } | undefined
 
 /**
  * Mutual TLS for the connections to one node. The credentials of grpc-js would do the same, but do
- * not report why a handshake failed, and cannot end one that a paused node does not answer.
+ * not report why a handshake failed, and cannot abort one that a paused node does not answer.
  */
 export class NodeCredentials extends ChannelCredentials {
   /** Error of the last connection attempt, if its handshake failed. */
@@ -57,7 +57,7 @@ export class NodeCredentials extends ChannelCredentials {
     this.#nodeId = nodeId
   }
 
-  /** gRPC would wait for a node that does not respond, and leave handshakes in progress. */
+  /** gRPC would wait for an unresponsive node, and leave handshakes in progress. */
   close(): void {
     this.#closed = true
     for (const socket of this.#sockets) socket.destroy()
@@ -74,7 +74,7 @@ export class NodeCredentials extends ChannelCredentials {
   override _createSecureConnector(): Connector {
     const callCredentials = CallCredentials.createEmpty()
     return {
-      // gRPC calls this directly before it begins to connect.
+      // gRPC calls this just before it begins to connect.
       waitForReady: async () => {
         this.refusal = undefined
       },
@@ -84,9 +84,10 @@ export class NodeCredentials extends ChannelCredentials {
     }
   }
 
-  /** In TLS 1.3 only the first data of the server shows that it has accepted the client. */
+  /** In TLS 1.3 only the first data from the server shows that it has accepted the client. */
   #secure(tcp: Socket): Promise<TLSSocket> {
-    // gRPC would forget a connection that is completed after `close`, and the process not end.
+    // gRPC would leak a connection that completes after `close`, which keeps the process from
+    // exiting.
     if (this.#closed) {
       tcp.destroy()
       return Promise.reject(new RingsetError('UNREACHABLE'))

@@ -157,7 +157,7 @@ describe('control', () => {
     const expired = await credentialText('admin', 'test', { days: -0.5 })
     expect(() => client(server.port, { credential: expired })).toThrow('expired at')
     expect(server.calls).toEqual([])
-    // One reason does not suppress the line of another.
+    // Logging one reason does not suppress the log line for another.
     expect(server.logged).toEqual(['control_connection_refused', 'control_connection_refused'])
   })
 

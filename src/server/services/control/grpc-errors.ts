@@ -13,7 +13,7 @@ import { RingsetError } from '@ringset/core/base/errors.ts'
 setLogVerbosity(logVerbosity.NONE)
 
 const codeKey = 'ringset-code'
-/** The code with which a handler has refused. */
+/** The metadata key for a handler's rejection code. */
 const reasonKey = 'ringset-reason'
 
 const toStatus: Partial<Record<ErrorCode, status>> = {
@@ -40,7 +40,7 @@ const fromStatus: Partial<Record<status, ErrorCode>> = {
   [status.UNAUTHENTICATED]: 'UNAUTHENTICATED'
 }
 
-/** The gRPC status for an error of the source. Texts of unexpected errors are not sent. */
+/** The gRPC status for an error of the source. Messages of unexpected errors are not sent. */
 export function toGrpcError(error: unknown): StatusObject {
   const known = error instanceof RingsetError ? error : new RingsetError('INTERNAL')
   const metadata = new Metadata()

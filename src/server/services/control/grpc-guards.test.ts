@@ -9,7 +9,7 @@ beforeEach(() => {
   return () => vi.useRealTimers()
 })
 
-/** A connection whose writes never end. */
+/** A connection whose writes never complete. */
 function stuckSocket() {
   const socket = Object.assign(new Duplex({ read() {}, write() {} }), { bytesRead: 0 })
   onTestFinished(() => void socket.destroy())

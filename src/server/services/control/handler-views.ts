@@ -16,8 +16,7 @@ const gatewaysOf = ({ nodes }: Pick<Sample, 'nodes'>): Gateway[] =>
   nodes.flatMap(({ status }) => status?.transfers ?? [])
 
 /**
- * The bad states of an instance, the worst first. An instance has the worst state that a gateway
- * sees.
+ * The unhealthy instance states, worst first. An instance has the worst state that a gateway sees.
  */
 const badStates = ['down', 'silent', 'ejected', 'full'] as const
 const shownStates = [...badStates, 'recovering'] as const
@@ -35,7 +34,7 @@ export function handlerViews(sample: Pick<Sample, 'nodes'>): HandlerView[] {
   for (const use of uses) getOrInsert(byInstance, `${use.key} ${use.id}`, () => []).push(use)
   const views = [...byInstance.values()].map((own): HandlerView => {
     const { instance, version, names, key, tenant } = own[0]!
-    // An instance tells all gateways the same counts. Otherwise each gateway has its own.
+    // An instance reports the same counts to all gateways. Otherwise each gateway has its own.
     const reported = own.filter(({ hasOwnCounts }) => hasOwnCounts)
     const count = (field: 'pending' | 'requests' | 'failures' | 'concurrency'): number =>
       reported.length > 0
@@ -74,8 +73,8 @@ interface Sums extends StableVersion {
 }
 
 /**
- * The metrics of each version of each handler that is stored, runs or had requests, in alphabetical
- * order.
+ * Statistics for each handler version that is registered, running or has received requests, sorted
+ * by name.
  */
 export function handlerStatsViews(sample: Sample): HandlerStatsView[] {
   const all = new Map<string, Sums>()
@@ -110,22 +109,24 @@ export function handlerStatsViews(sample: Sample): HandlerStatsView[] {
   })
 }
 
-/** Which instance gets the requests of a user to one handler. */
+/** The instance that receives a user's requests for one handler. */
 export interface HandlerRoute {
   readonly name: string
   readonly version: string
-  /** The name of the instance. Empty for a service without affinity; `none` if all are down. */
+  /** The instance's name. Empty for a service without affinity; `none` if all are down. */
   readonly instance: string
   /** The instances that would get the requests if they were healthy. */
   readonly avoided: readonly { readonly instance: string; readonly state: string }[]
   /** The part of the canary rule that selects the user; empty if none does. */
   readonly rule: string
-  /** How much longer a gateway refuses the user's requests after lost instances; otherwise 0. */
+  /**
+   * How much longer a gateway refuses the user's requests after instances were lost; otherwise 0.
+   */
   readonly pausedForMs: number
 }
 
 /**
- * The instances that get the requests of a user, as a gateway of the user's set chooses them.
+ * The instances that receive a user's requests, as a gateway of the user's set chooses them.
  * @param tenant empty for a user without one.
  */
 export function handlerRoutes(

@@ -1,6 +1,6 @@
 /*
- * Finds the groups that have stopped because replicas went back in time, and says which copy has
- * what. `status`, `doctor`, the console and `ringset recover` all use this one analysis.
+ * Finds the groups that have stopped because replicas rolled back, and reports what each copy
+ * holds. `status`, `doctor`, the console and `ringset recover` all use this one analysis.
  */
 import { counted } from '@ringset/core/base/counted.ts'
 import { resumptionOf } from '@ringset/core/protocol/table/lineage.ts'
@@ -27,7 +27,7 @@ export interface Copy {
   readonly arbiter?: ArbiterFacts
 }
 
-/** A group that does not continue by itself. */
+/** A Raft group that cannot recover without an operator. */
 export interface StoppedRaftGroup {
   /** Empty for the arbiters. */
   readonly set: string
@@ -98,8 +98,8 @@ export function copiesOf(nodes: readonly NodeHistories[], set: string): Copy[] {
 
 /**
  * Why a group has stopped; undefined if it has not.
- * @param current the copies that have the last refounding.
- * @param listed the replicas of the table. An older log may have voters that were removed since.
+ * @param current the copies that include the group's most recent re-creation.
+ * @param listed the table's replicas. An older log may have voters that were removed since.
  */
 function causeOf(
   copies: readonly Copy[],
@@ -126,7 +126,7 @@ function causeOf(
   return lacksMajority(furthest.raft, isLost) ? 'minority' : undefined
 }
 
-/** Whether the replicas that respond have no leader, and are too few to elect one. */
+/** Whether the responsive replicas have no leader, and are too few to elect one. */
 function isUnreachable(copies: readonly Copy[], listed: readonly ReplicaEntry[]): boolean {
   const sound = copies.filter(({ raft, lineage }) => !raft.damaged && !lineage.needsHealing)
   // The caller may be the one who is cut off from the other replicas.
@@ -142,7 +142,7 @@ function lacksMajority(raft: ReplicaStatus, isLost: (replica: number) => boolean
   )
 }
 
-/** Whether `a` is a better copy of the history of `b`. Of two equal ones, exactly one is better. */
+/** Whether `a` is a better copy of the history of `b`. Ties are broken so that exactly one wins. */
 export function contains(a: Copy, b: Copy): boolean {
   if (a === b || relationOf(a.lineage, b.lineage) !== 'compatible') return false
   const common = commonIndex(a.lineage, b.lineage)
@@ -156,7 +156,7 @@ export function contains(a: Copy, b: Copy): boolean {
   return request > 0
 }
 
-/** The number of messages that the set has accepted in the history of `other`, and `copy` lacks. */
+/** The number of messages accepted in the history of `other` that are missing from `copy`. */
 export function messagesLacking(copy: Copy, other: Copy): number {
   if (relationOf(copy.lineage, other.lineage) === 'compatible') return 0
   // In at least one of the two logs, a branch begins at the fork.
@@ -171,14 +171,17 @@ export function messagesOf({ router }: Copy): number {
   return router?.history?.messages ?? 0
 }
 
-/** The nodes that have the history of a head. A copy from before the fork has several. */
+/**
+ * The nodes that have the history of a head. A copy from before the fork belongs to several
+ * histories.
+ */
 export function nodesWith({ copies }: StoppedRaftGroup, head: Copy): string {
   return copies
     .flatMap(copy => (copy === head || contains(head, copy) ? copy.node.nodeId : []))
     .join(', ')
 }
 
-/** Says why a group has stopped, and which copy has what. */
+/** Explains why a group has stopped and what data each copy holds. */
 export function stoppedText(group: StoppedRaftGroup): string {
   const { set, cause, copies, heads } = group
   const name = set === '' ? 'the arbiters have stopped' : `set ${set} is fenced`
@@ -205,7 +208,7 @@ export function stoppedText(group: StoppedRaftGroup): string {
   return `${name}: the replicas have ${heads.length} histories, ${texts.join(', and ')}`
 }
 
-/** Replicas that went back to before a resumption may have accepted messages since. */
+/** Replicas that rolled back to before a resumption may have accepted messages since. */
 function survivorText(head: Copy, copies: readonly Copy[]): string {
   const lacking = Math.max(...copies.map(other => messagesLacking(head, other)))
   return lacking === 0

@@ -1,10 +1,10 @@
 import type { ClusterControl, ClusterSample } from './cluster-control.ts'
 
-/** Each node keeps one point of metrics for each such period. */
+/** Each node records one data point per interval of this length. */
 export const historyStepMs = 5_000
 /** One hour. */
 export const historyPoints = 720
-/** Upper bounds of the buckets of the time to an acknowledgement: 0.5 ms to 65 s. */
+/** Upper bounds of the ack latency buckets: 0.5 ms to 65 s. */
 export const ackBoundsMs = Array.from({ length: 18 }, (_, i) => 2 ** (i - 1))
 
 type Figures = Readonly<Record<string, number>>
@@ -12,11 +12,11 @@ type Figures = Readonly<Record<string, number>>
 export interface ClusterPoint {
   /** End of its period, in ms since 1970. */
   readonly atMs: number
-  /** The sums of all nodes; for `epoch` and names that end in `Share`, the highest value. */
+  /** Values summed across nodes, or the maximum for `epoch` and names ending in `Share`. */
   readonly values: Figures
 }
 
-/** A node adds the point of a period within this time after its end. */
+/** The maximum delay between the end of an interval and a node recording its data point. */
 const lateMs = 1_500
 
 /**
@@ -48,12 +48,12 @@ export class ClusterHistory {
       .map(([atMs, values]) => ({ atMs, values }))
   }
 
-  /** The newest metrics of one node. */
+  /** One node's newest metrics. */
   newestOf(nodeId: string): Figures {
     return this.#newest.get(nodeId)?.values ?? {}
   }
 
-  /** Slot → its share of the messages of its set, for the sets that this node leads. */
+  /** Slot → its share of its set's messages, for the sets that this node leads. */
   slotSharesOf(nodeId: string): Figures {
     return this.#slotShares.get(nodeId) ?? {}
   }
@@ -63,7 +63,7 @@ export class ClusterHistory {
     // After its clock was set back, the newest point of a node is in the future.
     const afterMs = Math.min(this.#newest.get(id)?.atMs ?? 0, Date.now() + 60_000)
     const asked = control.node(id).calls.readHistory({ afterMs })
-    // A node that does not respond, or is too old for the call, has no new points.
+    // A node that is unresponsive, or too old to support the call, has no new points.
     const { points, slotShares } = await asked.catch(() => ({ points: [], slotShares: {} }))
     this.#slotShares.set(id, slotShares)
     this.#fetching.delete(id)
@@ -80,8 +80,8 @@ export class ClusterHistory {
 }
 
 /**
- * A quantile of the time to an acknowledgement, interpolated within its bucket as Prometheus does.
- * Undefined without messages.
+ * A quantile of ack latency, interpolated within its bucket as Prometheus does. Undefined without
+ * messages.
  */
 export function ackQuantileMs(values: Figures, share: number): number | undefined {
   const counts = ackBoundsMs.map(bound => values[`ack/${bound}`] ?? 0)

@@ -10,8 +10,8 @@ export interface IssuedTable {
 const leads = ({ raft }: NodeStatus['arbiters'][number]): boolean => raft?.role === 'leader'
 
 /**
- * Asks the leader of the arbiters after `sample` was taken, so that the result includes tables that
- * were issued meanwhile. Undefined when there is no leader or it does not respond.
+ * Asks the arbiter leader after `sample` was taken, so that the result includes tables that were
+ * issued meanwhile. Undefined when there is no leader or it does not respond.
  */
 export async function issuedTable(
   control: ClusterControl,
@@ -27,7 +27,7 @@ export async function issuedTable(
 }
 
 /**
- * Names the nodes with a table that the arbiters have not committed: newer than their newest table,
+ * Lists the nodes with a table that the arbiters have not committed: newer than their newest table,
  * or a different one with the same epoch.
  */
 export function foreignTables(

@@ -5,13 +5,13 @@ import type { RaftGroupView } from './cluster-status.ts'
 
 interface LedGroup<V extends Led> {
   look(): Promise<V>
-  /** Name for messages. */
+  /** The group name used in error messages. */
   readonly group: string
   /** Temporary errors, after which the call is retried. */
   readonly passing: readonly ErrorCode[]
   /** Timeout of the call with all its retries. */
   readonly timeoutMs: number
-  /** Aborted: stop waiting. */
+  /** Abort to stop waiting. */
   readonly over?: AbortSignal | undefined
 }
 
@@ -22,7 +22,7 @@ const steadily = { retries: Number.POSITIVE_INFINITY, minTimeout: 100, factor: 1
 
 /**
  * Calls the leader of a group, and the next leader if the leadership has changed. Throws NO_LEADER
- * and the errors of the leader.
+ * and the leader's errors.
  */
 export async function atLeader<T, V extends Led>(
   { look, group, passing, timeoutMs, over }: LedGroup<V>,

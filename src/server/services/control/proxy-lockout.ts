@@ -2,7 +2,7 @@ import { isIP } from 'node:net'
 import { NetworkBlock } from '@ringset/net/clients/network-block.ts'
 import type { ClusterConfig } from '#config/schema/schema.ts'
 
-/** Why a change would make the gateways of a deployment refuse its nginx, if it would. */
+/** Explains why a change would make a deployment's gateways reject its nginx, if it would. */
 export function proxyLockout(before: ClusterConfig, after: ClusterConfig): string | undefined {
   const { proxyProtocolFrom, proxies } = after.cluster
   const added = proxyProtocolFrom

@@ -1,26 +1,26 @@
 /* The parts of the status that the console's page shows unchanged, so they need no Node.js. */
 
-/** A relay, as the gateways that respond see it. */
+/** A relay, as the responsive gateways see it. */
 export interface RelayView {
   readonly id: string
-  /** For clients. */
+  /** The client-facing addresses. */
   readonly addresses: readonly string[]
-  /** Ids of the gateways that it reaches, and of the others. */
+  /** The ids of the gateways that the relay can and cannot reach. */
   readonly linked: readonly string[]
   readonly unlinked: readonly string[]
   readonly connections: number
 }
 
-/** An instance that runs handlers, as the gateways that respond see it. */
+/** An instance that runs handlers, as the responsive gateways see it. */
 export interface HandlerView {
   /** The name of the instance's logic client. */
   readonly instance: string
   readonly version: string
   readonly names: readonly string[]
   /**
-   * The state of the instance. If it is `full`, `ejected` or `silent`, a gateway prefers the other
-   * instances. An HTTP endpoint that fails its health check is `down`, and gets no requests.
-   * A `recovering` instance gets requests again after an ejection, but none has succeeded yet.
+   * The instance's state. If it is `full`, `ejected` or `silent`, a gateway prefers the other
+   * instances. An HTTP endpoint that fails its health check is `down`, and gets no requests. A
+   * `recovering` instance gets requests again after an ejection, but none has succeeded yet.
    */
   readonly state: 'up' | 'draining' | 'full' | 'ejected' | 'recovering' | 'silent' | 'down'
   /** Why the instance is `down`; otherwise empty. */
@@ -29,33 +29,36 @@ export interface HandlerView {
   readonly key: string
   readonly tenant: string
   readonly sets: readonly string[]
-  /** The ids of the gateways of `sets` that the instance reaches, and of those that it does not. */
+  /** The ids of the gateways in `sets` that the instance can and cannot reach. */
   readonly linked: readonly string[]
   readonly unlinked: readonly string[]
-  /** The handlers that have not returned, and how many may run at once; 0 if that is unknown. */
+  /** The number of handlers in flight, and the concurrency limit (0 if unknown). */
   readonly pending: number
   readonly concurrency: number
-  /** The runs of the instance since its start. `failures` counts errors and missed deadlines. */
+  /**
+   * The number of requests that the instance has handled since it started. `failures` counts errors
+   * and missed deadlines.
+   */
   readonly requests: number
   readonly failures: number
 }
 
 /** One version of one handler, with the requests of all gateways in the last 20 to 30 s. */
 export interface HandlerStatsView {
-  /** The name of the handler. Empty for all names that no instance has offered. */
+  /** The handler's name. Empty for all names that no instance has offered. */
   readonly name: string
   readonly tenant: string
-  /** The version of the handler. Empty for the requests that no instance has got. */
+  /** The handler's version. Empty for the requests that no instance has received. */
   readonly version: string
   /** Whether the routing table has this version as the stable one. */
   readonly isStable: boolean
   /** Whether `app canary undo` has rejected this version. */
   readonly isRejected: boolean
-  /** Whether this version gets the users whom no rule selects. */
+  /** Whether this version serves the users who match no canary rule. */
   readonly isUsual: boolean
   readonly instances: number
   readonly perSecond: number
-  /** The numbers of the requests, by the outcomes of docs/build/handlers.md. */
+  /** Request counts by outcome, as defined in docs/build/handlers.md. */
   readonly outcomes: Readonly<Record<string, number>>
   /**
    * Upper bounds of the latency percentiles, which are too high by a factor of at most two. They
@@ -65,7 +68,7 @@ export interface HandlerStatsView {
   readonly p99Ms: number
 }
 
-/** A sink of events, over all sets that have a leader. */
+/** An event sink, aggregated over all sets that have a leader. */
 export interface SinkView {
   readonly id: string
   /**
@@ -73,16 +76,16 @@ export interface SinkView {
    * its first start.
    */
   readonly state: 'ok' | 'held' | 'paused' | 'failing' | 'behind' | 'scanning'
-  /** Events that it lacks, and the age of the oldest one. */
+  /** The number of undelivered events, and the age of the oldest. */
   readonly waiting: number
   readonly lagMs: number
-  /** Events that were deleted before it got them, since the last replay. */
+  /** The number of events deleted before delivery since the last replay. */
   readonly missed: number
-  /** Events that the receiver has refused for their content. */
+  /** Events that the receiver rejected because of their content. */
   readonly setAside: number
-  /** What the last check of the receiver has found; empty for nothing. */
+  /** The warning from the last receiver check; empty if none. */
   readonly warning: string
-  /** Of a failed last attempt; otherwise empty. */
+  /** The error of the last attempt; empty if it succeeded. */
   readonly error: string
   /** The nodes that export to it. */
   readonly exporters: readonly string[]

@@ -1,15 +1,15 @@
-/** A timeout is stretched by this factor at most. */
+/** The maximum timeout multiplier. */
 export const slowdownMax = 15
 /** A measurement covers at least this much CPU time. */
 const measuredMs = 200
-/** Timeouts have room for a machine that is this much slower than an idle one. */
+/** Timeouts already allow for a machine that is this much slower than an idle one. */
 const toleratedSlowdown = 2
 
 let last = { busyMs: 0, processorMs: 0, slowdown: 1 }
 
 /**
- * The factor by which this process must stretch its timeouts, because it needs that much longer for
- * its work than the CPU time that it gets. A command often shares its machine with the nodes.
+ * The multiplier for this process's timeouts, based on how much longer its work takes than the CPU
+ * time it receives. A command often shares its machine with the nodes.
  */
 export function ownSlowdown(): number {
   const { user, system } = process.cpuUsage()

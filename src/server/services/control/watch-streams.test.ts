@@ -57,7 +57,7 @@ describe('watching a node', () => {
     await clientWith().watch(10, other.signal, () => {
       if (++shown === 20) other.abort()
     })
-    // Except for one or two states in transit, nothing is read for the first watcher any more.
+    // Except for one or two states in transit, nothing is read for the first watcher anymore.
     expect(looks() - gone).toBeLessThan(30)
   })
 

@@ -7,7 +7,7 @@ const mostEveryMs = 60_000
 const watchersMax = 32
 
 /**
- * Streams the state of this node to its watchers, at the interval of each. Slow readers miss
+ * Streams the state of this node to its watchers, each at its own interval. Slow readers miss
  * states.
  */
 export class WatchStreams {
@@ -45,7 +45,7 @@ export class WatchStreams {
     show()
   }
 
-  /** Ends all of them. */
+  /** Closes all streams. */
   close(): void {
     for (const end of this.#ends) end()
   }

@@ -46,7 +46,7 @@ const methods = {
   webhook: 'password'
 } as const
 
-/** The calls of clients, described in docs/build/entry-point.md. */
+/** Registers the client routes described in docs/build/entry-point.md. */
 export function addApiRoutes(context: EntryContext, options: ApiOptions): void {
   const { routes, devices, verifier } = context
   const { app } = routes
@@ -65,7 +65,7 @@ export function addApiRoutes(context: EntryContext, options: ApiOptions): void {
     }
   }
 
-  /** Always signs the renewal secret again, so that devices follow a new cluster secret. */
+  /** Always re-signs the renewal secret, so that devices pick up a rotated cluster secret. */
   const signedIn = async (
     claim: SignInClaim,
     { body, ip }: { readonly body: ClientFacts; readonly ip: string }

@@ -5,7 +5,7 @@ import { answers, deviceKey, jsonSchema } from '../foundation/routes/route-schem
 
 const schemeWord = clientSchemes.join('|')
 
-/** What a client tells about itself in each request. */
+/** The client metadata sent with each request. */
 const client = {
   schemes: z
     .string()
@@ -112,7 +112,7 @@ export interface ClientFacts {
   readonly room?: string | undefined
 }
 
-/** The schemes of a checked request. */
+/** Parses the schemes of a validated request. */
 export function schemesOf({ schemes: text }: ClientFacts): ClientScheme[] {
   return text.split(',') as ClientScheme[]
 }

@@ -6,7 +6,7 @@ import { homeZoneOf } from '#config/rules/zone-rules.ts'
 import type { ClusterConfig, RoleConfigOf } from '#config/schema/schema.ts'
 import { CountryDatabase } from './countries.ts'
 
-/** What the choice of a gateway depends on, apart from the uid. */
+/** The inputs to gateway selection, apart from the uid. */
 export interface ClientTraits {
   /** IP address. */
   readonly address: string
@@ -21,19 +21,19 @@ type Network = ClusterConfig['entry']['networks'][number]
 
 /** The network or the country of a client. */
 export interface ClientPlace extends Pick<Network, 'zone' | 'relays'> {
-  /** In CIDR notation, or the code of the country. */
+  /** A network in CIDR notation, or a country code. */
   readonly name: string
 }
 
-/** The configured properties of a gateway. */
+/** A gateway's configured properties. */
 export interface GatewayFacts
   extends Pick<RoleConfigOf<'transfer'>, 'pool' | 'weight' | 'standby'> {
   readonly zone: string
 }
 
-/** The parts of the configuration that the choice of a gateway depends on. */
+/** The configuration that gateway selection depends on. */
 export class ChoiceRules {
-  /** By id. Gateways that were added after the start of this process are missing. */
+  /** Keyed by id. Gateways that were added after this process started are missing. */
   readonly gateways: ReadonlyMap<string, GatewayFacts>
   /** Set id → the zone in which it keeps its leader. */
   readonly homeZones: ReadonlyMap<string, string | undefined>
@@ -45,7 +45,7 @@ export class ChoiceRules {
   /** Smallest first. */
   #blocks: readonly { readonly network: Network; readonly block: NetworkBlock }[] = []
 
-  /** Throws CONFIG_INVALID if the database of countries cannot be read. */
+  /** Throws CONFIG_INVALID if the country database cannot be read. */
   constructor(
     config: Pick<ClusterConfig, 'nodes' | 'entry'> & Partial<ClusterConfig>,
     log = silentLog
@@ -72,7 +72,9 @@ export class ChoiceRules {
     )
   }
 
-  /** The addresses for clients of one relay, or of all. A relay that was removed has none. */
+  /**
+   * The client-facing addresses of one relay, or of all relays. A relay that was removed has none.
+   */
   relayAddresses(id?: string): string[] {
     const relays = this.#cluster?.relays ?? []
     return relays.filter(relay => relay.id === (id ?? relay.id)).flatMap(relayAddresses)

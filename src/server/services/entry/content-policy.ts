@@ -1,12 +1,12 @@
 import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
 
-/** Beyond this number of hosts, the header would be too large. */
+/** Beyond this many hosts, the header would be too large. */
 const hostsMax = 50
 
 /**
  * The Content-Security-Policy of the chat page: its own files, and connections to the gateways on
- * any port, because sets can be added while the page is open. Pictures and recordings come from the
- * store of the files, or are not sent yet.
+ * any port, because sets can be added while the page is open. Pictures and recordings load from the
+ * file store, or locally if not yet sent.
  *
  * @param relays their addresses for clients.
  */
@@ -26,7 +26,7 @@ export function contentPolicy(
   const nameable = hosts.size <= hostsMax && ![...hosts].some(host => host.includes('['))
   const known = hosts.size > 0 && nameable
   const sockets = known ? [...hosts].sort().map(host => `${host}:*`) : ['ws:', 'wss:']
-  // Long polling uses the same addresses by HTTP.
+  // Long polling uses the same addresses over HTTP.
   const sources = [...sockets, ...sockets.map(source => source.replace(/^ws/, 'http'))]
   const store = fileStoreUrl === undefined ? '' : ` ${originSource(fileStoreUrl)}`
   return [

@@ -19,7 +19,7 @@ function encoded(value: unknown): Buffer {
   return Buffer.concat([Buffer.of(0xe0 + entries.length), ...entries.flat().map(encoded)])
 }
 
-/** IPv4 only: 0.0.0.0/1 is in this country, and the other half in none. */
+/** IPv4 only: 0.0.0.0/1 is in this country, and the other half has no country. */
 function writeDatabase(code: string, modifiedSeconds: number): void {
   const tree = Buffer.of(0, 0, 1 + 16, 0, 0, 1)
   const marker = Buffer.from('\xab\xcd\xefMaxMind.com', 'latin1')

@@ -7,7 +7,10 @@ import { type CountryResponse, Reader } from 'mmdb-lib'
 
 const checkEveryMs = 60_000
 
-/** A database in MaxMind's format. A changed file is used within a minute of requests. */
+/**
+ * A database in MaxMind's format. A changed file is reloaded within a minute, as long as requests
+ * arrive.
+ */
 export class CountryDatabase {
   readonly #file: string
   readonly #log: Log
@@ -28,7 +31,7 @@ export class CountryDatabase {
     }
   }
 
-  /** The code of ISO 3166-1, such as `DE`. Undefined if it is unknown. */
+  /** The ISO 3166-1 country code, such as `DE`. Undefined if it is unknown. */
   countryOf(given: string): string | undefined {
     if (performance.now() > this.#checkedAtMs + checkEveryMs) void this.reload()
     const address = given.replace(/^::ffff:(?=\d+\.)/i, '')
@@ -43,7 +46,7 @@ export class CountryDatabase {
     }
   }
 
-  /** While the file is invalid or missing, the earlier content stays. */
+  /** While the file is invalid or missing, the previously loaded data remains in use. */
   async reload(): Promise<void> {
     this.#checkedAtMs = performance.now()
     try {

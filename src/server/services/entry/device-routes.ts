@@ -5,7 +5,7 @@ import { deviceSchema } from '../foundation/sign-in/devices.ts'
 
 const signedOut = z.object({ devices: z.int().describe('Number of devices that were signed out.') })
 
-/** The calls with which users see and end their sign-ins. */
+/** Routes that let users list and revoke their sign-ins. */
 export function addDeviceRoutes({ routes, callers, devices, signIns }: EntryContext): void {
   routes.add(
     {
@@ -44,7 +44,7 @@ export function addDeviceRoutes({ routes, callers, devices, signIns }: EntryCont
       answer: signedOut
     },
     async ({ caller, params: { id } }) => {
-      // First, so that a sign-in that finishes in between is listed.
+      // Do this first, so that a sign-in that finishes in between is listed.
       if (id === 'others') await signIns.cancelPending(caller.uid)
       const count = await devices.signOut(caller, device =>
         id === 'others' ? !device.isCurrent : device.id === Number(id)

@@ -254,7 +254,7 @@ describe('requests of one address', () => {
     expect((await get(behind, from('9.9.9.9'))).status).toBe(200)
     expect((await get(behind, from('9.9.9.8'))).status).toBe(200)
     expect((await get(behind, from('9.9.9.9'))).status).toBe(429)
-    // Some proxies add the port of the client, also to the addresses of other trusted proxies.
+    // Some proxies append the client port, even to the addresses of other trusted proxies.
     expect((await get(behind, from('9.9.9.9:1234'))).status).toBe(429)
     expect((await get(behind, from('9.9.9.9, 127.0.0.2:443'))).status).toBe(429)
     expect((await get(behind, from('[2001:db8::1]:1'))).status).toBe(200)
@@ -273,7 +273,7 @@ describe('pages of other sites', () => {
     const headers = { origin, 'access-control-request-method': 'POST' }
     const preflight = await fetch(`${url}/v1/login`, { method: 'OPTIONS', headers })
     const answer = await post(`${url}/v1/login`, { user: 'ann' }, { origin })
-    // The page can read each answer.
+    // The page can read each response.
     expect(preflight.ok).toBe(true)
     for (const { headers } of [preflight, answer]) {
       expect(headers.get('access-control-allow-origin')).toBe(origin)

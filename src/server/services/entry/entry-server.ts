@@ -53,7 +53,7 @@ export interface EntryServer {
 /** The routes with large responses that need no sign-in. */
 const documentRoutes = new Set(['/*', '/console/*', '/v1/openapi.json'])
 const maxBodyBytes = 16 * 1024
-/** Timeout of the requests in progress when the server is closed. */
+/** The grace period for in-flight requests on shutdown. */
 const closeGraceMs = 1_000
 
 /** Starts the HTTP server of an entry point. Rejects with a `listenFailure`. */
@@ -66,12 +66,12 @@ export async function startEntryServer(options: EntryServerOptions): Promise<Ent
   const app = Fastify({
     trustProxy: settings.trustedProxies.length > 0 && settings.trustedProxies,
     bodyLimit: maxBodyBytes,
-    // The token of an incoming webhook has the encoded name of a group, and a secret.
+    // The token of an incoming webhook contains an encoded group name and a secret.
     routerOptions: { maxParamLength: 128 },
-    // A request with a field of the wrong type is an error; by default, Fastify converts it.
-    // zod has generated the schemas, so their validation would only delay the start.
+    // A request with a field of the wrong type is an error; by default, Fastify converts it. zod
+    // has generated the schemas, so validating them would only slow down startup.
     ajv: { customOptions: { coerceTypes: false, validateSchema: false, meta: false } },
-    // To a path that cannot be decoded.
+    // Handles paths that cannot be decoded.
     frameworkErrors: (thrown, _, reply) => {
       const { error, status } = codedError(thrown)
       const answer: FastifyReply = reply
@@ -79,7 +79,7 @@ export async function startEntryServer(options: EntryServerOptions): Promise<Ent
     }
   })
   compileSerializersLazily(app)
-  // Browsers send other types without asking whether the site of the page may send requests here.
+  // Browsers send other content types cross-origin without a preflight request.
   app.removeContentTypeParser('text/plain')
   readJsonBodies(app)
   handleErrors(app, log, metrics)
@@ -104,7 +104,7 @@ export async function startEntryServer(options: EntryServerOptions): Promise<Ent
         version: options.version,
         license: { name: 'Apache-2.0', identifier: 'Apache-2.0' }
       },
-      // Routes that need a token say so.
+      // Routes that need a token declare it individually.
       security: [],
       components: { securitySchemes: { token: { type: 'http', scheme: 'bearer' } } }
     }
@@ -165,7 +165,7 @@ async function addServices(
 }
 
 const malformedText = JSON.stringify(failureOf(new RingsetError('BAD_REQUEST')))
-/** To bytes that are not an HTTP request, or not in time. */
+/** The response to a malformed or timed-out HTTP request. */
 const malformedAnswer = [
   'HTTP/1.1 400 Bad Request',
   'content-type: application/json',

@@ -12,7 +12,7 @@ export function readForwardedFor(app: FastifyInstance, log: Log, metrics: Metric
     if (typeof list !== 'string') return
     // Some proxies add the port of the client, which differs for each of its connections.
     headers['x-forwarded-for'] = list.split(',').map(withoutPort).join(', ')
-    // Those of a trusted proxy have its own address and that of the client.
+    // A request through a trusted proxy lists both the proxy's address and the client's.
     if ((request.ips?.length ?? 0) > 1) return
     metrics.count('entry_untrusted_proxies_total')
     untrusted.warn('', { address: socket.remoteAddress })

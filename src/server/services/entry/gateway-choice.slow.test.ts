@@ -45,7 +45,7 @@ function tableWith(gateways: readonly Partial<TransferEntry>[]): TableView {
 
 const noRules = rulesWith({})
 const client = { address: '10.1.2.3', sdkVersion: '', environment: '', schemes: ['ws' as const] }
-/** Gateways g0, g1, … with these numbers of connections, of 10,000. */
+/** Gateways g0, g1, … with these numbers of connections, out of 10,000. */
 const loadsOf = (...connections: (number | undefined)[]) => ({
   of: (id: string) => {
     const known = connections[Number(id.slice(1))]

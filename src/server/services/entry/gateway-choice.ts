@@ -45,7 +45,7 @@ export interface GatewayChoice {
   readonly pool: string
   /** The network or the country of the client, if it has a zone. */
   readonly network: string | undefined
-  /** That zone, or else the home of the set. Undefined: no zone is preferred. */
+  /** That zone, or else the set's home. Undefined: no zone is preferred. */
   readonly zone: string | undefined
   /** The gateways of the user's set, best first. */
   readonly gateways: readonly RankedGateway[]
@@ -55,17 +55,20 @@ export interface GatewayChoice {
   readonly relays: readonly ChosenRelay[]
 }
 
-/** Limit of the gateways in an answer: a client does not try more. */
+/** The maximum number of gateways in a response; clients never try more. */
 const gatewaysMax = 16
-/** Number of other sets in an answer. */
+/** Number of other sets in a response. */
 const fallbackSets = 3
 const defaultPool = 'default'
 
 /** A gateway is full when less than this share of its connections is free. */
 const reserve = 0.05
-/** Steps per doubling of the free connections. Smaller changes do not change the order. */
+/**
+ * Quantization steps per doubling of free connection capacity. Smaller changes do not change the
+ * order.
+ */
 const stepsPerDoubling = 4
-/** A room does not use a gateway that has this many connections more than the emptiest one. */
+/** A room skips a gateway that has this many more connections than the least loaded one. */
 const roomSurplus = 5_000
 
 export interface ChoiceInputs {
@@ -74,8 +77,8 @@ export interface ChoiceInputs {
 }
 
 /**
- * The gateways for a client: first those that run and are not full, then those of the client's
- * pool, then those of its zone. Among equals, each user has a different order, which spreads the
+ * The gateways for a client: first those that are running and not full, then those in the client's
+ * pool, then those in its zone. Among equals, each user has a different order, which spreads the
  * users by weight × free connections (weighted rendezvous hashing), and is the same on all entry
  * points while the loads are similar. The listeners of a room share one order instead. Throws
  * NO_TABLE.
@@ -191,7 +194,10 @@ function orderOfRoom(gateways: readonly RankedGateway[], room: string): RankedGa
   )
 }
 
-/** By gateway, rounded. An unknown number counts as the average of the known ones. */
+/**
+ * Free connection capacity per gateway, rounded. An unknown number counts as the average of the
+ * known ones.
+ */
 function freeConnections(gateways: readonly RankedGateway[]): (id: string) => number {
   const known = new Map<string, number>()
   let sum = 0
@@ -213,7 +219,10 @@ function byCost<T>(items: readonly T[], cost: (item: T) => number): T[] {
     .map(({ item }) => item)
 }
 
-/** Exponentially distributed with the rate `weight`: the lowest cost wins in proportion to it. */
+/**
+ * Exponentially distributed with the rate `weight`: the chance of having the lowest cost is
+ * proportional to the weight.
+ */
 function costOf(uid: string, name: string, weight: number): number {
   const state = extendHash(extendHash(emptyHash, `gateway/${name}/`), uid)
   return -Math.log((hashValue(state) + 0.5) / 2 ** 32) / weight

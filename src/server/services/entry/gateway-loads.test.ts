@@ -14,7 +14,7 @@ function harness() {
     env,
     loads,
     load,
-    /** Answers all questions, and returns the gateways that were asked. */
+    /** Answers all load queries and returns the gateways that were queried. */
     reply: () =>
       env.sent.splice(0).map(({ to, packet }) => {
         loads.onPacket(to, answer(packet, 'LOAD_OK', load))

@@ -4,7 +4,7 @@ import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
 import { type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
 import type { Role, RoleEnv } from '@ringset/core/protocol/role.ts'
 
-/** Open client connections of a gateway, and how many it accepts. */
+/** A gateway's open client connections and its connection limit. */
 export type GatewayLoad = PayloadOf<'LOAD_OK'>
 
 interface Question {
@@ -21,9 +21,9 @@ interface Answer {
 
 /** Each gateway is asked at most this often. */
 const askEveryMs = 2_000
-/** A sign-in waits at most this long for answers. */
+/** A sign-in waits at most this long for responses. */
 const waitMs = 100
-/** An older load is unknown. */
+/** A load report older than this is treated as unknown. */
 const validMs = 10_000
 
 /**

@@ -11,8 +11,8 @@ import { FailureLog } from '@ringset/net/failure-log.ts'
 import type { FastifyInstance } from 'fastify'
 
 /**
- * Refuses the requests of pages that are not allowed, before they have any effect. All pages may
- * read the answer: otherwise a browser would report the refusal as a network error.
+ * Refuses requests from disallowed origins, before they have any effect. All pages may read the
+ * response: otherwise a browser would report the refusal as a network error.
  */
 export async function refuseForeignPages(
   app: FastifyInstance,
@@ -27,7 +27,7 @@ export async function refuseForeignPages(
   const refused = new FailureLog(log, 'origin_refused')
   app.addHook('onRequest', async ({ headers, host }) => {
     const { origin } = headers
-    // The browser knows that the page is from here, even if a proxy has replaced the host.
+    // The browser knows that the page is same-origin, even if a proxy has replaced the host.
     if (origin === undefined || headers['sec-fetch-site'] === 'same-origin') return
     if (isAllowedPage(origin, host, pages)) return
     const error = originRefusal(origin)
@@ -41,9 +41,9 @@ export async function refuseForeignPages(
 const proxyHeaders = ['forwarded', 'via', 'x-forwarded-for', 'x-forwarded-host']
 
 /**
- * Refuses requests that name another host than loopback, and those of pages from other hosts.
- * Otherwise any web site could sign in as any demo user: its name server resolves its own host name
- * to 127.0.0.1, and the browser allows the page to read the answers (DNS rebinding).
+ * Refuses requests for non-loopback hosts, and requests from pages on other hosts. Otherwise any
+ * web site could sign in as any demo user: its name server resolves its own host name to 127.0.0.1,
+ * and the browser allows the page to read the responses (DNS rebinding).
  */
 export function refuseForeignHosts(app: FastifyInstance): void {
   app.addHook('onRequest', async ({ headers }) => {
@@ -58,7 +58,7 @@ export function refuseForeignHosts(app: FastifyInstance): void {
   })
 }
 
-/** Without port and brackets. */
+/** Strips the port and IPv6 brackets. */
 function hostOf(header: string): string {
   return header
     .replace(/:\d*$/, '')

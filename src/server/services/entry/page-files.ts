@@ -26,7 +26,7 @@ and restart this node.</p>
 
 /**
  * Serves the built chat page, or a note that it is missing. Names of files in `assets` contain a
- * hash of the content, so browsers may keep them.
+ * hash of the content, so browsers may cache them.
  */
 export async function addPage(app: FastifyInstance, options: PageOptions): Promise<void> {
   const { pageDirectory, table } = options

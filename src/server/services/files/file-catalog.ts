@@ -12,7 +12,7 @@ import { type Records, taskRetryMs } from '../foundation/records/records.ts'
 import { FileQuota } from './file-quota.ts'
 import type { FileStore } from './file-store.ts'
 
-/** A file, and the conversation whose home has its record. */
+/** A file, and the conversation whose home set stores its record. */
 export interface FileRef {
   readonly session: string
   readonly id: string
@@ -29,8 +29,9 @@ export interface CatalogOptions {
 const ownerOf = (session: string): string => parseSession(session).routingKey
 
 /**
- * The records of files, and their deletion (ADR 119). A record exists before the first byte of its
- * file and until after the last. It has a due time unless a message has the file.
+ * The records of files, and their deletion (ADR 119). A record exists from before its file is
+ * written until after the file is removed. It has a due time unless the file is attached to a
+ * message.
  */
 export class FileCatalog {
   readonly quota: FileQuota
@@ -48,7 +49,7 @@ export class FileCatalog {
     this.#sweeps = records.collection(fileRecords.sweep)
   }
 
-  /** Makes this process delete the files whose time has come. */
+  /** Makes this process delete files that are due for deletion. */
   handleTasks(): void {
     const { records } = this.#options
     records.onDue(this.#files, async file => void (await this.#purge(file)))
@@ -57,7 +58,7 @@ export class FileCatalog {
       for (const id of value.ids) await this.delete({ session, id })
     })
     records.onDue(this.#sweeps, ({ key, value }, signal) => this.#sweep(key, value.before, signal))
-    // The recalls of an erasure reach neither the archive nor the uploads without a message.
+    // Recalling an erased user's messages covers neither the archive nor unattached uploads.
     records.onErase(async uid => {
       for await (const { key: id, value } of this.quota.ownFiles.all(uid)) {
         // Each file becomes a task, so that the erasure does not wait for the store.
@@ -72,7 +73,7 @@ export class FileCatalog {
     return file?.value.session === session ? file : undefined
   }
 
-  /** Whether the message of an attached file is recalled or has expired, as far as is known. */
+  /** Whether an attachment's message is known to be recalled or expired. */
   async isReleased({ session, msgid }: FileRecord): Promise<boolean> {
     const files = await this.#messages.get(ownerOf(session), attachmentsKey(session, msgid))
     return files?.dueAtMs !== 0
@@ -97,7 +98,7 @@ export class FileCatalog {
     return id
   }
 
-  /** Changes a record and the time of its deletion. False if it has changed since it was read. */
+  /** Changes a record and its deletion time. False if it has changed since it was read. */
   change(
     file: Item<FileRecord>,
     fields: Partial<FileRecord>,
@@ -110,14 +111,18 @@ export class FileCatalog {
 
   /**
    * Deletes a file, if it exists. An upload in progress would write its bytes again, so its record
-   * is only marked: the upload deletes the file when it ends, or else the due time does.
-   * @param check throws if the file must stay.
+   * is only marked: the upload deletes the file when it ends, or else it is deleted at its due
+   * time.
+   * @param check throws if the file must be kept.
    */
   delete(ref: FileRef, check?: (file: FileRecord) => void): Promise<void> {
     return this.#end(ref, file => this.#purge(file), check)
   }
 
-  /** Notes that the store lacks a file. It can be read again if its bytes return. */
+  /**
+   * Records that a file is missing from the store. It becomes readable again if its content is
+   * restored.
+   */
   async markLost(ref: FileRef): Promise<void> {
     for (let file = await this.get(ref); file !== undefined; file = await this.get(ref)) {
       const { owner, key, value, version, dueAtMs } = file
@@ -145,15 +150,15 @@ export class FileCatalog {
     }
   }
 
-  /** The upload of this process has failed. */
+  /** Cleans up after a failed upload in this process. */
   async abandon(ref: FileRef): Promise<void> {
     const file = await this.get(ref)
     if (file === undefined) await this.#options.store().remove(ref.id)
-    // The write that completes an upload may have had an effect although it has failed.
+    // The write that completes an upload may have taken effect despite reporting a failure.
     else if (file.value.state !== 'attached') await this.#purge(file)
   }
 
-  /** False if the record has changed: a message may have got the file just now. */
+  /** False if the record has changed: the file may just have been attached to a message. */
   async #purge(file: Item<FileRecord>): Promise<boolean> {
     const { owner, key: id, value } = file
     const store = this.#options.store()
@@ -165,7 +170,7 @@ export class FileCatalog {
     return true
   }
 
-  /** Makes a task of each message with files before this msgid. */
+  /** Creates a task for each message with attachments before this msgid. */
   async #sweep(session: string, before: number, signal: AbortSignal): Promise<void> {
     const { records, clock } = this.#options
     const owner = ownerOf(session)

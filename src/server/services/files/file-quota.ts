@@ -5,7 +5,7 @@ import type { Collection } from '../foundation/records/collection.ts'
 import { compareAndSet, conflict } from '../foundation/records/compare-and-set.ts'
 import type { Records } from '../foundation/records/records.ts'
 
-/** A file counts with at least this size, so that the quota also limits the number of files. */
+/** Each file is charged at least this size, so that the quota also limits the number of files. */
 const chargedBytesMin = 16 * 1024
 
 /** The files of each user and the sum of their sizes. Both change in one write. */

@@ -5,7 +5,7 @@ import { isStored } from '@ringset/core/protocol/records/file-records.ts'
 import type { FileRef } from './file-catalog.ts'
 import type { Files } from './files.ts'
 
-/** A part of a file that is put back. */
+/** A chunk of a file being restored. */
 export interface Piece extends FileRef {
   readonly offset: number
   readonly data: Buffer
@@ -23,10 +23,10 @@ interface Upload {
 const pieceBytes = 1024 * 1024
 const uploadIdleMs = 60_000
 
-/** What backups and takeovers do with the files. Calls reject with the errors of the store. */
+/** File operations for backups and takeovers. Calls reject with the store's errors. */
 export class FileRecovery {
   readonly files: Files
-  /** A new upload ends the one before, which an interrupted takeover may have left. */
+  /** A new upload aborts the previous one, which an interrupted takeover may have left behind. */
   #upload: Upload | undefined
 
   constructor(files: Files) {
@@ -55,8 +55,8 @@ export class FileRecovery {
   }
 
   /**
-   * Takes the pieces of a missing file in their order. Returns whether it needs more of them.
-   * Throws FILE_STORE_NOT_OWNED, and CANCELLED if the upload has ended.
+   * Accepts the chunks of a missing file, in order. Returns whether it needs more of them. Throws
+   * FILE_STORE_NOT_OWNED, and CANCELLED if the upload has ended.
    */
   async write(piece: Piece): Promise<boolean> {
     const { id, offset, data } = piece

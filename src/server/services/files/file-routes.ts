@@ -67,7 +67,7 @@ const ownerPollMs = 10_000
 /** Whether the API key or bot key with this hash may still upload a file for this user. */
 type MayUpload = (keyHash: string, uid: string) => Promise<boolean>
 
-/** The routes of files. The entry point also deletes the files whose time has come. */
+/** The file routes. The entry point also deletes files that are due for deletion. */
 export function fileService(
   files: Files,
   examine?: ExamineField,
@@ -83,7 +83,7 @@ export function fileService(
 }
 
 function watchOwner({ routes }: EntryContext, store: OwnedStore): void {
-  // Uploads, tasks and the doctor report a failure.
+  // Failures are reported by uploads, tasks and `ringset doctor`.
   const timer = setInterval(() => store.check().catch(() => {}), ownerPollMs).unref()
   routes.app.addHook('onClose', async () => clearInterval(timer))
 }
@@ -159,7 +159,7 @@ function addContents(
     }
     const sizeBytes = Number(headers['content-length'])
     const upload = { content, sizeBytes, onProgress: () => extendDeadline(request) }
-    // Browsers read a refusal only after they have sent the rest.
+    // Browsers read an error response only after sending the whole request body.
     await files.receive(uid, ref, upload).finally(() => content.unpipe().resume())
     return reply.code(204).send()
   }
@@ -275,14 +275,16 @@ function addDownloads(context: EntryContext, files: Files): void {
         onProgress: () => extendDeadline(request)
       })
       content.once('close', () => stream.destroy())
-      // Fastify does not end a stream whose connection closed before the answer began.
+      // Fastify does not close a stream whose connection closed before the response began.
       onEnd(request, reply, () => content.destroy())
       return reply.send(content)
     }
   )
 }
 
-/** Calls `done` once. An answer that waits behind another one is not closed with its connection. */
+/**
+ * Calls `done` once. A pipelined response that is still queued is not closed with its connection.
+ */
 function onEnd({ raw: { socket } }: FastifyRequest, reply: FastifyReply, done: () => void): void {
   let isOpen = true
   const end = (): void => {
@@ -295,7 +297,7 @@ function onEnd({ raw: { socket } }: FastifyRequest, reply: FastifyReply, done: (
   if (socket.destroyed) end()
 }
 
-/** Sets the status and the headers for ranges and conditions. */
+/** Sets the status and the headers for range and conditional requests. */
 async function openContent(
   folder: FolderStore,
   id: string,

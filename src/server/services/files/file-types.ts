@@ -2,7 +2,7 @@ import send from '@fastify/send'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import type { Presentation } from './file-store.ts'
 
-/** The first bytes of a file that suffice to recognise its format. */
+/** The number of leading bytes needed to detect a file's format. */
 export const headBytes = 4_100
 
 /** The formats that browsers may show. None of them can contain a script. */
@@ -15,7 +15,7 @@ const passiveTypes: ReadonlySet<string> = new Set([
 /** A media type without its parameters. */
 export const essenceOf = (type: string): string => type.split(';')[0]!.trim().toLowerCase()
 
-/** The media type that the extension of a name stands for. */
+/** The media type implied by a file extension. */
 export const typeOfName = (name: string): string | undefined => send.mime.getType(name) ?? undefined
 
 /** Throws FILE_TYPE_REFUSED. @param accepted see `files.types`. */
@@ -26,8 +26,9 @@ export function checkType(accepted: readonly string[], type: string): void {
 }
 
 /**
- * The type with which browsers may show a file; empty if they must save it. It follows from the
- * content alone. Throws FILE_TYPE_REFUSED if the declared type would evade `accepted`.
+ * The type under which browsers may display a file inline; empty if they must download it. It is
+ * derived from the content alone. Throws FILE_TYPE_REFUSED if the declared type would evade
+ * `accepted`.
  */
 export async function inlineTypeOf(
   head: Buffer,
@@ -45,7 +46,7 @@ export async function inlineTypeOf(
   )
 }
 
-/** Without the marks of direction, which could hide the extension. */
+/** Strips bidirectional control characters, which could disguise the extension. */
 export const safeName = (name: string): string =>
   name.toWellFormed().replaceAll(/[\p{Cc}\p{Bidi_Control}/\\]/gu, '_')
 

@@ -31,7 +31,7 @@ afterEach(async () => {
   for (const close of closers.splice(0)) await close()
 })
 
-/** The service in front of two scripted sets, with a folder. */
+/** The file service, backed by two scripted sets and a directory store. */
 class FileWorld extends UserWorld {
   readonly directory = mkdtempSync(join(tmpdir(), 'ringset-files-'))
   readonly users = this.pair('s1')
@@ -284,7 +284,7 @@ it.each([{ downloadsPerMinute: 1 }, { downloadBytesPerMinute: 1_024 }])(
   }
 )
 
-/** An S3 store that gives these answers in turn, and then succeeds. 0 resets the connection. */
+/** An S3 store that returns these statuses in turn, and then succeeds. 0 resets the connection. */
 async function unreliableStore(statuses: number[]) {
   const requests: string[] = []
   const text = JSON.stringify({ family: [new UserWorld().view.table!.clusterId], term: 0 })

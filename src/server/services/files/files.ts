@@ -26,7 +26,7 @@ import { paced, peek } from './paced-stream.ts'
 import { S3Store } from './s3-store.ts'
 
 export interface FilesOptions extends OwnerOptions {
-  /** Changes in place. */
+  /** Updated in place. */
   readonly config: Pick<ClusterConfig, 'files' | 'nodes'>
   /** Used unless the configuration has an S3 store. */
   readonly filesFolder: string
@@ -46,7 +46,7 @@ export interface FilesOptions extends OwnerOptions {
 /** What a user declares before an upload. */
 export type NewFile = Pick<FileRecord, 'session' | 'name' | 'type' | 'sizeBytes'>
 
-/** The body of a request. */
+/** A request's body. */
 export interface Upload {
   readonly content: Readable
   /** The protocol guarantees that a complete body has this size. */
@@ -55,25 +55,23 @@ export interface Upload {
   onProgress(): void
 }
 
-/** Limits of the uploads and copies that one node has in progress. */
+/** Limits on concurrent uploads and copies per node. */
 const uploadLimits = { uploads: 256, uploadsPerUser: 8 } as const
-/** The upload of a file must begin within this time. */
+/** A file's upload must begin within this time. */
 const reservationMs = 120_000
-/** An upload has certainly ended this long after its timeout. */
+/** An upload is guaranteed to have finished this long after its timeout. */
 const uploadMarginMs = 120_000
 
-/**
- * The attachments: see docs/reference/rules.md. Calls also reject with errors of routers.
- */
+/** The attachments: see docs/reference/rules.md. Calls also reject with router errors. */
 export class Files {
   readonly catalog: FileCatalog
   /** Defined if the entry points serve the bytes. */
   readonly folder: FolderStore | undefined
-  /** Changes in place. */
+  /** Updated in place. */
   readonly settings: ClusterConfig['files']
   readonly store: OwnedStore | undefined
   readonly #options: FilesOptions
-  /** By uid. */
+  /** Keyed by uid. */
   readonly #uploads: Limiter
   readonly #uploadPool = new SharedPool(() => uploadLimits.uploads)
 
@@ -101,7 +99,7 @@ export class Files {
   }
 
   /**
-   * Checks an upload in advance, takes its size from the quota, and returns its id. Throws
+   * Checks an upload in advance, charges its size to the quota, and returns its id. Throws
    * FILE_UPLOADS_OFF, FILE_TOO_LARGE, FILE_TYPE_REFUSED, FILE_QUOTA_EXCEEDED and FORBIDDEN.
    */
   async reserve(uid: string, file: NewFile, examine?: ExamineField): Promise<string> {
@@ -110,8 +108,9 @@ export class Files {
   }
 
   /**
-   * With one of these, `receive` needs no token. Each file is received only once.
-   * @param keyHash of the API key or bot key that has begun the upload. The address ends with it.
+   * With one of these signatures, `receive` needs no token. Each file is received only once.
+   * @param keyHash of the API key or bot key that has begun the upload. The URL is valid only as
+   * long as that key.
    */
   uploadSignatures(id: string, keyHash = ''): string[] {
     return this.#options.tokenKeys.value.map(key =>
@@ -119,7 +118,7 @@ export class Files {
     )
   }
 
-  /** Like `reserve`, also for a user who is not a member. */
+  /** Like `reserve`, but without the membership check. */
   async reserveForAnyone(
     uid: string,
     { session, name, type, sizeBytes }: NewFile,
@@ -174,7 +173,7 @@ export class Files {
     this.#options.metrics.count('files_uploaded_total')
   }
 
-  /** Makes an upload to `to` from a file that the user may read. Throws like `reserve`. */
+  /** Copies a file that the user may read into a new upload for `to`. Throws like `reserve`. */
   async copy(uid: string, from: FileRef, to: string): Promise<string> {
     const original = await this.#readable(uid, from)
     const id = await this.reserve(uid, { ...original, session: to })
@@ -186,7 +185,7 @@ export class Files {
   }
 
   /**
-   * Deletes the user's own file that no message has. Throws FILE_NOT_FOUND and FILE_ALREADY_USED.
+   * Deletes one of the user's own unattached files. Throws FILE_NOT_FOUND and FILE_ALREADY_USED.
    */
   discard(uid: string, ref: FileRef): Promise<void> {
     return this.catalog.delete(ref, file => {
@@ -209,7 +208,10 @@ export class Files {
     return { url, expiresInMs: addressMs }
   }
 
-  /** The history decides, so that membership, blocks, clearing and the archive apply to files. */
+  /**
+   * Access is checked against the message history, so that membership, blocks, clearing and the
+   * archive apply to files.
+   */
   async #readable(uid: string | undefined, ref: FileRef): Promise<FileRecord> {
     const file = (await this.catalog.get(ref))?.value
     if (file?.state === 'ready' && file.uid === uid) return file
@@ -233,7 +235,9 @@ export class Files {
     return answer?.messages[0]?.header?.files?.includes(id) === true
   }
 
-  /** Only to spare a useless upload: the home checks the permission to post with the message. */
+  /**
+   * This only avoids a pointless upload: the home set checks permissions when the message is sent.
+   */
   async #checkMember(uid: string, session: string): Promise<void> {
     const parts = parseSession(session)
     if (parts.type === 'p2p' && parts.members.includes(uid)) return
@@ -265,7 +269,7 @@ export class Files {
       await write(reserved.value)
         .then(inlineType => this.#complete(ref, inlineType))
         .catch(async error => {
-          // If this fails too, the due time of the record deletes the file.
+          // If this fails too, the file is deleted when its record becomes due.
           await catalog.abandon(ref).catch(() => {})
           throw error
         })

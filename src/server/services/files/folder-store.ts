@@ -23,9 +23,9 @@ import { markerName, type Presentation, type RawStore } from './file-store.ts'
 
 export interface FolderOptions {
   readonly directory: string
-  /** Changes in place. */
+  /** Updated in place. */
   readonly settings: { readonly reserveBytes: number }
-  /** The accepted cluster secrets. The first one signs. */
+  /** The accepted cluster secrets. The first one is used for signing. */
   readonly tokenKeys: Current<readonly Buffer[]>
   readonly clock: Pick<Clock, 'wallMs'>
 }
@@ -35,16 +35,16 @@ export interface SignedQuery {
   readonly type: string
   readonly disposition: string
   readonly expires: string
-  /** A pseudonym of the user who got the address: the logs of proxies must have no names. */
+  /** A pseudonym for the user who requested the URL, so that proxy logs contain no names. */
   readonly reader?: string | undefined
   readonly signature: string
 }
 
-/** Files in a folder. Entry points serve them to the holders of a signed path. */
+/** A file store backed by a directory. Entry points serve them to the holders of a signed path. */
 export class FolderStore implements RawStore {
   readonly directory: string
   readonly #options: FolderOptions
-  /** The sizes of the uploads of this process that are in progress. */
+  /** The total size of this process's in-flight uploads. */
   #arrivingBytes = 0
 
   constructor(options: FolderOptions) {
@@ -194,7 +194,7 @@ function unlessAbsent(error: unknown): undefined {
   return (error as NodeJS.ErrnoException).code === 'ENOENT' ? undefined : throwFailure(error)
 }
 
-/** Users get the text, so the path is only in the cause. */
+/** Users see the error message, so the path appears only in the cause. */
 function throwFailure(error: unknown): never {
   if (error instanceof RingsetError) throw error
   throw new RingsetError('FILE_STORE_FAILED', undefined, {}, error)

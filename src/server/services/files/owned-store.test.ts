@@ -11,7 +11,7 @@ import { OwnedStore } from './owned-store.ts'
 const id = 'f'.repeat(32)
 const notOwned = { code: 'FILE_STORE_NOT_OWNED' }
 
-/** Three clusters in production with one folder, of which `original` has used it first. */
+/** Three production clusters that share a directory, which `original` used first. */
 async function sharedFolder() {
   const root = mkdtempSync(join(tmpdir(), 'ringset-owner-'))
   onTestFinished(() => rmSync(root, { recursive: true }))

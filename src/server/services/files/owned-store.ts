@@ -15,7 +15,9 @@ export interface OwnerOptions {
   table(): RoutingTable | undefined
   /** The ids of some attachments, if there are any. */
   someFiles?(): Promise<readonly string[]>
-  /** A related cluster has taken over. @param knownEpoch from before the store was read. */
+  /**
+   * Called when a related cluster has taken over. @param knownEpoch from before the store was read.
+   */
   onTakenOver(knownEpoch: number): void
 }
 
@@ -28,7 +30,7 @@ const markerSchema = z.object({
 
 export interface Ownership {
   readonly relation: 'none' | 'own' | 'related' | 'unrelated'
-  /** The id of a cluster; empty for `none`. */
+  /** A cluster's id; empty for `none`. */
   readonly owner: string
   readonly term: number
 }
@@ -44,7 +46,9 @@ export class OwnedStore implements FileStore {
   /** False for the folder in the data directory, which a trial may change too. */
   readonly isShared: boolean
   readonly #options: OwnerOptions
-  /** For each store that the cluster has owned, its last term. Unused while the marker is right. */
+  /**
+   * For each store that the cluster has owned, its last term. Unused while the marker is correct.
+   */
   readonly #terms: Collection<number>
   readonly #key: string
   #isTermStored = false
@@ -62,7 +66,10 @@ export class OwnedStore implements FileStore {
     await this.raw.checkRoom(sizeBytes)
   }
 
-  /** An upload can be long, so it succeeds only if the store has the same owner at its end. */
+  /**
+   * An upload can take a long time, so it succeeds only if the store has the same owner when it
+   * finishes.
+   */
   async put(id: string, content: Readable, sizeBytes: number): Promise<void> {
     await this.check()
     await this.raw.put(id, content, sizeBytes)
@@ -127,14 +134,20 @@ export class OwnedStore implements FileStore {
     return this.isShared ? { relation: 'unrelated', owner, term } : none
   }
 
-  /** Makes the cluster the owner. Throws FILE_STORE_NOT_OWNED if an unrelated cluster is. */
+  /**
+   * Makes the cluster the owner. Throws FILE_STORE_NOT_OWNED if an unrelated cluster owns the
+   * store.
+   */
   async take(): Promise<void> {
     const { relation, term } = await this.ownership()
     if (relation === 'unrelated') throw notOwned('belongs to an unrelated cluster')
     await this.#claim(Math.max(term, (await this.#ownTerm()) ?? 0) + 1)
   }
 
-  /** A store that is new to a cluster with files must have them: it may be an empty mount point. */
+  /**
+   * If the cluster already has files, a new store must contain them: it could be an empty mount
+   * point.
+   */
   async #adopt(): Promise<void> {
     const { someFiles = async () => [] } = this.#options
     const ids = await someFiles()

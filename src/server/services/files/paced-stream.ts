@@ -2,21 +2,21 @@ import { Readable, Transform } from 'node:stream'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 
 export interface Pace {
-  /** Timeout of the whole upload or download. */
+  /** Timeout for the whole upload or download. */
   readonly totalMs?: number
-  /** Called at the start, and then at least once in each window while it lives. */
+  /** Called at the start, and then at least once per window while the transfer is active. */
   onProgress(): void
   onBytes?(sizeBytes: number): void
 }
 
-/** The speed of an upload or download is judged over this time. */
+/** The window over which transfer speed is measured. */
 const paceWindowMs = 30_000
 /** Slower clients could hold connections open at almost no cost. */
 const minBytesPerSecond = 4_096
 
 /**
- * Passes the bytes of `source` on, and fails with TRANSFER_TOO_SLOW, or with BAD_REQUEST if
- * `source` ends early. It does not destroy `source`, so that a request can still be answered.
+ * Forwards the bytes of `source`. Fails with TRANSFER_TOO_SLOW, or with BAD_REQUEST if `source`
+ * ends early. It does not destroy `source`, so that a request can still be answered.
  */
 export function paced(source: Readable, { totalMs, onProgress, onBytes }: Pace): Readable {
   const windowBytes = (minBytesPerSecond * paceWindowMs) / 1_000
@@ -40,7 +40,7 @@ export function paced(source: Readable, { totalMs, onProgress, onBytes }: Pace):
     if (!source.readableEnded)
       meter.destroy(new RingsetError('BAD_REQUEST', 'the content is truncated'))
   }
-  // The reader may begin after a failure, and then finds the error.
+  // The consumer may attach after a failure, and sees the error then.
   meter.on('error', () => {})
   meter.once('close', () => {
     clearTimeout(window)

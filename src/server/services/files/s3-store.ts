@@ -8,11 +8,11 @@ import { markerName, type Presentation, type RawStore } from './file-store.ts'
 
 type S3Settings = ClusterConfig['files']['s3']
 
-/** A request ends if the store is silent for this time. */
+/** The idle timeout for store requests. */
 const silenceMs = 60_000
-/** More than a piece of a file for a backup. */
+/** Larger than one backup chunk. */
 const answerBytesMax = 2 * 1024 * 1024
-/** Pauses before the retries of a request without content. */
+/** Retry backoff for requests without a body. */
 const backoff = { retries: 3, minTimeout: 70, factor: 4, randomize: true } as const
 const temporary = { retryAfterMs: 500 }
 
@@ -24,7 +24,7 @@ export class S3Store implements RawStore {
   readonly location: string
   readonly #settings: S3Settings
   readonly #client: S3Client
-  /** The last answer that had the marker. */
+  /** The last response that had the marker. */
   #marker: HttpAnswer | undefined
 
   constructor(settings: S3Settings) {
@@ -43,7 +43,7 @@ export class S3Store implements RawStore {
   async checkRoom(): Promise<void> {}
 
   async put(id: string, content: Readable, sizeBytes: number): Promise<void> {
-    // The type stays harmless, even if the bucket is made public by mistake.
+    // Use a harmless content type in case the bucket is accidentally made public.
     const headers = { 'content-length': `${sizeBytes}`, 'content-type': 'application/octet-stream' }
     await this.#request(id, { method: 'PUT', headers, body: content })
   }
@@ -78,7 +78,7 @@ export class S3Store implements RawStore {
     throw new RingsetError('FILE_STORE_FAILED', 'the store ignored the Range header')
   }
 
-  /** A store can confirm the ETag without the machines that have the bytes. */
+  /** A store can confirm the ETag without contacting the machines that hold the data. */
   async readMarker(): Promise<string | undefined> {
     const ask = (method: string) => this.#request(markerName, { method }).catch(unlessAbsent)
     const known = this.#marker
@@ -106,7 +106,7 @@ export class S3Store implements RawStore {
 
   async #request(id: string, request: S3Request): Promise<HttpAnswer> {
     return await this.#client.request(objectUrl(this.location, id).href, request).catch(failure => {
-      // The stream of an upload fails with a code of its own, such as that of a wrong size.
+      // An upload stream fails with its own error code, for example on a size mismatch.
       const own = request.body instanceof Readable && request.body.errored
       if (own instanceof RingsetError && failure.cause === own) throw own
       throw isAbsent(request.method, failure)
@@ -116,7 +116,7 @@ export class S3Store implements RawStore {
   }
 }
 
-/** AWS denies the read of a missing object to a key that may not list the bucket. */
+/** AWS reports a missing object as access denied if the key may not list the bucket. */
 const isAbsent = (method: string, { status, code }: S3Failure): boolean =>
   code === 'NoSuchKey' ||
   (method === 'GET' && code === 'AccessDenied') ||
@@ -131,7 +131,7 @@ const objectUrl = (bucketUrl: string, id: string): URL =>
   new URL(`${bucketUrl.replace(/\/+$/, '')}/${id}`)
 
 function storeError({ status, code, cause, isTemporary }: S3Failure): RingsetError {
-  // Users get the text, so the address of the store is only in the cause.
+  // Users see the error message, so the store's address appears only in the cause.
   const text = status === 0 ? undefined : `the store returned ${status} ${code}`.trim()
   return new RingsetError('FILE_STORE_FAILED', text, isTemporary ? temporary : {}, cause)
 }

@@ -5,9 +5,9 @@ import { type Case, type Check, type Facts, ofCluster, perNode, topic } from './
 import { adviceFor } from './guarantee-checks.ts'
 import { groupsOf, livingSets, workIn } from './zone-work.ts'
 
-/** A set is impaired from this number and this share of recent requests that were not served. */
+/** A set is impaired once its recent unserved requests reach both this count and this fraction. */
 const unservedMin = { count: 5, share: 0.05 } as const
-/** In five minutes. A rolling restart causes fewer. */
+/** The threshold for elections within five minutes. A rolling restart causes fewer. */
 const electionsMin = 10
 const deliveryLateMs = 30_000
 const checkResources = 'check CPU, disk and network usage on its nodes with `ringset node top`'
@@ -127,7 +127,7 @@ const replicas = topic('replicas', {
     scope: 'node',
     remedy: 'check its node and the network to its leader, and search their logs for `link_failed`',
     find: perReplica(({ id, node, role }, { set, view }, facts) => {
-      // NodeDown or ReplicaNotConfigured names the cause.
+      // NodeDown or ReplicaNotConfigured reports the cause.
       if (role === 'unreachable' && facts.nodes.some(other => other.id === node)) return false
       const peers = raftOf(facts, view.leader, set).flatMap(({ peers }) => peers)
       if (!peers.some(({ replica, active }) => replica === id && !active)) return false
@@ -198,7 +198,7 @@ const service = topic('service', {
     remedy: checkResources,
     find: ({ status, reports }) =>
       status.sets.flatMap(({ id }) => {
-        // A gateway that has sent all its clients away still retries requests of its own.
+        // A gateway that has turned away all its clients still retries requests of its own.
         const gateways = reports
           .flatMap(({ transfers }) => transfers)
           .filter(({ set, isCutOff, connections }) => set === id && (!isCutOff || connections > 0))
@@ -300,7 +300,7 @@ const relays = topic('relays', {
   }
 })
 
-/** Whether the nodes, groups and gateways do their work. */
+/** Checks that nodes, Raft groups and gateways are working. */
 export const availabilityChecks: Check[] = [
   leaders,
   service,

@@ -6,21 +6,21 @@ import type { Impact, Severity } from './finding.ts'
 /** The input of all checks. */
 export interface Facts extends ClusterSample {
   readonly status: ClusterStatus
-  /** The reports of the nodes that respond. */
+  /** The reports of the responsive nodes. */
   readonly reports: readonly NodeStatus[]
 }
 
-/** One occurrence of the condition of a check. */
+/** One occurrence of a check's condition. */
 export interface Case {
   /** The node, set or other part. It becomes a metric label, so it must not name a user. */
   readonly subject: string
-  /** A sentence without a capital letter and a full stop. */
+  /** A sentence with no initial capital or final period. */
   readonly text: string
-  /** Replaces the remedy of the check with one that fits this situation. */
+  /** Overrides the check's remedy for this case. */
   readonly remedy?: string | undefined
-  /** The sets whose users feel the impact. Default: all. */
+  /** The sets whose users are affected. Default: all. */
   readonly sets?: readonly string[]
-  /** Replaces the topic of the check. */
+  /** Overrides the check's topic. */
   readonly topic?: string
 }
 
@@ -31,11 +31,11 @@ export interface Check {
   /** The heading under which `ringset doctor` lists it. */
   readonly topic: string
   readonly severity: Severity
-  /** Default: users notice nothing. */
+  /** Defaults to no user impact. */
   readonly impact?: Impact
   /** An alert fires when a case has lasted this long. Default: no alert. */
   readonly alertMinutes?: number
-  /** Fails `/readyz` of the node; `gateways` also fails it per gateway. Needs the scope `node`. */
+  /** Fails `/readyz` of the node; `gateways` also fails it per gateway. Needs the `node` scope. */
   readonly unready?: 'node' | 'gateways'
   /**
    * Who reports it to Prometheus. `node`: each node, from its own report. `cluster` (default): the
@@ -55,7 +55,7 @@ export function topic(name: string, checks: Readonly<Record<string, CheckBody>>)
 }
 
 /**
- * The condition of a check that judges each node by its own report.
+ * Builds a check condition that evaluates each node from its own report.
  * @param judge returns cases, the words that follow "node ID", or a falsy value if all is well.
  */
 export function perNode(
@@ -74,10 +74,10 @@ export function ofCluster(text: string | false | 0 | undefined): Case[] {
   return text ? [{ subject: 'cluster', text }] : []
 }
 
-/** The severity label of the alert of a check. */
+/** The severity label of a check's alert. */
 export function alertSeverity({ severity }: Check): 'critical' | 'warning' {
   return severity === 'critical' ? severity : 'warning'
 }
 
-/** A text or a remedy as a sentence of its own. */
+/** Formats a finding or remedy as a full sentence. */
 export const sentence = (text: string): string => `${text.charAt(0).toUpperCase()}${text.slice(1)}.`

@@ -10,7 +10,7 @@ const rerun = 'rerun the interrupted `ringset restore` or `ringset recover`'
 const heldBack =
   'it does not call sinks or push services, and does not modify the archive or a shared file store'
 
-/** Whether the stored data, the routing table and the settings are intact and current. */
+/** Checks that the stored data, the routing table and the settings are intact and current. */
 export const dataChecks: Check[] = [
   topic('lost-sets', {
     SetLost: {
@@ -176,8 +176,8 @@ export const dataChecks: Check[] = [
 ].flat()
 
 /**
- * The groups that do not serve because replicas have gone back in time, each with a description and
- * its remedy. The `id` of the arbiters is empty.
+ * The groups that do not serve because replicas have rolled back, each with a description and its
+ * remedy. The `id` of the arbiters is empty.
  */
 export function fencedRaftGroups({ arbiter, sets }: Pick<ClusterStatus, 'arbiter' | 'sets'>) {
   const arbiters = { id: '', state: '', router: arbiter, fence: undefined }

@@ -5,10 +5,10 @@ import type { ClusterSample } from '../control/cluster-control.ts'
 import type { NodeStatus } from '../control/control-source.ts'
 import type { DiskOutlook } from './finding.ts'
 
-/** The finding and the alert begin this many days before a disk is full. */
+/** The finding and the alert fire this many days before a disk is expected to fill up. */
 const forecastWarnDays = 30
 
-/** One outlook for each disk of the nodes that respond. The disk that is full first comes first. */
+/** One outlook for each disk of the responsive nodes. Sorted by time until full. */
 export function diskOutlooks({ nodes }: ClusterSample): DiskOutlook[] {
   const disks = new Map<number, { id: string; metrics: NodeStatus['metrics'] }[]>()
   for (const { id, status } of nodes) {

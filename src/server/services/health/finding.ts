@@ -40,6 +40,6 @@ export interface DiskOutlook {
   readonly growthBytesPerDay: number | undefined
   /** The forecast as text, such as `full in about 19 days`. */
   readonly forecast: string
-  /** The disk is full within 30 days, but is not full yet. */
+  /** Whether the disk is expected to fill up within 30 days but is not full yet. */
   readonly isUrgent: boolean
 }

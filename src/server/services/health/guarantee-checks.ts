@@ -10,7 +10,7 @@ import type { NodeStatus } from '../control/control-source.ts'
 import { type Facts, ofCluster, topic } from './check.ts'
 import type { Finding, Level } from './finding.ts'
 
-/** A text names at most this many nodes. Further nodes are only counted. */
+/** A finding lists at most this many nodes, and gives a count of the rest. */
 const namedMax = 4
 
 const casesAt = (wanted: Level) => (facts: Facts) =>
@@ -20,7 +20,7 @@ const casesAt = (wanted: Level) => (facts: Facts) =>
 
 const askDoctor = 'run `ringset doctor` to see how to restore this guarantee'
 
-/** Whether a deployment meets its guarantees. */
+/** Checks that a deployment meets its guarantees. */
 export const guaranteeChecks = topic('backups', {
   PromiseBroken: {
     severity: 'critical',
@@ -43,12 +43,12 @@ export const guaranteeChecks = topic('backups', {
   }
 })
 
-/** The commands for the supervisor of these nodes, or else for that of this process. */
+/** The commands for these nodes' supervisor, falling back to this process's supervisor. */
 export function adviceFor({ nodes }: Pick<ClusterSample, 'nodes'>) {
   return advice(nodes.find(({ status }) => status)?.status?.supervisor ?? ownSupervisor())
 }
 
-/** Lets the nodes repeat their periodic checks, so that the next sample shows the present state. */
+/** Makes the nodes rerun their periodic checks, so that the next sample shows the current state. */
 export async function refreshGuarantees(control: ClusterControl, { nodes }: ClusterSample) {
   const answering = nodes.filter(({ status }) => status?.promises.length)
   await Promise.allSettled(answering.map(({ id }) => control.node(id).calls.checkPromises({})))
@@ -59,7 +59,7 @@ export function guaranteeFindings(sample: ClusterSample): Finding[] {
   const all = sample.nodes.flatMap(({ status }) => status ?? [])
   return guaranteeNames.flatMap(name => {
     if (name === 'backups') {
-      // The repositories of all machines count together.
+      // The repositories of all machines are evaluated together.
       const backups = backupFactsOf(all, sample.table, Date.now())
       return judge({ backups }).map(({ level, text, remedy }) => ({
         check: name,
@@ -76,8 +76,8 @@ export function guaranteeFindings(sample: ClusterSample): Finding[] {
 }
 
 /**
- * The guarantee that a deployment would weaken by the removal of a replica. One that is down
- * protects nothing, so its removal never does.
+ * The guarantee that removing a replica would weaken. A replica that is down protects nothing, so
+ * its removal never does.
  * @param set empty for the arbiters.
  */
 export function weakenedByRemoval(sample: ClusterSample, set: string, replica: number): string[] {
@@ -103,7 +103,7 @@ export function weakenedByRemoval(sample: ClusterSample, set: string, replica: n
 }
 
 /**
- * The findings that the nodes report for a check, each text once. A problem names the nodes that
+ * The findings that the nodes report for a check, deduplicated. A problem names the nodes that
  * report it, unless all agree.
  */
 function reportedFindings(all: readonly NodeStatus[], check: string): Finding[] {

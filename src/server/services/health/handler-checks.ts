@@ -8,11 +8,13 @@ import { handlerStatsViews, handlerViews } from '../control/handler-views.ts'
 import type { HandlerStatsView } from '../control/service-views.ts'
 import { type CheckBody, type Facts, topic } from './check.ts'
 
-/** A handler is impaired from this number and this share of its recent requests. */
+/**
+ * A handler is impaired once its recent errors reach both this count and this fraction of requests.
+ */
 const errorsMin = { count: 5, share: 0.05 } as const
 /** One key can create thousands of handlers, and each problem becomes a stored alert. */
 const problemsMax = 100
-/** An instance is in a crash loop from this number of restarts within five minutes. */
+/** This many restarts within five minutes indicate a crash loop. */
 const restartsMin = 3
 const failures: readonly HandlerOutcome[] = ['failed', 'timeout', 'lost']
 
@@ -42,7 +44,7 @@ const sum = (rows: readonly HandlerStatsView[], outcomes?: readonly string[]): n
     .reduce((total, [name, count]) => total + (outcomes?.includes(name) === false ? 0 : count), 0)
 
 /**
- * The handlers that are gone, failing or saturated, by what the gateways have seen in 30 s, and the
+ * The handlers that are gone, failing or saturated, as observed by the gateways over 30 s, and the
  * services that differ from their desired state. Those with errors come first.
  */
 export function handlerProblems(sample: ClusterSample): HandlerProblem[] {
@@ -59,7 +61,8 @@ export function handlerProblems(sample: ClusterSample): HandlerProblem[] {
   const problemsOf = (subject: string, rows: HandlerStatsView[]): HandlerProblem[] => {
     const unserved = sum(rows, ['unavailable'])
     if (rows.every(({ instances }) => instances === 0)) {
-      // A service that runs has only dropped this name, unless its users still call it.
+      // If the service is running, it has simply removed this handler, which matters only if users
+      // still call it.
       const isMissed = rows.some(({ isStable }) => isStable) && !running.has(serviceOf(rows[0]!))
       const refused =
         unserved > 0 ? `, and ${counted(unserved, 'request')} could not be served` : ''
@@ -90,7 +93,7 @@ export function handlerProblems(sample: ClusterSample): HandlerProblem[] {
   const problems = [...bySubject].flatMap(([subject, rows]) =>
     problemsOf(subject, rows).map(problem => ({ ...problem, tenant: rows[0]!.tenant }))
   )
-  // The tenants take turns, so that the problems of one do not hide those of another.
+  // Interleave the tenants, so that one tenant's problems do not hide another's.
   const counts = new Tally()
   const ranked = [...problems, ...serviceProblems(sample)]
     .sort((a, b) => +b.hasErrors - +a.hasErrors)
@@ -99,7 +102,10 @@ export function handlerProblems(sample: ClusterSample): HandlerProblem[] {
   return ranked.flatMap(one => (shown.has(one) ? one.problem : []))
 }
 
-/** The services that lack instances or are in a crash loop, each as its worst gateway sees it. */
+/**
+ * The services that lack instances or are in a crash loop, using the worst state that any gateway
+ * reports.
+ */
 function serviceProblems({ nodes }: ClusterSample): (HandlerProblem & { tenant: string })[] {
   const reports = nodes
     .flatMap(({ status }) => status?.transfers ?? [])
@@ -173,7 +179,7 @@ export const handlerChecks = topic('handlers', {
     remedy: startRemedy,
     ...problems('gone', true)
   },
-  // Nobody calls it. If its instances have crashed or are declared, it is also degraded.
+  // The handler has no callers. If its instances have crashed or are declared, it is also degraded.
   HandlerStopped: {
     severity: 'notice',
     alertMinutes: 5,

@@ -1,6 +1,6 @@
 /*
  * The health model. Each check is declared once, with its code, severity, impact and remedy, and
- * judges what the nodes report. `status`, `doctor`, the console, `/readyz` and Prometheus only
+ * evaluates what the nodes report. `status`, `doctor`, the console, `/readyz` and Prometheus only
  * present the findings. The headline follows from their impacts, so it cannot contradict them.
  *
  * Findings are computed on demand and not stored, so they are available while the arbiters are
@@ -21,7 +21,7 @@ import { securityChecks } from './security-checks.ts'
 import { sinkChecks } from './sink-checks.ts'
 import { timeChecks } from './time-checks.ts'
 
-/** The checks of the cluster itself, without its deployment and the operator's handlers. */
+/** The checks of the cluster itself, excluding its deployment and the operator's handlers. */
 export const clusterChecks: readonly Check[] = [
   ...dataChecks,
   ...availabilityChecks,
@@ -47,7 +47,7 @@ export interface Service {
 
 export interface Health {
   readonly service: Service
-  /** The most severe first. */
+  /** Most severe first. */
   readonly findings: readonly Finding[]
   /** The texts of the findings that make the cluster degraded. */
   readonly problems: readonly string[]
@@ -57,7 +57,7 @@ export interface Health {
 
 const levels = { critical: 'fail', degraded: 'fail', warning: 'warn', notice: 'warn' } as const
 
-/** The worst impact first. */
+/** Worst impact first. */
 const headlines: Readonly<Record<Impact, (users: string) => Service>> = {
   outage: users => ({ level: 'down', text: `${users} are not served` }),
   unreachable: () => ({ level: 'down', text: 'Users cannot connect' }),
@@ -76,7 +76,7 @@ export function factsOf(sample: ClusterSample): Facts {
 
 /**
  * Applies checks to a sample.
- * @param probed what the caller has found by itself, for example at the public address.
+ * @param probed findings from the caller's own probes, for example at the public address.
  */
 export function healthOf(
   sample: ClusterSample,

@@ -166,5 +166,5 @@ const forecast = topic('disk-forecast', {
   }
 })
 
-/** Whether disks, CPUs, memory and links suffice. */
+/** Checks that there is enough disk space, CPU, memory and network capacity. */
 export const resourceChecks: Check[] = [resources, capacity, disks, forecast].flat()

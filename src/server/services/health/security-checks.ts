@@ -116,5 +116,5 @@ const signIn = topic('sign-in', {
   }
 })
 
-/** Whether nodes, back ends and users can authenticate. */
+/** Checks that nodes, back ends and users can authenticate. */
 export const securityChecks: Check[] = [keys, signIn].flat()

@@ -2,7 +2,7 @@ import { counted } from '@ringset/core/base/counted.ts'
 import type { SinkView } from '../control/service-views.ts'
 import { type Check, type CheckBody, ofCluster, topic } from './check.ts'
 
-/** A refill can end before anyone looks, so its cause is reported for this time. */
+/** A refill can end before anyone notices, so its cause is reported for this long. */
 const reportsRefillMs = 3_600_000
 
 /**
@@ -102,5 +102,5 @@ const archive = topic('archive', {
   }
 })
 
-/** Whether the archive and the other sinks get all events. */
+/** Checks that the archive and the other sinks receive all events. */
 export const sinkChecks: Check[] = [archive, sinks].flat()

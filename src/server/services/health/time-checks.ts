@@ -3,13 +3,16 @@ import { type Case, type Check, type Facts, ofCluster, topic } from './check.ts'
 
 const skewWarnMs = 1_000
 const skewFailMs = 60_000
-/** A leader reports its clock from one minute on. Half of that is no error of measurement. */
+/**
+ * A leader reports clock skew of a minute or more. Half of that is still too large to be
+ * measurement error.
+ */
 const wrongClockMs = 30_000
 const useNtp = 'use NTP: messages and tokens contain the wall-clock time'
 
-/** The pairs of clocks that certainly differ, the largest difference between nodes first. */
+/** The pairs of clocks that definitely differ, the largest difference between nodes first. */
 function skews({ nodes }: Facts) {
-  // A node has read its clock at some time between the request and the response.
+  // Each node read its clock at some time between the request and the response.
   const clocks = nodes.flatMap(({ id, status, receivedAtMs, sentAtMs }) => {
     if (!status?.wallMs || !receivedAtMs || !sentAtMs) return []
     const { wallMs } = status
@@ -56,7 +59,7 @@ const deletion = topic('deletion', {
       'if the lowered limit is a mistake, run `ringset config rollback`, or correct the configuration file and restart',
     find: ({ reports }) => {
       const all = reports.flatMap(({ routers }) => routers.flatMap(it => it.pendingDeletions))
-      // The map keeps the last time of each, which is the shortest.
+      // The map keeps the last value for each key, which is the shortest time.
       const left = new Map(all.sort((a, b) => b.leftMs - a.leftMs).map(it => [it.what, it.leftMs]))
       return [...left].map(([what, ms]) => {
         return { subject: 'cluster', text: `${what} will be deleted in ${roundedDown(ms)}` }
@@ -91,5 +94,5 @@ function roundedDown(ms: number): string {
   return exactDuration(Math.max(Math.floor(ms / unitMs), 1) * unitMs)
 }
 
-/** Whether the clocks agree, and which deletions wait for their time. */
+/** Checks for clock skew and postponed deletions. */
 export const timeChecks: Check[] = [clocks, deletion].flat()

@@ -26,8 +26,8 @@ export function groupsOf(
 }
 
 /**
- * The connections of a gateway. If it does not respond, the leader of its set knows them from the
- * lease; they no longer count after the lease has expired. Undefined if neither knows.
+ * A gateway's connections. If it does not respond, the leader of its set knows them from the lease;
+ * they no longer count after the lease has expired. Undefined if neither knows.
  */
 export function connectionsOf(
   sample: ClusterSample,
@@ -43,8 +43,8 @@ export function connectionsOf(
 }
 
 /**
- * The leaders, connections and exports that these nodes have or may have, one text for each. It is
- * empty only if the sample proves that they have none. The nodes themselves need not respond.
+ * The leaders, connections and exports that these nodes have or may have, one description each. It
+ * is empty only if the sample proves that they have none. The nodes themselves need not respond.
  */
 export function workIn(sample: ClusterSample, nodes: readonly string[]): string[] {
   const status = clusterStatus(sample)

@@ -1,6 +1,6 @@
 /*
- * Creates keys and certificates. The library takes long to load, so other files import this one
- * only when they need it.
+ * Creates keys and certificates. The library is slow to load, so other files import this one only
+ * when they need it.
  */
 import 'reflect-metadata'
 import { createPrivateKey, KeyObject, randomBytes, webcrypto } from 'node:crypto'
@@ -23,7 +23,7 @@ const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' }
 const dayMs = 86_400_000
 const authorityDays = 3_650
 
-/** A new certificate authority, which cannot issue further authorities. */
+/** A new certificate authority, which cannot issue intermediate CAs. */
 export async function createAuthority(): Promise<KeyPair> {
   const keys = await createKeys()
   const certificate = await x509.X509CertificateGenerator.createSelfSigned({
@@ -41,7 +41,10 @@ export async function createAuthority(): Promise<KeyPair> {
   return pemOf(certificate, keys)
 }
 
-/** A new key and its certificate. Only those of nodes and relays are valid for a server. */
+/**
+ * A new key and its certificate. Only node and relay certificates are valid for server
+ * authentication.
+ */
 export async function issueCertificate(
   authority: KeyPair,
   { role, name, hosts = [] }: Subject,
@@ -78,7 +81,7 @@ function createKeys(): Promise<webcrypto.CryptoKeyPair> {
   return webcrypto.subtle.generateKey(algorithm, true, ['sign', 'verify'])
 }
 
-/** Begins a day ago, for machines whose clock is behind. */
+/** Backdated by a day, to tolerate slow clocks. */
 function validity(days: number): { notBefore: Date; notAfter: Date } {
   const nowMs = Date.now()
   return { notBefore: new Date(nowMs - dayMs), notAfter: new Date(nowMs + days * dayMs) }

@@ -31,12 +31,12 @@ export class Pki {
     this.folder = dataFolder(directory)
   }
 
-  /** Whether the folder has the key of the authority, and can therefore issue certificates. */
+  /** Whether the folder has the CA key, and can therefore issue certificates. */
   get canIssue(): boolean {
     return existsSync(this.folder.authorityFile)
   }
 
-  /** Whether the folder has neither an authority nor a certificate of one. */
+  /** Whether the folder has neither a CA nor a CA certificate. */
   get isEmpty(): boolean {
     const { pkiFolder } = this.folder
     return !existsSync(pkiFolder) || !readdirSync(pkiFolder).some(name => name.endsWith('.pem'))
@@ -49,8 +49,8 @@ export class Pki {
   }
 
   /**
-   * Creates the authority and the credential of the command line. If several processes do so at
-   * once, all use the first authority.
+   * Creates the authority and the CLI credential. If several processes do so at once, all use the
+   * first authority.
    */
   async createAuthority(): Promise<void> {
     const { pkiFolder, authorityFile, trustFile, credentialFile } = this.folder
@@ -79,7 +79,7 @@ export class Pki {
 
   /**
    * Stores the authorities, and updates all credentials: each trusts these authorities, and has a
-   * certificate of the current one. After a crash, retry the call.
+   * certificate from the current one. After a crash, retry the call.
    */
   async setAuthorities(authorities: Rotating<KeyPair>): Promise<StoredCredential[]> {
     const credentials = this.credentials()
@@ -137,7 +137,7 @@ export function hostsOf({ certificate, name }: Credential): string[] {
   return all.filter(host => host !== name && host !== nodeServerName)
 }
 
-/** Without the day by which a certificate is dated back. */
+/** Excludes the day by which certificates are backdated. */
 function lifetimeDays({ certificate: { validFrom, validTo } }: Credential): number {
   return Math.max(1, Math.round((Date.parse(validTo) - Date.parse(validFrom)) / 86_400_000) - 1)
 }

@@ -12,13 +12,13 @@ export interface PrepareOptions {
   readonly secretsDirectory?: string | undefined
 }
 
-/** A certificate is renewed at a start if it ends within this time. */
+/** A certificate is renewed at startup if it expires within this time. */
 const renewBeforeMs = 90 * 86_400_000
 
 /**
  * Ensures that nodes can start from a data directory. A new cluster on one machine gets a secret
- * and an authority. If the folder has the key of the authority, missing certificates are issued and
- * old ones renewed. Several processes may do this at once.
+ * and an authority. If the folder has the CA key, missing certificates are issued and old ones
+ * renewed. Several processes may do this at once.
  *
  * Throws SECRET_MISSING where a new secret or authority would differ from that of other nodes, or
  * would sign all users out.

@@ -28,7 +28,7 @@ export function nextStep({ next, previous }: Rotating<unknown>): RotationStep {
   return previous === undefined ? 'begin' : 'finish'
 }
 
-/** The ids of the accepted keys of a folder; the first one is in use. */
+/** The ids of a folder's accepted keys; the first is in use. */
 export function keyIds(pki: Pki, key: RotatedKey): Rotating<string> {
   const ids = <T>({ current, next, previous }: Rotating<T>, id: (key: T) => string) => ({
     current: id(current),
@@ -46,8 +46,8 @@ export function hasKeys(status: NodeStatus, key: RotatedKey, ids: Rotating<strin
 }
 
 /**
- * Performs one step in the files of a folder. The last step may be repeated. Returns the files to
- * distribute. Throws ROTATION_OUT_OF_ORDER.
+ * Applies one rotation step to a directory's files. The last step may be repeated. Returns the
+ * files to distribute. Throws ROTATION_OUT_OF_ORDER.
  */
 export async function rotate(pki: Pki, key: RotatedKey, step: RotationStep): Promise<string[]> {
   if (key === 'ca') {

@@ -18,29 +18,29 @@ import type { Upstreams } from './upstreams.ts'
 
 export interface RelayLimits extends OriginLimits {
   readonly connections: number
-  /** Largest WebSocket message of a client. */
+  /** The maximum size of a client's WebSocket message. */
   readonly frameBytes: number
   /** Time from accept to the RELAY packet. From then on, the timeouts of the gateway apply. */
   readonly handshakeMs: number
 }
 
 export interface ClientPortsOptions extends Instruments {
-  /** Of the relay. */
+  /** The relay's id. */
   readonly id: string
   readonly upstreams: Pick<Upstreams, 'routeTo'>
   readonly certificate: Certificate | undefined
   readonly limits: RelayLimits
 }
 
-/** Limit of the connections that no gateway has accepted yet. */
+/** The maximum number of connections that no gateway has accepted yet. */
 const greetingsMax = 4_000
-/** Limit of the reads from such a connection, including those after a refusal. */
+/** The maximum number of reads from such a connection, including those after a refusal. */
 const greetingReadsMax = 256
-/** No allowed origin is longer. */
+/** The maximum length of an allowed origin. */
 const originCharactersMax = 300
 const { greetingFrameBytes, greetingBytes } = defaultClientLimits
 
-/** Accepts the clients of a relay, and joins each one to the gateway that it asks for. */
+/** Accepts the clients of a relay, and connects each one to the gateway that it asks for. */
 export class ClientPorts {
   readonly #options: ClientPortsOptions
   readonly #servers: Server[] = []
@@ -55,12 +55,12 @@ export class ClientPorts {
     this.#options = options
     this.#accepted = new AcceptedConnections(limits.connections, greetings)
     this.#origins = new ClientOrigins(limits, clock, options.metrics)
-    // The gateway checks the origin of a page.
+    // The gateway checks a page's origin.
     const sizes = { messageBytes: limits.frameBytes, unauthenticatedBytes: greetingBytes }
     this.#webSockets = new WebSocketAcceptor({ ...sizes, pages: undefined, log, metrics })
   }
 
-  /** Resolves with the used port. Rejects with a `listenFailure`. */
+  /** Resolves with the bound port. Rejects with a `listenFailure`. */
   listen(at: HostPort, isWebSocket: boolean): Promise<HostPort> {
     const server = createServer({ noDelay: true }, socket => this.#accept(socket, isWebSocket))
     this.#servers.push(server)
@@ -155,7 +155,7 @@ export class ClientPorts {
   }
 }
 
-/** The first packet of a client; undefined while it is incomplete. Throws a RingsetError. */
+/** A client's first packet; undefined while it is incomplete. Throws a RingsetError. */
 function readRequest(bytes: Buffer): { addresses: readonly string[]; rest: Buffer } | undefined {
   if (bytes.length < 4) return undefined
   const end = 4 + bytes.readUInt32BE(0)

@@ -50,7 +50,7 @@ it.each([1, 2])('a client that does not read stalls no other (%i relays)', async
   const hub = await harness.startRelay('hub')
   const { tcpPort, wsPort } = hops === 1 ? hub : await harness.startRelay('edge', hub)
   const [slow, slowId] = await enter(harness, new RawPeer(tcpPort))
-  // There are two links, so one of these shares that of the slow client.
+  // There are two links, so one of these shares the slow client's link.
   const others = [
     await enter(harness, new RawPeer(wsPort, 'ws', { compress: true })),
     await enter(harness, new RawPeer(wsPort, 'ws'))
@@ -63,7 +63,7 @@ it.each([1, 2])('a client that does not read stalls no other (%i relays)', async
     for (const [, connId] of others) expect(listener.send(connId, large)).toBe(true)
     sent++
     await until('the others have it', () => others.every(([raw]) => raw.frames.length === sent + 1))
-    // The gateway must notice the slow client: the relay keeps only a window for it.
+    // The gateway must notice the slow client: the relay buffers only one window for it.
     expect(sent).toBeLessThan(300)
   }
   expect(others[0]![0].frames.at(-1)!.packet.payload).toEqual(large.payload)
@@ -78,7 +78,7 @@ it('the limits of the gateway apply to the address of the client', async () => {
   const from = (localAddress: string) =>
     new RawPeer(connect({ host: '127.0.0.1', port, localAddress }))
   await enter(harness, from('127.0.0.1'))
-  // Only Linux has further addresses on loopback.
+  // Only Linux has additional loopback addresses.
   if (process.platform !== 'linux') return
   await enter(harness, from('127.0.0.2'))
   await enter(harness, from('127.0.0.3'))
@@ -95,7 +95,7 @@ it.each([{ connections: 4 }, { greetings: 4 }])('a relay gets half of %o', async
   const edge = await harness.startRelay('edge', hub)
   await enter(harness, new RawPeer(hub.tcpPort))
   const [, connId] = await enter(harness, new RawPeer(hub.tcpPort))
-  // Another name on the same link gets no further share.
+  // Another name on the same link gets no additional quota.
   const third = new RawPeer(edge.tcpPort)
   third.write(greeting(gatewayAddress))
   await until('refused', () => third.closed)
@@ -133,7 +133,7 @@ it('a link survives when thousands of its clients leave', async () => {
   expect([staying.closed, harness.port.useBy('hub')]).toEqual([false, { links: 2, connections: 1 }])
 })
 
-// The nghttp2 of Node 24 closes a link that has carried 1,000 frames for streams that were reset.
+// In Node 24, nghttp2 closes a link that has carried 1,000 frames for streams that were reset.
 it('a link survives when the gateway refuses many clients that are sending', async () => {
   const harness = await start()
   harness.gateway.listener.acceptRelayed = () => false

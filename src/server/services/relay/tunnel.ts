@@ -5,9 +5,9 @@ import { kinds } from '@ringset/core/protocol/packets/kinds.ts'
 import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
 import type { Transport, TransportOwner } from '@ringset/net/transports/transport.ts'
 
-/** Time for a client to read its last data. */
+/** How long a client has to read its remaining data. */
 const closingMs = 1_000
-/** Of the kind, in the header of a frame. */
+/** The offset of the packet kind in a frame header. */
 const kindOffset = 5
 /**
  * The rate of a client's inputs that are not forwarded, such as WebSocket pings. The gateway cannot
@@ -16,13 +16,13 @@ const kindOffset = 5
 const unforwardedRate = { perSecond: 10, capacity: 256 }
 
 export interface TunnelEvents {
-  /** The gateway has accepted the token of the client. */
+  /** Called when the gateway accepts the client's token. */
   onConnected?(): void
-  /** The connection of the client is closed. */
+  /** Called when the client connection closes. */
   onClosed?(): void
 }
 
-/** Closes a connection after its last data, or after a second. */
+/** Closes a connection once its data is flushed, or after a second. */
 export function closeSoon(transport: Transport): NodeJS.Timeout {
   transport.reading = true
   transport.end()
@@ -30,9 +30,8 @@ export function closeSoon(transport: Transport): NodeJS.Timeout {
 }
 
 /**
- * Joins the connection of a client to its stream towards a gateway. It has no queue: while one side
- * is full, the other is not read. The gateway therefore sees a slow client as it would without a
- * relay.
+ * Pipes a client connection to its gateway stream. It has no queue: while one side is full, the
+ * other is not read. The gateway therefore sees a slow client as it would without a relay.
  */
 export function joinTunnel(client: Transport, gateway: Transport, events: TunnelEvents = {}): void {
   const reader = new FrameReader(hardLimits.frameBytes)
@@ -71,11 +70,12 @@ export function joinTunnel(client: Transport, gateway: Transport, events: Tunnel
       const frame = reader.buffer.subarray(reader.start, reader.end)
       frames.push(frame)
       const isConnected = frame[kindOffset] === kinds.CONNECTED.number
-      // A client in the sign-in queue has shown a valid token, and may send heartbeats for long.
+      // A client in the sign-in queue has presented a valid token, and may send heartbeats for a
+      // long time.
       if (isConnected || frame[kindOffset] === kinds.QUEUED.number) client.authenticated?.()
       if (isConnected) events.onConnected?.()
     }
-    // A copy: the chunk is part of a buffer of the link, which a slow client would keep alive.
+    // Copy the data: the chunk is a view of a link buffer, which a slow client would keep alive.
     return Buffer.concat(frames)
   }
 

@@ -18,13 +18,13 @@ export interface UpstreamsOptions {
   behind(): readonly string[]
 }
 
-/** A way to a gateway. */
+/** A route to a gateway. */
 export interface Route {
   readonly gateway: ListedGateway
   readonly link: RelayLink
 }
 
-/** A lost TCP segment delays all clients of its link, so there are several. */
+/** A lost TCP segment delays all clients of its link, so each upstream has several links. */
 const linksPerUpstream = 2
 const retryMinMs = 250
 const retryMaxMs = 4_000
@@ -62,7 +62,7 @@ export class Upstreams {
   readonly #options: UpstreamsOptions
   readonly #failures: FailureLog
   readonly #ofGateways = new DirectoryCopy()
-  /** By target. */
+  /** Keyed by target. */
   readonly #upstreams = new Map<string, Upstream>()
   #isClosed = false
 
@@ -72,7 +72,7 @@ export class Upstreams {
     for (const target of options.upstreams) this.#add(target)
   }
 
-  /** The gateways that have a ready link, and the other facts of their directory. */
+  /** The directory, filtered to gateways that have a ready link. */
   reachable(): Directory {
     const { directory } = this.#ofGateways
     const gateways = this.#options.areRelays
@@ -96,10 +96,10 @@ export class Upstreams {
   }
 
   /**
-   * A way to a gateway with this address for clients. The address is only looked up in the
+   * Finds a route to the gateway with this client address. The address is only looked up in the
    * directory and never dialed.
    *
-   * @param id of the gateway, if it matters. Gateways behind a load balancer share an address.
+   * @param id the gateway's id, if it matters. Gateways behind a load balancer share an address.
    */
   routeTo(address: string, id?: string): Route | undefined {
     const hops = this.#options.areRelays ? this.#upstreams.values() : [undefined]

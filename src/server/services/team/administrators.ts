@@ -1,4 +1,4 @@
-/** The methods of the server API that administrators call from the chat page, for their tenant. */
+/** The server API methods that administrators call from the chat page, for their tenant. */
 
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { type ApiCalls, pagesOf } from '@ringset/net/rpc/api-calls.ts'

@@ -8,10 +8,10 @@ import { taskRetryMs } from '../foundation/records/records.ts'
 
 /** A sign-in waits this long for the groups, whose sets may be down. */
 const waitMs = 300
-/** A full group is tried again after this time. Many users may wait for it. */
+/** A full group is retried after this long. Many users may wait for it. */
 export const fullRetryMs = 3_600_000
 
-/** Returns the function that adds a new user who is no guest to `directory.defaultGroups`. */
+/** Returns the function that adds a new user who is not a guest to `directory.defaultGroups`. */
 export function defaultGroups({
   asBackend,
   config,
@@ -19,7 +19,7 @@ export function defaultGroups({
   records
 }: ServiceContext): (uid: string) => Promise<void> {
   const tasks = records.collection(teamRecords.defaultGroup)
-  // With the key, a retry does not add a user who has left.
+  // The idempotency key keeps a retry from re-adding a user who has left.
   const add = async (uid: string, name: string, id: string): Promise<'done' | 'postponed'> => {
     try {
       await asBackend()

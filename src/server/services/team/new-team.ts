@@ -1,7 +1,7 @@
 import { ignoring } from '@ringset/core/base/errors.ts'
 import type { ServiceContext } from '../foundation/context/context.ts'
 
-/** Values by the names of their fields. */
+/** Setting values by field name. */
 export type SettingValues = Readonly<Record<string, unknown>>
 
 /** Changes cluster-wide settings for a user, with an entry in the audit log. */
@@ -9,7 +9,10 @@ export type ChangeSettings = (uid: string, title: string, values: SettingValues)
 
 const firstGroup = 'general'
 
-/** The settings that give the team a name. Its first name also shares presence. */
+/**
+ * The settings that give the team a name. Naming it for the first time also enables presence
+ * sharing.
+ */
 export function namingOf({ config }: ServiceContext, name: string): SettingValues {
   const { teamName, presence } = config.directory
   const sharesPresence = teamName === undefined && presence === 'auto'
@@ -18,7 +21,7 @@ export function namingOf({ config }: ServiceContext, name: string): SettingValue
 
 /**
  * If this administrator is the first user, creates `general`, and returns the settings of the new
- * team. Otherwise undefined. It can be repeated until the settings are stored.
+ * team. Otherwise undefined. It is safe to retry until the settings are stored.
  */
 export async function prepareNewTeam(
   context: ServiceContext,

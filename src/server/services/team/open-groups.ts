@@ -12,23 +12,24 @@ import { readAvailable } from '../foundation/records/sets.ts'
 const resultsMax = 50
 const pagesMax = 5
 /**
- * The characters of a group that are searched, after their decomposition. The longest texts in any
- * language fit, but not those of signs that expand to whole phrases, such as U+FDFA.
+ * How many characters of a group's text are searched, after Unicode decomposition. The longest
+ * texts in any language fit, but not texts made of characters that expand to whole phrases, such as
+ * U+FDFA.
  */
 const searchedLength = 2_048
-/** A search splits this many characters into words in one turn of the event loop. */
+/** The number of characters that a search tokenizes per event loop turn. */
 const turnLength = 4_096
 
 /**
- * The words of the texts of groups, each after a space. A text is split once for all searches, and
- * its author has paid for that (ADR 310).
+ * Caches the words of each group's text, each preceded by a space. A text is split once for all
+ * searches, and its author has paid for that (ADR 310).
  */
 const wordsByText = new LRUCache<string, string>({
   maxSize: 8 * 1024 * 1024,
   sizeCalculation: (words, text) => 100 + words.length + text.length
 })
 
-/** Returns the function that gives the `wordsByText` of a text to one search. */
+/** Returns a function that reads `wordsByText` on behalf of one search. */
 function wordReader(): (text: string) => Promise<string> {
   let splitLength = 0
   return async text => {
@@ -47,7 +48,8 @@ function wordReader(): (text: string) => Promise<string> {
 }
 
 /**
- * A page of the open groups of the user's tenant that match `text`. It may be empty with `next`.
+ * A page of the open groups of the user's tenant that match `text`. It may be empty even if `next`
+ * is set.
  */
 export async function findOpenGroups(
   context: ServiceContext,

@@ -23,8 +23,8 @@ export function invitedUid(
 /**
  * Makes a user of the identity provider a guest if an invitation or a claim says so, and refuses a
  * user who is neither a guest nor a member. It runs before the user gets a token or joins a default
- * group. Rejects with NOT_ADMITTED and BANNED, and with the errors of the routers: an
- * invited guest must not become a member during an outage.
+ * group. Rejects with NOT_ADMITTED and BANNED, and with router errors: an invited guest must not
+ * become a member during an outage.
  */
 export async function applyGuestRole(context: ServiceContext, user: ProviderUser): Promise<void> {
   const { uid, claims, statedAddress = '' } = user

@@ -11,7 +11,7 @@ import { isTaken } from '../foundation/users/known-users.ts'
 import { mayStillInvite } from '../foundation/users/link-sources.ts'
 import { currentUid } from '../foundation/users/retired-uids.ts'
 
-/** The page uses the personal link of a new account at once. */
+/** The page uses the personal link of a new account immediately. */
 const personalLinkMs = 600_000
 
 /** The id of such a link ends with the first slot of its tenant, in four more digits. */
@@ -57,7 +57,10 @@ export class TeamLinks {
     throw new RingsetError('SET_UNAVAILABLE')
   }
 
-  /** One for each set that can store the link. The creator's set is first: each use needs it. */
+  /**
+   * Yields one id for each set that can store the link. The creator's set is first: each use needs
+   * it.
+   */
   *#newIds(prefix: string, creatorUid: string | undefined): Generator<string> {
     const view = this.#context.table()
     const setOf = (slot: number) => view.owner(slot)?.setId
@@ -83,8 +86,8 @@ export class TeamLinks {
   }
 
   /**
-   * Deletes a page of the links with this prefix that are older than a change of its tenant.
-   * Rejects with SET_UNAVAILABLE if a set does not answer.
+   * Deletes a page of the links with this prefix that predate a change to its tenant. Rejects with
+   * SET_UNAVAILABLE if a set does not answer.
    * @returns `after` of the next page; undefined at the end.
    */
   async deleteOlder(prefix: string, epoch: number, after?: string): Promise<string | undefined> {
@@ -108,7 +111,7 @@ export class TeamLinks {
     return { links: items.map(({ key, value, dueAtMs }) => shown(key, value, dueAtMs)), ...page }
   }
 
-  /** Rejects with INVITATION_INVALID. @param owns gets the prefix of the link. */
+  /** Rejects with INVITATION_INVALID. @param owns receives the link's prefix. */
   async revoke(id: string, owns: (prefix: string) => boolean): Promise<void> {
     const found = isId(id) && (await this.#links.get(this.#ownerOf(id), id))
     if (!found || !owns(found.value.prefix)) {
@@ -134,7 +137,7 @@ export class TeamLinks {
     return { id, link }
   }
 
-  /** A user name in its stored form, with the prefix of the tenant. Throws BAD_UID. */
+  /** A user name in its stored form, with the tenant's prefix. Throws BAD_UID. */
   #nameFor({ prefix }: StoredTeamLink, userName: string): string {
     const name = accountUid(userName) ?? ''
     const uid = name.startsWith(prefix) ? name : prefix + name
@@ -203,7 +206,7 @@ export class TeamLinks {
   }
 }
 
-/** Reserved to prevent impersonation of the service and conflicts with mentions of all. */
+/** Reserved to prevent impersonation of the service and conflicts with group-wide mentions. */
 const reservedNames = ['ringset', 'all', 'channel', 'here', 'everyone']
 
 const taken = () => new RingsetError('ACCOUNT_EXISTS', 'this user name is taken')

@@ -22,7 +22,7 @@ interface TeamOptions extends ServiceContext {
   readonly changeSettings: ChangeSettings | undefined
 }
 
-/** Each one asks all sets. */
+/** Each search queries every set. */
 const groupSearchesPerMinute = 120
 
 const text = z.string().max(256)
@@ -33,7 +33,7 @@ const guestMethods: ServedMethods = {
   listSaved: { fields: [], alias: 'GET /saved', viaAlias: onlyField('messages') }
 }
 
-/** The routes and tasks of docs/reference/rules.md. */
+/** The routes and tasks described in docs/reference/rules.md. */
 export function teamService(options: TeamOptions): EntryService {
   return context => {
     new Deactivations(options).handleTasks()

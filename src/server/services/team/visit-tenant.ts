@@ -7,7 +7,7 @@ import { EmptySlots } from '@ringset/core/protocol/work/empty-slots.ts'
 import type { ServiceContext } from '../foundation/context/context.ts'
 import { TeamLinks } from './team-links.ts'
 
-/** A page ends after this many requests, or after this time. */
+/** A page ends after this many requests, or after this long. */
 const pageRequests = 128
 const pageMs = 1_000
 const namesAtOnce = 8
@@ -22,7 +22,7 @@ interface Visit {
 
 /**
  * A page of the users and groups with a prefix: see `VisitTenant` in control.proto. It reads only
- * the slots that such names can have. Rejects with the errors of the routers.
+ * the slots that such names can have. Rejects with router errors.
  */
 export async function visitTenant(context: ServiceContext, visit: Visit) {
   const { prefix, position, reindexEpoch, findsDividedGroups, findsTakenHandles } = visit
@@ -78,8 +78,8 @@ export async function visitTenant(context: ServiceContext, visit: Visit) {
 }
 
 /**
- * The last pages of a visit are about the links that admit people. A change of the tenant deletes
- * its team links, and its plan counts the unused personal links.
+ * The last pages of a visit cover invitation links. A change of the tenant deletes its team links,
+ * and its plan counts the unused personal links.
  */
 async function visitLinks(context: ServiceContext, { prefix, position, reindexEpoch }: Visit) {
   const after = position.slice('links '.length) || undefined
@@ -110,7 +110,7 @@ async function groupsOwnedBy(context: ServiceContext, uid: string): Promise<stri
   }
 }
 
-/** A range with all slots of the names with a prefix, apart from those of a longer split prefix. */
+/** A slot range covering all names with this prefix, except those under a longer split prefix. */
 function slotsOfPrefix(table: RoutingTable, prefix: string): { first: number; end: number } {
   const slot = slotOfKey(prefix, table)
   const first = slot - (slot % table.slotCount)

@@ -6,7 +6,7 @@ import type { LogStart } from '../rows/state-rows.ts'
 import type { WriteBatch } from '../write-batch.ts'
 import { chainOf, encodeRecord, type LogRecord, packedBytes } from './log-record.ts'
 
-/** A log record that was given to the database. */
+/** A log record that was submitted to the database. */
 interface StoredRecord {
   readonly first: number
   readonly last: number
@@ -24,9 +24,9 @@ const recordLimitBytes = 1024 * 1024
 const entryOverheadBytes = 64
 
 /**
- * The log of one group, including all queued writes: the position and term of each entry, and the
- * newest entries themselves. Entries are packed only when a batch is built, so appends that wait
- * for the disk become one record.
+ * One group's log, including all queued writes: the position and term of each entry, and the newest
+ * entries themselves. Entries are packed only when a batch is built, so appends waiting for the
+ * disk become one record.
  *
  *     start │ stored records (written, or in the current batch) │ entries not packed yet │
  *                                           └───────────── tail, in memory ──────────────┘
@@ -157,7 +157,7 @@ export class RaftGroupLog {
     while (this.#runs.length > 0 && this.#runs.at(-1)!.first >= from) this.#runs.pop()
   }
 
-  /** Drops the complete records below `index`; returns their number. */
+  /** Drops the complete records below `index`; returns the count. */
   compact(index: number): number {
     let dropped = 0
     while (dropped < this.#records.length && this.#records[dropped]!.last < index) dropped++
@@ -244,8 +244,8 @@ export class RaftGroupLog {
   }
 
   /**
-   * Drops the records with `from` and later entries; earlier entries of the first of them return to
-   * the tail.
+   * Drops the records with `from` and later entries; earlier entries in the first such record
+   * return to the tail.
    */
   #unpack(from: number): void {
     const at = this.#recordOf(from)
@@ -270,7 +270,7 @@ export class RaftGroupLog {
     return entries[index - first]!
   }
 
-  /** Position of the record with a stored entry. */
+  /** The position of the record that contains a stored entry. */
   #recordOf(index: number): number {
     let low = 0
     let high = this.#records.length - 1

@@ -41,12 +41,12 @@ export class MemoryDisk {
     this.#images = images
   }
 
-  /** Number of operations that wait for `complete`. */
+  /** Number of operations waiting for `complete`. */
   get pending(): number {
     return this.#queue.length
   }
 
-  /** Whether the next process would find all groups intact, and itself a member of them. */
+  /** Whether the next process would find all groups intact, and still be a member of each. */
   get sound(): boolean {
     for (const { quarantine, standing } of this.#images.values()) {
       if (quarantine !== undefined || standing?.member !== true) return false
@@ -120,8 +120,8 @@ export class MemoryDisk {
   }
 
   /**
-   * Makes the newest log entries that are not in the rows yet unreadable: the affected groups are
-   * in quarantine. Call it on the result of `crash`, before a process uses it.
+   * Makes the newest log entries that are not yet applied unreadable: the affected groups are in
+   * quarantine. Call it on the result of `crash`, before a process uses it.
    * @param lose returns how many of the given number of entries are lost.
    */
   damage(lose: (entries: number) => number, reason: string): void {
@@ -208,7 +208,7 @@ class MemoryGroupStore implements ReplicaStore {
   }
 
   prepareRows({ size }: ReadonlyMap<string, unknown>, done: () => void): boolean {
-    // Few enough for the simulation.
+    // The threshold is low enough for the simulation to reach.
     const isLarge = size > 32
     if (isLarge) this.#queue(undefined, false, done)
     return isLarge
@@ -275,7 +275,7 @@ class MemoryGroupStore implements ReplicaStore {
   }
 }
 
-/** As many of the rows in the range, in order of their keys, as fit; at least one. */
+/** Returns as many rows of the range as fit, in key order, and at least one. */
 export function pageOf(
   rows: ReadonlyMap<string, Buffer>,
   { after, before, maxBytes }: RowRange

@@ -8,16 +8,18 @@ interface Request {
   reject(error: Error): void
 }
 
-/** All extents follow each other in `memory`. A result is a number of bytes, or an error code. */
+/**
+ * The extents are stored back to back in `memory`. A result is a number of bytes, or an error code.
+ */
 interface Answer {
   readonly memory: ArrayBuffer
   readonly results: readonly (number | string)[]
 }
 
-/** One message to the thread asks for at most about this many bytes. */
+/** The approximate maximum number of bytes requested per message. */
 const messageBytes = 4 * 1024 * 1024
 
-/** The program of the thread. It has one file open at a time. */
+/** The worker thread's source code. It has one file open at a time. */
 const program = `
 const { closeSync, openSync, readSync } = require('node:fs')
 const { parentPort } = require('node:worker_threads')
@@ -40,7 +42,7 @@ parentPort.on('message', ({ reads, totalBytes }) => {
 /**
  * Reads parts of files in a thread of its own, which the first read starts. All reads of a turn
  * share one message. In Node's thread pool, each read would wake a thread, which costs several
- * times as much as the read, and the next write of the log would wait behind them.
+ * times as much as the read, and the next log write would wait behind them.
  */
 export class FileThread {
   #worker: Worker | undefined
@@ -57,7 +59,7 @@ export class FileThread {
   read(path: string, extent: Extent): Promise<Buffer> {
     return new Promise((resolve, reject) => {
       if (this.#collected.push({ path, extent, resolve, reject }) === 1) {
-        // A tick that a microtask queues follows all other microtasks.
+        // A `nextTick` callback queued from a microtask runs after all other microtasks.
         queueMicrotask(() => process.nextTick(() => this.#send()))
       }
       this.#collectedBytes += extent.sizeBytes

@@ -6,7 +6,7 @@ interface Cached {
   isUsed: boolean
 }
 
-/** The indexes of tables, within a budget. Eviction is by second chance (Corbató 1968). */
+/** A size-bounded cache of table indexes, with second-chance eviction (Corbató 1968). */
 export class IndexCache {
   sizeBytes = 0
   readonly #limitBytes: number

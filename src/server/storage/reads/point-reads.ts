@@ -22,17 +22,16 @@ export interface PointReadsOptions {
   /** Memory for the indexes and filters of tables. */
   readonly indexCacheBytes: number
   readonly metrics: Metrics
-  /** Is called when a block of a table fails its checksum. */
+  /** Called when a block of a table fails its checksum. */
   onDamage(damage: RingsetError): void
   /**
-   * Whether LevelDB answers the read of a damaged block, because no other replica could. LevelDB
-   * does not verify blocks: it may return an older version, or abort the process. Otherwise the
-   * read throws.
+   * Whether LevelDB serves reads of damaged blocks, because no other replica can. LevelDB does not
+   * verify blocks: it may return an older version, or abort the process. Otherwise the read throws.
    */
   readonly readsDamagedBlocks: boolean
 }
 
-/** The buffer for reads on the event loop. Most blocks have a little more than 4 KiB. */
+/** The buffer for reads on the event loop. Most blocks are slightly over 4 KiB. */
 const scratch = Buffer.allocUnsafeSlow(16 * 1024)
 
 /**
@@ -40,11 +39,12 @@ const scratch = Buffer.allocUnsafeSlow(16 * 1024)
  * compaction after about 100 reads, so that each flush of the write buffer would rewrite the
  * database. This class writes nothing.
  *
- * Invariant: each key that was written after the moment of `#levels` is in `#recent`. For any other
+ * Invariant: each key that was written after `#levels` was captured is in `#recent`. For any other
  * key, the version with the highest sequence number in `#levels` is the current one, however old
- * that list of tables is. LevelDB answers for recent keys, and whenever a table is missing.
+ * that list of tables is. LevelDB serves reads of recent keys, and all reads for which a table is
+ * missing.
  *
- * The deletions of the sweeper are not in `#recent`: their keys are never read again.
+ * The sweeper's deletions are not in `#recent`: their keys are never read again.
  */
 export class PointReads {
   readonly #options: PointReadsOptions
@@ -57,7 +57,7 @@ export class PointReads {
   /** LevelDB's newest sequence number when it was opened. Undefined until the manifest is read. */
   #openedAt: number | undefined
   #updating: Promise<void> = Promise.resolve()
-  /** The update that has not begun yet. */
+  /** The next update, if it has not started yet. */
   #nextUpdate: Promise<void> | undefined
 
   /** LevelDB has just been opened, and has thereby moved its write-ahead logs into tables. */
@@ -87,7 +87,7 @@ export class PointReads {
     this.#recent.add(batch, hashes, sizeBytes)
   }
 
-  /** Follows the flushes and compactions that have ended before the call. Never rejects. */
+  /** Catches up with the flushes and compactions that finished before the call. Never rejects. */
   update(): Promise<void> {
     this.#nextUpdate ??= this.#updating.then(() => {
       this.#nextUpdate = undefined
@@ -97,7 +97,7 @@ export class PointReads {
     return this.#updating
   }
 
-  /** Follows the closing of LevelDB. */
+  /** Call after LevelDB has been closed. */
   async close(): Promise<void> {
     await this.#thread.close()
     await this.#updating
@@ -109,7 +109,7 @@ export class PointReads {
     if (edits.length === 0) return
     for (const edit of edits) this.#apply(edit)
     this.#options.metrics.gauge('storage_table_bytes', this.#levels.sizeBytes)
-    // The tables get whole batches in their order, and each batch has a super record. After a loss
+    // The tables contain whole batches, in order, and each batch has a super record. After a loss
     // of data, they may also have a record with the same number from before the start.
     for (const batch of this.#recent.ends()) {
       const key = superKey(batch)
@@ -119,7 +119,7 @@ export class PointReads {
     }
   }
 
-  /** True if the key certainly has no value. It needs no disk. */
+  /** True if the key is definitely absent. Performs no disk I/O. */
   isAbsent(key: Buffer): boolean {
     const hash = hashOf(key)
     if (!this.#tablesDecide(hash)) return false
@@ -131,7 +131,7 @@ export class PointReads {
     return true
   }
 
-  /** Throws errors of the database, and DATA_DAMAGED. */
+  /** Throws database errors, and DATA_DAMAGED. */
   get(key: Buffer): Buffer | undefined {
     const hash = hashOf(key)
     const isRecent = !this.#tablesDecide(hash)
@@ -143,7 +143,7 @@ export class PointReads {
     return this.#counted(this.#options.level.getSync(key))
   }
 
-  /** Like `get`, but the event loop does not wait. The values are not older than the call. */
+  /** Like `get`, but without blocking the event loop. The values are not older than the call. */
   async getMany(keys: readonly Buffer[]): Promise<(Buffer | undefined)[]> {
     const values = new Array<Buffer | undefined>(keys.length)
     const recent: number[] = []
@@ -290,7 +290,7 @@ interface Found {
   usedDisk: boolean
 }
 
-/** A block was read, with this result. */
+/** Keeps the version just read if it is newer than the one found so far. */
 function takeNewer(found: Found, version: Version | undefined): void {
   found.usedDisk = true
   if (version !== undefined && version.sequence > (found.version?.sequence ?? -1)) {

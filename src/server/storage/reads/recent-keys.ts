@@ -6,19 +6,19 @@ interface Run {
   sizeBytes: number
 }
 
-/** A run is forgotten as a whole, so each has only a part of a write buffer. */
+/** A run is dropped as a whole, so each covers only part of a write buffer. */
 const runsPerBuffer = 4
 /**
- * The limit of the runs that keep their hashes. Two write buffers hold fewer. More runs remain only
- * while the manifest cannot be read.
+ * The maximum number of runs that keep their hashes. Two write buffers hold fewer. More runs remain
+ * only while the manifest cannot be read.
  */
 const runsMax = 8 * runsPerBuffer
-/** V8 stores numbers of 30 bits without an allocation. */
+/** V8 stores 30-bit integers without allocating. */
 const hashMask = 0x3fff_ffff
 
 /**
- * The hashes of the keys that were written or deleted, and may not be in the tables yet. It never
- * misses such a key. It mistakes about one in 10,000 other keys for one.
+ * The hashes of the keys that were written or deleted, and may not be in the tables yet. There are
+ * no false negatives, and the false positive rate is about 1 in 10,000.
  */
 export class RecentKeys {
   readonly #runBytes: number
@@ -61,7 +61,7 @@ export class RecentKeys {
     return this.#runs.map(({ lastBatch }) => lastBatch).reverse()
   }
 
-  /** The tables have this batch and all earlier ones. */
+  /** Call once this batch and all earlier ones have been flushed to tables. */
   forget(batch: number): void {
     const runs = this.#runs
     while (runs.length > 0 && runs[0]!.lastBatch <= batch) runs.shift()

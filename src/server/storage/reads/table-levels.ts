@@ -3,8 +3,8 @@ import type { ManifestEdit, PlacedTable } from '../recovery/level-manifest.ts'
 import { compareTo } from './table-search.ts'
 
 /**
- * The tables of a database after some edits of its manifest. Together they have the state of the
- * database at one moment of the past: they lack only the writes that were in a write buffer then.
+ * The tables of a database after some edits of its manifest. Together they represent the database
+ * at some past point in time: they lack only the writes that were in a write buffer then.
  */
 export class TableLevels {
   sizeBytes = 0
@@ -12,7 +12,7 @@ export class TableLevels {
   readonly #levels: PlacedTable[][] = [[]]
   readonly #byNumber = new Map<number, PlacedTable>()
 
-  /** @returns the tables that the edit removes, also those that move to another level. */
+  /** @returns the tables that the edit removes, including those that move to another level. */
   apply({ deleted, added }: ManifestEdit): PlacedTable[] {
     const removed = deleted.flatMap(({ number }) => this.#byNumber.get(number) ?? [])
     for (const table of removed) {

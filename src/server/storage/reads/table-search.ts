@@ -12,13 +12,13 @@ import {
 } from '../recovery/level-table.ts'
 
 /*
- * Finds one key in one table of LevelDB. The formats are those of `doc/table_format.md`,
+ * Finds one key in one LevelDB table. The formats are those of `doc/table_format.md`,
  * `table/block_builder.cc`, `table/filter_block.cc` and `util/bloom.cc` of LevelDB.
  */
 
 /** One write of a key. */
 export interface Version {
-  /** The number of the write. LevelDB numbers all writes of a database. */
+  /** The write's sequence number. LevelDB numbers all writes of a database. */
   readonly sequence: number
   /** Undefined for a deletion. */
   readonly value: Buffer | undefined
@@ -30,7 +30,7 @@ const hashFactor = 0xc6a4a793
 /** LevelDB reserves higher numbers for other kinds of filters. */
 const probesMax = 30
 
-/** The hash by which LevelDB's Bloom filters know a key. It is a signed number of 32 bits. */
+/** The key hash used by LevelDB's Bloom filters, as a signed 32-bit integer. */
 export function hashOf(key: Buffer): number {
   let hash = hashSeed ^ Math.imul(key.length, hashFactor)
   for (let at = 0; at < key.length; at += 4) {
@@ -44,7 +44,7 @@ export function hashOf(key: Buffer): number {
 }
 
 /**
- * Orders `bytes[from … to)` and a key as LevelDB does. A loop is faster than a native call.
+ * Compares `bytes[from … to)` and a key as LevelDB does. A loop is faster than a native call.
  * @param skipped this many bytes at the beginning of the key are left out.
  */
 export function compareTo(
@@ -62,9 +62,9 @@ export function compareTo(
   return to - from - (key.length - skipped)
 }
 
-/** The index and the Bloom filters of a table. They have about 2 % of its size. */
+/** The index and the Bloom filters of a table. They take about 2% of its size. */
 export class TableIndex {
-  /** For each data block a key at or after its last one, without the beginning that all share. */
+  /** For each data block a key at or after its last one, without the common prefix. */
   readonly #keys: Buffer
   /** Where each key begins, and where the last one ends. */
   readonly #keyStarts: Uint32Array
@@ -109,13 +109,13 @@ export class TableIndex {
   }
 
   /**
-   * The only block that can have the newest version of a key. Undefined if the table lacks the key,
-   * which the filters recognise in 99 of 100 cases.
+   * The only block that can have a key's newest version. Undefined if the table lacks the key,
+   * which the filters detect 99% of the time.
    * @param key in the range of the table.
    */
   blockOf(key: Buffer, hash: number): Extent | undefined {
     const starts = this.#keyStarts
-    // The last block has all keys after the one before it. Its own key may be much shortened.
+    // The last block has all keys after the one before it. Its own key may be heavily truncated.
     let low = 0
     let high = starts.length - 2
     while (low < high) {
@@ -139,7 +139,7 @@ export class TableIndex {
     const filters = this.#filters
     const at = this.#filterOffsetsAt + 4 * (blockOffset >>> filters[filters.length - 1]!)
     if (at >= filters.length - 5) return true
-    // A filter is its bits, and then the number of its probes u8.
+    // A filter consists of its bit array followed by the probe count (u8).
     const from = filters.readUInt32LE(at)
     const to = filters.readUInt32LE(at + 4) - 1
     if (to <= from || filters[to]! > probesMax) return true
@@ -153,8 +153,8 @@ export class TableIndex {
 }
 
 /**
- * Copies bytes to a buffer outside Node's pool of small buffers, which the copy would keep in
- * memory.
+ * Copies bytes to a buffer outside Node's pool of small buffers, so that the copy does not pin the
+ * pool.
  */
 function copyOf(bytes: Buffer): Buffer {
   return Buffer.alloc(bytes.length, bytes)
@@ -169,7 +169,7 @@ export function* readIndex(table: PlacedTable): TableRead<TableIndex> {
   return new TableIndex(table, Buffer.from(index), yield* readBlock(table, filters))
 }
 
-/** The newest version of a key in a data block. Throws as `readIndex`. */
+/** The newest version of a key in a data block. Throws like `readIndex`. */
 export function* readVersion(
   table: LiveTable,
   extent: Extent,
@@ -190,8 +190,8 @@ let entryKeyEnd = 0
 const reader = new ByteReader(entryKey)
 
 /**
- * Finds the first entry of a block with this key or a later one. The versions of a key are sorted
- * with the newest first. See `entriesOf` in level-table.ts for the layout.
+ * Finds the first entry of a block with this key or a later one. A key's versions are sorted with
+ * the newest first. See `entriesOf` in level-table.ts for the layout.
  */
 function seek(block: Buffer, key: Buffer): boolean {
   const restarts = block.readUInt32LE(block.length - 4)

@@ -1,5 +1,5 @@
 /**
- * Eight tables of 256 numbers, so that eight bytes take eight look-ups without an inner loop
+ * Eight tables of 256 numbers, so that eight bytes take eight lookups without an inner loop
  * ("slicing by 8", Kounavis and Berry 2005).
  */
 const tables = new Int32Array(8 * 256)

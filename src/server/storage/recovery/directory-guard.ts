@@ -22,7 +22,7 @@ import {
 import { basename, dirname, join, relative } from 'node:path'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 
-/** These stay open and are never replaced, so their inode numbers cannot be reused. */
+/** These files stay open and are never replaced, so their inode numbers cannot be reused. */
 const witnesses = ['meta', 'level/LOCK']
 /** Lets a running `rm -r` finish, which would otherwise delete the copy too. */
 const settleMs = 500
@@ -70,7 +70,7 @@ export class DirectoryGuard {
     try {
       return this.#readIdentity() !== this.#identity || !this.#hasLog()
     } catch (error) {
-      // Other errors, such as a lack of descriptors, prove nothing.
+      // Other errors, such as running out of file descriptors, are inconclusive.
       return ['ENOENT', 'ENOTDIR', 'ESTALE'].includes(Object(error).code)
     }
   }
@@ -85,7 +85,7 @@ export class DirectoryGuard {
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, settleMs)
     let isSaved = false
     try {
-      // Do not recreate the folder of a replica that was removed as a whole.
+      // Do not recreate the folder of a replica that was removed entirely.
       isSaved = (isOnlyCopy || existsSync(dirname(directory))) && this.#copyOpenFiles()
     } catch (error) {
       if (isOnlyCopy) throw error
@@ -103,7 +103,7 @@ export class DirectoryGuard {
       mkdirSync(dirname(directory), { recursive: true, mode: 0o700 })
       writeFileSync(markerOf(directory), `${remedy}\n`)
     } catch {
-      // Where no marker can be written, no new database can be created either.
+      // If no marker can be written, no new database can be created either.
     }
     return goneError(directory, remedy)
   }
@@ -118,7 +118,7 @@ export class DirectoryGuard {
     const level = join(this.#directory, 'level')
     if (existsSync(join(level, this.#logName))) return true
     const find = () => readdirSync(level).find(name => name.endsWith('.log'))
-    // One listing can miss both logs if LevelDB changes them meanwhile.
+    // One listing can miss both logs if LevelDB rotates them meanwhile.
     const name = find() ?? find()
     this.#logName = name ?? this.#logName
     return name !== undefined

@@ -13,8 +13,8 @@ const putOperation = 1
 
 /**
  * Throws DATA_DAMAGED when the write-ahead logs lack a batch that was durable. This must run before
- * LevelDB opens, because LevelDB skips damaged records and then deletes the logs. An end that was
- * torn by a crash is no damage: it has no batch up to `watermark`.
+ * LevelDB opens, because LevelDB skips damaged records and then deletes the logs. A tail torn by a
+ * crash is not corruption: it contains no batch up to `watermark`.
  */
 export async function checkDurableEnd(
   { tables, logs }: LiveFiles,
@@ -44,7 +44,7 @@ export async function checkDurableEnd(
   if (newest >= watermark) return
   for (const table of tables.values()) {
     for await (const { rows } of checkTable(table)) {
-      // A super record precedes all rows of groups.
+      // A super record sorts before all Raft group rows.
       const supers = rows.filter(({ key }) => isSuperKey(key))
       for (const { key } of supers) newest = Math.max(newest, sequenceOfSuperKey(key))
       if (rows.some(({ key }) => superRange.lt.compare(key) <= 0)) break
@@ -55,7 +55,7 @@ export async function checkDurableEnd(
   throw damage ?? new RingsetError('DATA_DAMAGED', text, { file: logs.at(-1) })
 }
 
-/** The sweeper's batches have none. */
+/** The sweeper's batches have no super record. */
 function superOf(batch: Buffer): SuperRecord | undefined {
   const reader = new ByteReader(batch, batchHeaderBytes)
   while (reader.remaining > 0) {

@@ -47,7 +47,9 @@ export function readLogBlock(block: Buffer): LogBlock {
   return { fragments, damagedAt: undefined }
 }
 
-/** Where the record after this end begins. A rest of a block without room for a header is empty. */
+/**
+ * The offset of the record that follows `end`. A block remainder too small for a header is padding.
+ */
 export function nextRecordAt(end: number): number {
   const restBytes = logBlockBytes - (end % logBlockBytes)
   return restBytes < headerBytes ? end + restBytes : end

@@ -9,7 +9,7 @@ import { logBlockBytes, nextRecordAt, readLogRecords } from './level-log.ts'
  * incomplete.
  */
 export interface LiveFiles {
-  /** By number. */
+  /** Keyed by number. */
   readonly tables: ReadonlyMap<number, LiveTable>
   /** Write-ahead logs, oldest first. */
   readonly logs: readonly string[]
@@ -32,7 +32,7 @@ const tags = {
   previousLog: 9
 } as const
 
-/** A table at its place in the database. */
+/** A table with its level and key range. */
 export interface PlacedTable extends LiveTable {
   readonly level: number
   readonly number: number
@@ -41,7 +41,7 @@ export interface PlacedTable extends LiveTable {
   readonly largest: Buffer
 }
 
-/** One atomic change of the files. A table that moves to another level is deleted and added. */
+/** One atomic change to the file set. A table that moves to another level is deleted and added. */
 export interface ManifestEdit {
   readonly deleted: { readonly level: number; readonly number: number }[]
   readonly added: PlacedTable[]
@@ -51,15 +51,12 @@ export interface ManifestEdit {
   lastSequence?: number
 }
 
-/**
- * The size of what follows the key of a row in a table: its type u8, and the sequence number of the
- * write u56.
- */
+/** The size of a table key's suffix: type (u8) and sequence number (u56). */
 export const keySuffixBytes = 8
 
 /**
- * Reads the list of live files. Throws DATA_DAMAGED when the manifest is damaged, and errors of the
- * file system.
+ * Reads the list of live files. Throws DATA_DAMAGED when the manifest is damaged, and file system
+ * errors.
  */
 export async function readManifest(directory: string): Promise<LiveFiles> {
   const placed = new Map<string, PlacedTable>()
@@ -78,7 +75,7 @@ export async function readManifest(directory: string): Promise<LiveFiles> {
   }
 }
 
-/** Follows a manifest. LevelDB only appends to it, until the database is opened again. */
+/** Tails a manifest. LevelDB only appends to it, until the database is opened again. */
 export class ManifestReader {
   readonly #directory: string
   #path: string | undefined
@@ -89,7 +86,7 @@ export class ManifestReader {
     this.#directory = directory
   }
 
-  /** The complete edits since the last call. Throws as `readManifest`, without losing an edit. */
+  /** The complete edits since the last call. Throws like `readManifest`, without losing an edit. */
   async read(): Promise<ManifestEdit[]> {
     const directory = this.#directory
     this.#path ??= join(directory, (await readFile(join(directory, 'CURRENT'), 'utf8')).trimEnd())
@@ -100,7 +97,7 @@ export class ManifestReader {
       throw new RingsetError('DATA_DAMAGED', 'the manifest fails its checksum', facts)
     })
     const fresh = [...records].filter(({ end }) => from + end > this.#end)
-    // The reader skips zeros, as LevelDB does. No start has checked the edits that follow them.
+    // The reader skips zeros, as LevelDB does. The edits after them were not verified at startup.
     const follows = ({ start }: { start: number }, i: number): boolean =>
       from + start === nextRecordAt(i === 0 ? this.#end : from + fresh[i - 1]!.end)
     if (this.#end > 0 && !fresh.every(follows)) {

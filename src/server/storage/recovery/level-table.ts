@@ -7,18 +7,18 @@ import { keySuffixBytes, type LiveTable } from './level-manifest.ts'
 /**
  * Reads and verifies LevelDB's tables without LevelDB. LevelDB verifies checksums only on request,
  * and the binding has no option for it. A table is data blocks · filter block · index of other
- * blocks · index of data blocks · footer. After each block follow its type u8 and a CRC-32C u32
+ * blocks · index of data blocks · footer. Each block is followed by its type u8 and a CRC-32C u32
  * (`doc/table_format.md` of LevelDB).
  */
 const footerBytes = 48
 const magic = Buffer.from('57fb808b247547db', 'hex')
 const trailerBytes = 5
 const uncompressed = 0
-/** Stands for the content of a compressed block. It has no entries. */
+/** A placeholder for the content of a compressed block. It has no entries. */
 export const compressedBlock = Buffer.alloc(4)
 /** Consecutive blocks are read together up to this size. */
 const readBytes = 64 * 1024
-/** The type in the suffix of a key that has a value. The other type is a deletion. */
+/** The key suffix type that marks a value. The other type is a deletion. */
 export const valueType = 1
 
 /** A part of a table's file. */
@@ -35,19 +35,21 @@ export interface TableRow {
 
 /** What follows the data blocks. */
 export interface TableFrame {
-  /** The block that has, for each data block, its extent under a key at or after its last one. */
+  /**
+   * The index block, which maps a key at or after each data block's last key to the block's extent.
+   */
   readonly index: Buffer
   /** The extents of the other blocks, by their names. */
   readonly others: ReadonlyMap<string, Extent>
 }
 
 /**
- * Reads parts of a table without I/O of its own, so that it can run with and without waiting. It
- * yields extents, and gets their bytes, which are valid until it yields again.
+ * Reads parts of a table without I/O of its own, so that it can run synchronously or
+ * asynchronously. It yields extents, and gets their bytes, which are valid until it yields again.
  */
 export type TableRead<T> = Generator<Extent, T, Buffer>
 
-/** Verifies size, footer and indexes. Throws DATA_DAMAGED, and errors of the file system. */
+/** Verifies size, footer and indexes. Throws DATA_DAMAGED, and file system errors. */
 export async function checkTableFrame(table: LiveTable): Promise<void> {
   const file = await open(table.path, 'r')
   try {
@@ -57,7 +59,7 @@ export async function checkTableFrame(table: LiveTable): Promise<void> {
   }
 }
 
-/** Verifies a whole table in parts, and yields the rows of each. Throws as `checkTableFrame`. */
+/** Verifies a whole table in parts, and yields the rows of each. Throws like `checkTableFrame`. */
 export async function* checkTable(
   table: LiveTable
 ): AsyncGenerator<{ sizeBytes: number; rows: TableRow[] }> {
@@ -95,7 +97,7 @@ export async function runRead<T>(
   return step.value
 }
 
-/** Like `runRead`, but the event loop waits for the disk. */
+/** Like `runRead`, but blocks the event loop. */
 export function runReadSync<T>(read: TableRead<T>, source: (extent: Extent) => Buffer): T {
   let step = read.next()
   while (!step.done) step = read.next(source(step.value))
@@ -203,7 +205,7 @@ function entriesOf(block: Buffer, table: LiveTable, offset: number): [Buffer, Bu
   })
 }
 
-/** Bytes with a correct checksum that cannot be parsed were written that way. */
+/** Unparsable bytes with a valid checksum must have been written that way. */
 function parsed<T>(table: LiveTable, offset: number, parse: () => T): T {
   try {
     return parse()

@@ -22,7 +22,7 @@ export interface LevelPlace {
 /** Timeout for checking tables before a start, newest first; the scrub checks the others. */
 const tableCheckMs = 2_000
 const tablesAtOnce = 8
-/** LevelDB itself reads few blocks twice: see `PointReads`. */
+/** LevelDB itself rarely rereads a block: see `PointReads`. */
 const blockCacheBytes = 1024 * 1024
 
 /** The file exists while the database is open, and after a crash. */
@@ -47,8 +47,8 @@ export async function openLevel(directory: string, writeBufferBytes: number): Pr
 
 /**
  * Throws DATA_DAMAGED for a database that LevelDB must not open. LevelDB deletes all tables if
- * CURRENT is missing, may end the process if the index of a table is damaged, and replaces a
- * damaged log by its readable part, which may be the only copy.
+ * CURRENT is missing, may abort the process if a table's index is damaged, and replaces a damaged
+ * log by its readable part, which may be the only copy.
  */
 export async function mustBeOpenable(place: LevelPlace): Promise<void> {
   const { directory, metaPath, soleGroups } = place
@@ -63,10 +63,10 @@ export async function mustBeOpenable(place: LevelPlace): Promise<void> {
     return
   }
   if (names.includes('CURRENT')) {
-    // LevelDB checks its manifest itself, and accepts an incomplete end.
+    // LevelDB checks its manifest itself, and accepts a truncated tail.
     const live = await readManifest(directory).catch(() => undefined)
     if (live === undefined) return
-    // An only replica starts all the same: its sound rows may be the last copy.
+    // A sole replica starts anyway, because its intact rows may be the last copy.
     const crashed = (await stat(inUsePath(directory)).catch(ignoreMissing)) !== undefined
     await checkTables(live, crashed && soleGroups.size === 0)
     if (soleGroups.size > 0) await checkDurableEnd(live, watermark)
@@ -76,7 +76,7 @@ export async function mustBeOpenable(place: LevelPlace): Promise<void> {
 }
 
 /**
- * @param blocks checks the data, too: LevelDB may have ended the process because a compaction had
+ * @param blocks checks the data, too: LevelDB may have aborted the process because a compaction had
  * parsed a damaged block, and would do so after each start.
  */
 async function checkTables({ tables }: LiveFiles, blocks: boolean): Promise<void> {
@@ -95,7 +95,7 @@ async function checkTables({ tables }: LiveFiles, blocks: boolean): Promise<void
 }
 
 /**
- * Replaces a damaged database by an empty one and keeps it as `DIRECTORY.damaged`. The meta file
+ * Replaces a damaged database with an empty one and keeps it as `DIRECTORY.damaged`. The meta file
  * then shows that everything is lost, which quarantines all groups. Throws DATA_DAMAGED if the meta
  * file cannot show it, or if a group has no other replica to heal it.
  */
@@ -113,8 +113,8 @@ export async function quarantineDatabase(place: LevelPlace, cause: RingsetError)
   }
   if (typeof meta === 'string') throw refuse(`its meta file is ${meta}, too`)
   const copy = `${directory}.damaged`
-  // A group that has not been healed since the last time has no data in the current database that
-  // is not in that copy.
+  // If a group has not healed since the last quarantine, the earlier copy already contains all its
+  // data.
   const unhealed = [...meta.state.groups.values()].some(({ quarantined }) => quarantined)
   const kept = unhealed && (await readdir(copy).catch(ignoreMissing)) !== undefined
   log.error('storage_set_aside', { directory, reason: cause.message, ...cause.facts, kept: !kept })

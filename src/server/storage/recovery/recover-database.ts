@@ -26,7 +26,9 @@ export interface Recovered {
   readonly identity: Identity
   readonly meta: MetaState
   readonly metaVersion: number
-  /** Sequence after which new batches continue; above everything that was ever durable. */
+  /**
+   * The sequence number after which new batches continue; higher than any that was ever durable.
+   */
   readonly sequence: number
   readonly groups: readonly FoundRaftGroup[]
 }

@@ -19,7 +19,7 @@ import type { Install, LogStart, Progress, Quarantine } from '../rows/state-rows
 import { unseal } from '../seal.ts'
 import { mustBeDamage } from '../storage-errors.ts'
 
-/** A stored group, with the damage that concerns only this group. */
+/** A stored group, with the damage that affects only this group. */
 export interface FoundRaftGroup {
   readonly state: RaftGroupState
   /** False: the group is known from the meta file only. */
@@ -28,7 +28,7 @@ export interface FoundRaftGroup {
   /** Records below the start that are not deleted yet. */
   readonly sweepable: readonly number[]
   readonly damage: string | undefined
-  /** An earlier start has classified log and rows as remains. */
+  /** An earlier startup classified the log and rows as `Remains`. */
   readonly remains: boolean
   /** The rows are damaged: they do not match `applied`, or that is unknown. */
   readonly rowsLost: boolean
@@ -36,7 +36,7 @@ export interface FoundRaftGroup {
   corrected: boolean
 }
 
-/** Why a replica may not take part, and which data is unreliable. */
+/** Why a replica may not participate, and which data is unreliable. */
 export interface Loss {
   readonly reason: string
   /**
@@ -45,8 +45,8 @@ export interface Loss {
    */
   readonly rowsLost: boolean
   /**
-   * Term and vote may be older than those in answers to other replicas: part of the folder is
-   * missing, or of another time.
+   * The term and vote may be older than those already sent to peers, because part of the directory
+   * is missing or from a different point in time.
    */
   readonly promisesLost: boolean
 }
@@ -54,7 +54,7 @@ export interface Loss {
 export interface RecoverOptions {
   readonly level: Level
   readonly tailLimitBytes: number
-  /** A record cannot be read back while running. */
+  /** Called when a record cannot be read back at runtime. */
   unreadable(error: RingsetError): void
 }
 
@@ -165,10 +165,10 @@ export function freshRaftGroup(
 
 /**
  * Corrects the state so that a replica can start from it. With `rowsLost` it starts with empty rows
- * and without a commit index, because it is unknown which entries are committed. A log from the
- * first entry on restores the rows. Otherwise log and rows are kept until a leader has sent
- * others. With `promisesLost` the replica is no longer a member, like one that has lost all data,
- * until a leader heals it.
+ * and without a commit index, because it is unknown which entries are committed. A complete log can
+ * rebuild the rows. Otherwise the log and rows are kept until a leader replaces them. With
+ * `promisesLost` the replica is no longer a member, like one that has lost all data, until a leader
+ * heals it.
  */
 export function correct(
   options: RecoverOptions,
@@ -256,7 +256,7 @@ const emptyStart: LogStart = { index: 0, term: 0, chain: 0 }
 const scanRows = 128
 const scanBytes = 1024 * 1024
 
-/** Reads the records from the start on, until one does not follow the previous one. */
+/** Reads records from the start of the log until the chain breaks. */
 async function readLog(
   options: RecoverOptions,
   keys: RaftGroupKeys,
@@ -353,7 +353,7 @@ export function readRecord<T>(level: Level, key: Buffer): Read<T> {
 }
 
 /**
- * Throws when the value cannot be read for another reason than damage, for example a lack of file
+ * Throws when the value cannot be read for a reason other than damage, for example a lack of file
  * descriptors.
  */
 function readValue(level: Level, key: Buffer): Buffer | 'damaged' | undefined {

@@ -15,11 +15,11 @@ import { ignoreMissing } from './open-level.ts'
 export interface ScrubOptions {
   readonly level: Level
   readonly directory: string
-  /** File with the position of the scrub, which a restart interrupts. */
+  /** The file that stores the scrub's progress across restarts. */
   readonly statePath: string
   /** Incarnation of the data; after a loss the scrub starts again. */
   readonly incarnation: number
-  /** The start has found damage and discarded data. */
+  /** Whether startup found damage and discarded data. */
   readonly wasDamaged: boolean
   /** Approximate duration of a pass; shorter for a small database. */
   readonly periodMs: number
@@ -27,7 +27,7 @@ export interface ScrubOptions {
   readonly metrics: Metrics
   /** A group is being healed, and the remains of its former copy are not deleted yet. */
   healing(): boolean
-  /** All files in the directory have been read once more. */
+  /** Called after each full pass over the directory. */
   onPass(): void
 }
 
@@ -41,10 +41,10 @@ interface ScrubState {
   finishedAtMs: number
   /**
    * Number of damaged files found in the lifetime of the data directory: by the scrub, by reads and
-   * at starts.
+   * at startup.
    */
   found: number
-  /** The last file that the scrub has found in this incarnation. */
+  /** The last damaged file that the scrub has found in this incarnation. */
   lastFound: string
 }
 
@@ -65,8 +65,8 @@ const restMinMs = 1_000
 /**
  * Reads all files of the database at a low rate and verifies all checksums: those of LevelDB's
  * blocks and those of the rows. Both are needed, because a compaction copies a damaged row without
- * checking it, and adds a correct checksum. Ends with the first damage: the database has to be
- * replaced then.
+ * checking it, and adds a correct checksum. Stops at the first damage, because the database must
+ * then be replaced.
  */
 export class Scrub {
   readonly #options: ScrubOptions
@@ -94,7 +94,7 @@ export class Scrub {
     this.#running = this.#run()
   }
 
-  /** A read has found damage before the scrub has reached it. */
+  /** Reports damage that a read found before the scrub reached it. */
   report(damage: RingsetError): void {
     if (this.#damage === undefined && !this.#options.healing()) this.#found(damage)
   }
@@ -199,7 +199,10 @@ export class Scrub {
     return value === undefined || isSound({ key, value })
   }
 
-  /** The rate of a pass follows from the sizes at its start, so later writes wait for the next. */
+  /**
+   * A pass's rate is based on the file sizes when it starts, so later writes are left for the next
+   * pass.
+   */
   async #checkLog({ path, sizeBytes }: ScrubbedFile): Promise<void> {
     const file = await open(path, 'r')
     try {
@@ -255,7 +258,7 @@ export class Scrub {
       isCounted = known.lastFound !== ''
       this.#state = same ? known : { ...known, incarnation, next: -1, whole: false, lastFound: '' }
     } catch {
-      // The file does not exist yet, or is damaged itself. It only saves work.
+      // The file does not exist yet, or is damaged itself. It is only an optimization.
     }
     if (wasDamaged && !isCounted) this.#state.found++
     metrics.gauge('storage_scrub_finished_ms', this.#state.finishedAtMs)

@@ -3,10 +3,13 @@ import type { StoredRows } from './stored-rows.ts'
 
 /** About a millisecond of work. */
 export const sliceRows = 192
-/** A busy process has long turns, and must not fall behind its changes. */
+/** A busy process has long event loop turns, and must not fall behind its changes. */
 const slicesMax = 24
 
-/** Adds many rows to a batch of their own, a slice in each turn. Other batches pass meanwhile. */
+/**
+ * Adds many rows to a dedicated batch, one slice per event loop turn. Other batches proceed in the
+ * meantime.
+ */
 export class PreparedRows {
   readonly rows: ReadonlyMap<string, Buffer | undefined>
   readonly batch: WriteBatch

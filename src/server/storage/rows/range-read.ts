@@ -17,7 +17,7 @@ interface RangeReadParts {
   passesOver(error: Error, where: Unreadable): boolean
 }
 
-/** The reads in progress of one store. */
+/** A store's in-flight range reads. */
 export class RangeReads {
   readonly #level: Level
   readonly #passesOver: RangeReadParts['passesOver']
@@ -36,7 +36,7 @@ export class RangeReads {
     this.#unreadable = unreadable
   }
 
-  /** @param prefix of the rows' database keys. */
+  /** @param prefix the prefix of the rows' database keys. */
   read(prefix: Buffer, range: RowRange, done: (page: RowPage) => void): void {
     const parts = { level: this.#level, passesOver: this.#passesOver, prefix }
     const reading = readLevelRange(parts, range).then(
@@ -58,7 +58,7 @@ export class RangeReads {
   }
 }
 
-/** Reads a page of rows. Throws errors of the database, and DATA_DAMAGED. */
+/** Reads a page of rows. Throws database errors, and DATA_DAMAGED. */
 async function readLevelRange(parts: RangeReadParts, range: RowRange): Promise<RowPage> {
   const { prefix, passesOver } = parts
   const rows: [string, Buffer][] = []
@@ -114,7 +114,7 @@ async function* slicesOf(
 
 /**
  * LevelDB skips an unreadable block, and reports it only at the end of an iteration. So the keys up
- * to the last one are read again.
+ * to the last one are reread.
  */
 async function mustBeWhole(
   { level, prefix, passesOver }: RangeReadParts,

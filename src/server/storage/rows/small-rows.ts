@@ -16,7 +16,7 @@ export class SmallRows {
   quarantine = false
   standing = false
 
-  /** @param fresh the database has nothing of the group yet. */
+  /** @param fresh the database has no data for the group yet. */
   constructor(state: RaftGroupState, meta: MetaFile, fresh: boolean) {
     this.#state = state
     this.#meta = meta

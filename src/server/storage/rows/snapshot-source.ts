@@ -13,14 +13,14 @@ export interface LevelSnapshotParts {
   readonly meta: SnapshotMeta
   readonly range: KeyRange
   readonly prefixBytes: number
-  /** Rows cannot be read back; stops the process. */
+  /** Called when rows cannot be read back; stops the process. */
   unreadable(error: Error): void
   closed(): void
 }
 
 type Row = readonly [key: Buffer, value: Buffer]
 
-/** The rows as of the opening: a LevelDB iterator reads a consistent view. */
+/** The rows as of when the source was opened: a LevelDB iterator reads a consistent view. */
 export class LevelSnapshotSource implements SnapshotSource {
   readonly meta: SnapshotMeta
   readonly #parts: LevelSnapshotParts

@@ -25,7 +25,7 @@ export interface Install {
 
 export interface Quarantine {
   readonly reason: string
-  /** Log and rows are only the remains after damage. */
+  /** Whether the log and rows are only what remained after damage. */
   readonly remains: boolean
 }
 

@@ -23,7 +23,7 @@ export class StoredRows {
     this.prefix = prefix
   }
 
-  /** Throws errors of the database, and DATA_DAMAGED. */
+  /** Throws database errors, and DATA_DAMAGED. */
   get(key: string): Buffer | undefined {
     const rowKey = this.#rowKey(key)
     return checked(key, rowKey, this.#reads.get(rowKey))
@@ -61,8 +61,8 @@ export class StoredRows {
   }
 
   /**
-   * Moves the first rows to the batch for this time, but always a few. For rows that need not be
-   * written in one batch.
+   * Moves rows into the batch until the time is up, but always at least a few. For rows that need
+   * not be written in one batch.
    */
   stageSome(batch: WriteBatch, rows: (readonly [string, Buffer])[], forMs: number): void {
     const untilMs = performance.now() + forMs

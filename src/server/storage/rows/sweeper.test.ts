@@ -94,7 +94,7 @@ describe('Sweeper', () => {
     expect(level.size).toBe(0)
     const clearedFrom = level.begun.filter((_, at) => at % 2 === 1)
     expect(clearedFrom).toEqual([0, 10_000, 20_000, 30_000])
-    // Searching for the rest passes the tombstones of one slice at most.
+    // Seeking to the remainder skips at most one slice of tombstones.
     const soughtFrom = level.begun.filter((_, at) => at % 2 === 0)
     expect(soughtFrom).toEqual([0, 0, 10_000, 20_000, 30_000])
   })

@@ -8,7 +8,7 @@ const sliceKeys = 10_000
  */
 const slicesToCompact = 10
 
-/** Less is not worth a compaction. */
+/** Reclaiming less than this is not worth a compaction. */
 const reclaimMinBytes = 8 * 1024 * 1024
 /** Deleted log records may take this much space. */
 const deletedLogBytes = 32 * 1024 * 1024
@@ -21,7 +21,7 @@ export class Sweeper {
   readonly #level: Level
   readonly #fail: (error: Error) => void
   readonly #tasks: (() => Promise<void>)[] = []
-  /** By the first key of a range: the size of its rows that were deleted since its compaction. */
+  /** The bytes deleted from each range since its last compaction, by the range's first key. */
   readonly #deleted = new Map<string, { sizeBytes: number; checkAtBytes: number }>()
   #running: Promise<void> | undefined
   #stopped = false
@@ -56,9 +56,9 @@ export class Sweeper {
   }
 
   /**
-   * Single rows of a range are deleted. LevelDB frees their space only as new data arrives, so the
-   * range is compacted once they are a quarter of it. That rewrites at most three bytes for each
-   * one that it frees.
+   * Records the deletion of individual rows in a range. LevelDB frees their space only as new data
+   * arrives, so the range is compacted once they are a quarter of it. That rewrites at most three
+   * bytes for each one that it frees.
    */
   rowsDeleted(range: KeyRange, sizeBytes: number): void {
     const key = range.gte.toString('latin1')

@@ -20,19 +20,19 @@ import {
 } from './gaps.ts'
 import type { StoredMessage } from './message-rows.ts'
 
-/** The beginning of some ranges. Each of its msgids is in `messages` or in `gaps`. */
+/** The first page of a list of msgid ranges. Each of its msgids is in `messages` or in `gaps`. */
 export interface RangePage {
   readonly messages: readonly (StoredMessage & { readonly msgid: number })[]
   readonly gaps: readonly Gap[]
-  /** What follows the page. */
+  /** The ranges that remain after this page. */
   readonly rest: readonly SessionRange[]
 }
 
-/** A page ends before the message with which the amendments exceed this size. */
+/** A page ends before the message that would take its amendments over this size. */
 export const amendmentBytesMax = 4 * 1024 * 1024
-/** A page ends before the message with which the replies reach this number. */
+/** A page ends before the message that would bring its reply count to this limit. */
 const pageRepliesMax = 20_000
-/** Rows that one step of an erasure examines. */
+/** The number of rows examined per erasure step. */
 const erasedRows = 256
 
 /** The gaps of the ranges. Throws UnrecordedGaps if any other message is missing. */
@@ -83,7 +83,7 @@ export async function readRanges(
   return { messages, gaps, rest: rest.filter(({ from, to }) => from <= to) }
 }
 
-/** Reads a page of the history of one conversation. A break stands for each gap. */
+/** Reads a page of one conversation's history. Each gap is represented by a break. */
 export async function readHistory(snapshot: Snapshot, query: ArchiveQuery): Promise<ArchivedPage> {
   const { session } = query
   await checkRanges(snapshot, [lastArchived(query)])
@@ -115,7 +115,7 @@ async function repliesTo({ sql }: Snapshot, session: string, roots: readonly num
   return { replies, covered: roots.filter((root, i) => i === 0 || root < cut) }
 }
 
-/** A break has the time of the message after it, so that times rise with msgids. */
+/** A break has the time of the message after it, so that times increase with msgids. */
 async function breaksFor({ sql }: Snapshot, gaps: readonly Gap[]) {
   if (gaps.length === 0) return []
   const times = await sql<{ at: Date }>(

@@ -10,7 +10,7 @@ interface CandidateRow {
   readonly sent_at: Date
 }
 
-/** The candidates end after the one with which their messages and amendments exceed this size. */
+/** Candidate collection stops once the messages and amendments exceed this size. */
 const candidateBytesMax = 1024 * 1024
 
 /** Finds the messages that have all keys, in any version. Throws UnrecordedGaps. */
@@ -45,7 +45,7 @@ export async function searchArchive(
   return { archivedTo, candidates, isComplete, hasGaps }
 }
 
-/** Only readable messages count: the position of a page would reveal that another one matches. */
+/** Only readable messages count: a page's position would reveal that another one matches. */
 function findCandidates(sql: Sql, query: CandidateQuery): Promise<CandidateRow[]> {
   const { uid, keys, ranges, after, limit } = query
   const follows = `AND (sent_at < $8 OR sent_at = $8 AND

@@ -15,7 +15,7 @@ import { checkServer, migrate } from './schema.ts'
 export interface Snapshot {
   readonly sql: Sql
   readonly owner: Owner
-  /** False in a trial, where the rows that the routers have too may be of another timeline. */
+  /** False in a trial, where rows that are also on the routers may belong to another timeline. */
   readonly isOwn: boolean
   /** Rows from this msgid on belong to another timeline. */
   readonly foreignFrom: number
@@ -44,7 +44,10 @@ export class Archive {
     return cluster
   }
 
-  /** Changes nothing. A cluster may also read the archive of one with which it shares its past. */
+  /**
+   * Runs a read-only transaction. A cluster may also read the archive of a cluster with which it
+   * shares history.
+   */
   async read<T>(work: (snapshot: Snapshot) => Promise<T>): Promise<T> {
     const { cluster } = this
     const empty = new RingsetError('ARCHIVE_BEHIND', 'the archive is empty')

@@ -6,20 +6,22 @@ export interface DatabaseOptions {
   readonly url?: string | undefined
   readonly urlFile?: string | undefined
   readonly schema: string
-  /** Timeout of a statement, and of the wait for a connection. */
+  /** The timeout for a statement, and for acquiring a connection. */
   readonly timeoutMs: number
   /** Default: `connectionsMax`. */
   readonly connections?: number
 }
 
-/** An open transaction. Its statements find the tables of the archive without a schema. */
+/** An open transaction. Its statements can use unqualified archive table names. */
 export type Sql = <Row extends pg.QueryResultRow>(
   text: string,
   values?: readonly unknown[]
 ) => Promise<Row[]>
 
 const connectionsMax = 8
-/** The server ends a slow statement. The client gives up only if that answer is missing too. */
+/**
+ * The server cancels a slow statement. The client gives up only if that response is missing too.
+ */
 const answerMs = 2_000
 /** The server releases the locks of a node that has stopped within a transaction. */
 const idleMs = 30_000
@@ -32,8 +34,8 @@ const modes = {
 } as const
 
 /**
- * A bounded pool of connections to PostgreSQL. All settings are local to a transaction, because
- * PgBouncer refuses them as parameters of a connection, and shares sessions between its clients.
+ * A bounded connection pool to PostgreSQL. All settings are local to a transaction, because
+ * PgBouncer refuses them as connection parameters, and shares sessions between its clients.
  */
 export class Database {
   readonly #options: DatabaseOptions
@@ -98,7 +100,7 @@ export class Database {
       max: this.#options.connections ?? connectionsMax,
       types
     })
-    // The next statement of a failed connection reports the error, and the pool replaces it.
+    // The next statement on a failed connection reports the error, and the pool replaces it.
     return pool.on('error', () => {}).on('connect', client => client.on('error', () => {}))
   }
 }

@@ -8,7 +8,7 @@ import { arraysOf, type Sql } from './database.ts'
  * Messages that are neither on the routers nor in the archive.
  * - `missing`: the archive has lost them. A backup may have them.
  * - `accepted`: the same, and the operator has accepted the loss.
- * - `deleted`: they have disappeared by the policy of their conversation.
+ * - `deleted`: they have disappeared under their conversation's retention policy.
  */
 export interface Gap extends SessionRange {
   readonly state: 'missing' | 'accepted' | 'deleted'
@@ -24,7 +24,7 @@ export class UnrecordedGaps extends RingsetError {
   }
 }
 
-/** One statement examines about this number of rows. */
+/** One statement examines about this many rows. */
 const examinedRows = 200_000
 
 /** The ranges in the first three parameters; see `rangeArrays`. `n` counts them from 1. */
@@ -40,7 +40,7 @@ const gapMessages = `least(last - first, last % ${eraMessages}) + 1`
 
 /**
  * The parts of the ranges that have no rows. The msgids that a break skips are not missing.
- * @param foreignFrom a break from this msgid on is of another timeline, and explains nothing.
+ * @param foreignFrom a break from this msgid on belongs to another timeline and is ignored.
  */
 export async function findHoles(
   sql: Sql,
@@ -110,7 +110,8 @@ export async function recordGaps(sql: Sql, ranges: readonly SessionRange[]): Pro
 }
 
 /**
- * The messages of these ranges, which begin at 1, were deleted on purpose. One for each session.
+ * Records that these ranges were deleted on purpose. There is one range per session, starting at
+ * msgid 1.
  */
 export async function recordDeletions(sql: Sql, ranges: readonly SessionRange[]): Promise<void> {
   const before = await gapsIn(sql, ranges)

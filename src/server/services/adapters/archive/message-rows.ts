@@ -49,11 +49,11 @@ const columns: readonly (readonly [string, string, (row: Decoded) => unknown])[]
 
 const names = columns.map(([name]) => name).join(', ')
 
-/** One statement moves or deletes at most this number of rows. */
+/** One statement moves or deletes at most this many rows. */
 const movedRows = 10_000
 const sliceMs = 4
 
-/** @param replaces otherwise a row that exists stays, so that a late batch undoes no recall. */
+/** @param replaces if false, existing rows are kept, so that a late batch cannot undo a recall. */
 export async function putRows(
   sql: Sql,
   rows: readonly Decoded[],
@@ -63,7 +63,7 @@ export async function putRows(
   const unique = [
     ...new Map(rows.map(row => [`${row.message.msgid} ${row.session}`, row])).values()
   ]
-  // `unnest` cannot return arrays, so they are passed as texts.
+  // `unnest` cannot return arrays, so they are passed as strings.
   const arrays = columns.map(([, type], i) => `$${i + 1}::${type.endsWith(']') ? 'text' : type}[]`)
   const changes = columns.slice(2).map(([name]) => `${name} = excluded.${name}`)
   // A stale machine may have stored a retention notice in a history that it has since discarded.
@@ -91,7 +91,10 @@ export async function putRows(
   )
 }
 
-/** By column. The keys of a long text take milliseconds, so other work runs between the rows. */
+/**
+ * Returns the values by column. Computing a long text's search keys takes milliseconds, so this
+ * yields between rows.
+ */
 async function valuesOf(rows: readonly Decoded[]): Promise<unknown[][]> {
   const values = columns.map((): unknown[] => [])
   let pauseAtMs = performance.now() + sliceMs
@@ -112,7 +115,7 @@ const removal = (table: string, condition = 'true'): string =>
        LIMIT ${movedRows}) AS page LIMIT ${movedRows})
    RETURNING ${names}`
 
-/** True if no rows are left for the statements, of which the first is named `removed`. */
+/** Runs the statements, the first of which is named `removed`. Returns true if no rows are left. */
 async function moveSome(
   sql: Sql,
   statements: string,
@@ -157,7 +160,7 @@ export function reclaimSome(
   return moveSome(sql, statements, ranges, formerOwner)
 }
 
-/** The value of `word_keys`, as the text of an array. */
+/** The value of `word_keys`, as an array literal. */
 function keysColumn(message: Message): string | null {
   const hasText = isContent(message) || message.header!.kind === messageKinds.edit
   const keys = hasText ? messageKeys(message) : []
@@ -170,5 +173,5 @@ function textColumn(message: Message): string | null {
   return text === undefined ? null : withoutNul(text)
 }
 
-/** PostgreSQL's text cannot have this character. `encoded` keeps it. */
+/** PostgreSQL's text type cannot contain this character. `encoded` keeps it. */
 const withoutNul = (text: string): string => text.replaceAll('\0', '\ufffd')

@@ -7,13 +7,13 @@ import type { Sql } from './database.ts'
 /** What the archive needs to know about the cluster that uses it. */
 export type Identity = Pick<RoutingTable, 'clusterId' | 'origin' | 'lineage'>
 
-/** A cluster, and the era of its first own messages. */
+/** A cluster, and the era of the first messages that it wrote itself. */
 interface Branch {
   readonly id: string
   readonly era: number
 }
 
-/** The row of the table `cluster`. */
+/** The row of the `cluster` table. */
 export interface Owner {
   /** The only cluster that may write. */
   readonly id: string
@@ -64,7 +64,7 @@ export function foreignFrom({ id, timeline }: Owner, cluster: Identity): number 
   return other === undefined ? Number.MAX_SAFE_INTEGER : other.era * eraMessages
 }
 
-/** Throws ARCHIVE_BEHIND, ARCHIVE_FOREIGN, or ARCHIVE_NOT_OWNED with the fact `isReplaced`. */
+/** Throws ARCHIVE_BEHIND, ARCHIVE_FOREIGN, or ARCHIVE_NOT_OWNED with the `isReplaced` fact. */
 export function checkOwner(owner: Owner | undefined, cluster: Identity): void {
   if (owner === undefined) throw new RingsetError('ARCHIVE_BEHIND', 'the archive is empty')
   if (isOwnedBy(owner, cluster)) return

@@ -5,7 +5,9 @@ import { isSenderTombstone } from '@ringset/core/roles/router/state/retention/to
 import { arraysOf, type Sql } from './database.ts'
 
 interface StoredPosition extends ArchivePosition {
-  /** The last message of the slot. Without it, `messages` was changed apart from `positions`. */
+  /**
+   * The slot's last message. If it is missing, `messages` was changed independently of `positions`.
+   */
   readonly session: string | null
   readonly msgid: number | null
 }

@@ -23,13 +23,13 @@ interface ArchiveHost {
 
 type Done<T> = (result: T | undefined) => void
 
-/** A gateway waits little longer for a page of the history. */
+/** Slightly shorter than a gateway's timeout for a history page. */
 const readTimeoutMs = 1_500
 const logEveryMs = 10_000
 
 /** Connects a router to the archive. */
 export class RouterArchive implements ArchivePort {
-  /** Reads of users have their own connections, so that they cannot stop the other work. */
+  /** User reads have a dedicated connection pool, so that they cannot starve other work. */
   readonly #forUsers: Archive
   readonly #forLeader: Archive
   readonly #host: ArchiveHost
@@ -72,7 +72,7 @@ export class RouterArchive implements ArchivePort {
 
   prove(ranges: readonly SessionRange[], done: Done<ReadonlySet<string>>): void {
     const proven = this.#asOwner(async ({ sql }) => {
-      // It may be the wrong database, which must not get the only copy of further messages.
+      // It may be the wrong database, which must not receive the only copy of new messages.
       if ((await countMissing(sql)) > 0) throw new RingsetError('ARCHIVE_INCOMPLETE')
       const lacking = (await findHoles(sql, ranges)).map(({ session }) => session)
       this.#requestRefill(lacking)
@@ -104,7 +104,7 @@ export class RouterArchive implements ArchivePort {
   }
 
   #checkReadable(): Promise<string> {
-    // A cluster that has taken over only reads until it is opened.
+    // A cluster that has taken over is read-only until it is opened.
     const hasTakenOver = modeOf(this.#host.view().table ?? {}) === 'production'
     return this.#forLeader.read(async ({ owner }) =>
       owner.id === this.#forLeader.cluster.clusterId && !hasTakenOver

@@ -5,9 +5,8 @@ import { readOwner } from './owner.ts'
 
 /**
  * The statements that bring the schema from one version to the next. Add a change at the end, and
- * never alter the result of a released one. Each statement can be repeated, and takes a constant
- * time. Nodes of the previous release still write during an upgrade, so a new column needs a
- * default.
+ * never alter the result of a released one. Each statement is idempotent and takes constant time.
+ * Nodes of the previous release still write during an upgrade, so a new column needs a default.
  */
 const migrations: readonly (readonly string[])[] = [
   [
@@ -113,14 +112,14 @@ export async function checkServer(sql: Sql): Promise<void> {
   throw new RingsetError('ARCHIVE_UNSUITABLE', problems.map(problem => problem.problem).join('; '))
 }
 
-/** Creates what the schema lacks. It locks no table if the schema is complete. */
+/** Creates any missing parts of the schema. Takes no table locks if the schema is complete. */
 export async function migrate(sql: Sql, schema: string): Promise<void> {
   await sql('SELECT pg_advisory_xact_lock(hashtext($1))', [`ringset ${schema}`])
   if (await isComplete(sql, schema)) return
   const [{ hasOwner } = {}] = await sql<{ hasOwner?: boolean }>(
     `SELECT to_regclass('cluster') IS NOT NULL AS "hasOwner"`
   )
-  // It refuses an archive that is too old.
+  // Throws if the archive format is too old.
   if (hasOwner) await readOwner(sql)
   // A user who may not create schemas is refused even if the schema exists.
   const known = await sql('SELECT 1 FROM pg_namespace WHERE nspname = $1', [schema])

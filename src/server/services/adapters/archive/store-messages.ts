@@ -56,9 +56,9 @@ export async function storeMessages(sql: Sql, rows: readonly Decoded[]): Promise
 }
 
 /**
- * Adds those messages of a backup that lie in a gap. A gap is recorded after the tombstones of its
- * conversation, so the archive has all recalls that are newer than the backup.
- * @returns their number.
+ * Adds those messages of a backup that lie in a gap. A gap is recorded after its conversation's
+ * tombstones, so the archive has all recalls that are newer than the backup.
+ * @returns the count.
  */
 export async function fillGaps(sql: Sql, rows: readonly Decoded[]): Promise<number> {
   const places = rows.map(({ session, message: { msgid } }) => ({
@@ -83,7 +83,9 @@ export async function fillGaps(sql: Sql, rows: readonly Decoded[]): Promise<numb
   return missing.length
 }
 
-/** Replaces rows by those of a backup, which undoes the recalls that the archive no longer has. */
+/**
+ * Replaces rows with those of a backup, which undoes the recalls that the archive no longer has.
+ */
 export async function replaceMessages(sql: Sql, rows: readonly Decoded[]): Promise<void> {
   await putRows(sql, rows, true)
   await eraseAgain(sql, rows)
@@ -102,7 +104,7 @@ async function eraseAgain(sql: Sql, rows: readonly Decoded[]): Promise<void> {
   await eraseTargets(sql, recalls.map(decoded))
 }
 
-/** What the erasure of its sender leaves of a message. The erasure could not find it in a gap. */
+/** Applies the sender's erasure to a message. The erasure could not find it in a gap. */
 export function afterErasure(row: Decoded, erasedAtMs: number): Decoded {
   const { session, message } = row
   if (message.atMs > erasedAtMs || isRecalled(message)) return row
@@ -156,7 +158,7 @@ function afterTimer(row: Decoded, timer: Pick<Disappearance, 'first' | 'last'>):
   return stub === undefined ? row : rowOf(row.session, stub)
 }
 
-/** Also applies the earlier notices of the timer, if the archive has missed them. */
+/** Also applies the earlier timer notices, if the archive has missed them. */
 async function applyTimer(sql: Sql, session: string, timer: Disappearance): Promise<void> {
   const { first, last, stepFirst } = timer
   const [before] = await sql<{ last: number }>(

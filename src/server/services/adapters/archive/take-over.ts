@@ -10,13 +10,13 @@ import { foreignFrom, type Owner, readOwner, timelineOf } from './owner.ts'
 /*
  * A takeover has three steps, and no exporter can write between the first and the last:
  *
- * 1. Fence: the restored cluster becomes the owner of the archive.
+ * 1. Fence: the restored cluster becomes the archive's owner.
  * 2. Sweep: rows that the former owner has added since the backup are deleted or moved to another
  * table.
  * 3. Finish: the positions are deleted, so that the routers refill the archive (ADR 128).
  */
 
-/** Conversations of one step of `sweep`. */
+/** The number of conversations per `sweep` step. */
 const sweptSessions = 200
 /** No message has an era this high. */
 const unusedEra = 2 ** 20
@@ -28,7 +28,7 @@ export function fence(archive: Archive): Promise<void> {
   return archive.prepare(async sql => {
     await sql('LOCK TABLE cluster IN EXCLUSIVE MODE')
     const ancestors = ancestorsOf(cluster)
-    // The rows of an archive without an owner can only be from the past of this cluster.
+    // The rows of an archive without an owner can only be from this cluster's own history.
     const assumed = ancestors.at(-1) ?? cluster.clusterId
     await sql('INSERT INTO cluster VALUES (true, $1) ON CONFLICT DO NOTHING', [assumed])
     const owner = (await readOwner(sql))!
@@ -61,8 +61,8 @@ export function whileFenced<T>(
 }
 
 /**
- * Leaves only those rows of the next conversations that have left the routers of this cluster. The
- * former owner may have erased the others, or added them after the backup.
+ * For the next batch of conversations, keeps only rows that this cluster's routers no longer hold.
+ * The former owner may have erased the others, or added them after the backup.
  * @returns `after` for the next call; undefined at the end.
  */
 export function sweep(
@@ -97,7 +97,7 @@ export function sweep(
   })
 }
 
-/** One descent of the index for each conversation. */
+/** One index seek per conversation. */
 async function nextSessions(sql: Sql, after: string): Promise<string[]> {
   const next = (id: string): string =>
     `(SELECT min(conversation) FROM messages WHERE conversation > ${id})`

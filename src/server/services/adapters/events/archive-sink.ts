@@ -46,7 +46,7 @@ export class ArchiveSink implements Sink {
     return messages.length
   }
 
-  /** Writes a row and takes it back, which also finds locks, triggers and constraints. */
+  /** Writes a row and rolls it back, which also detects locks, triggers and constraints. */
   async check(): Promise<void> {
     await this.#archive.write(async sql => {
       await sql(

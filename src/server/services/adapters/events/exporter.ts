@@ -9,7 +9,7 @@ import type { Plain } from '@ringset/net/rpc/plain.ts'
 import type { SinkConfig } from '#config/schema/events-schema.ts'
 import type { Sink } from './sink.ts'
 
-/** Sends a request to the leader of a set. Rejects with the code of the error. */
+/** Sends a request to a set's leader. Rejects with the error code. */
 export type CallSet = <K extends RequestKind>(
   setId: string,
   kind: K,
@@ -35,17 +35,17 @@ export interface ExporterOptions {
 type Batch = PayloadOf<'EVENTS_PULL_OK'>
 
 const renewMs = 1_000
-/** The pause after a small batch, in which the next one grows. */
+/** The delay after a small batch, which lets more events accumulate. */
 const gatherMs = 50
 const idleMaxMs = 400
 const retryMs = { min: 200, max: 30_000, asked: 300_000 } as const
-/** The pause between checks of a receiver grows to the first value while they fail. */
+/** The receiver check intervals. Failing checks back off up to `failed`. */
 const checkEveryMs = { failed: 60_000, passed: 3_600_000 } as const
 const errorCharacters = 150
 
 /**
- * Delivers the events of one set to one sink, while it has the lease of the set's leader. Each lane
- * serves its own slots, one batch at a time. A failed batch is read again before the next attempt,
+ * Delivers the events of one set to one sink, while it holds the lease from the set's leader. Each
+ * lane serves its own slots, one batch at a time. A failed batch is reread before the next attempt,
  * so that it has no message that was recalled in between.
  */
 export class Exporter {
@@ -85,7 +85,7 @@ export class Exporter {
     } while (await this.#wait(renewMs))
   }
 
-  /** Deliveries do not wait for it: most events may pass although it fails. */
+  /** Deliveries do not wait for the check: most events may get through even if it fails. */
   async #check(): Promise<void> {
     const { config, log, check, isPaused } = this.#options
     if (isPaused() || this.#stop.signal.aborted) return
@@ -186,7 +186,7 @@ export class Exporter {
   }
 }
 
-/** The message of an error and of its cause, in one short line. */
+/** An error's message and its cause's message, as one short line. */
 export function reasonOf(error: unknown): string {
   const texts: string[] = []
   for (let at = error; at instanceof Error && texts.length < 3; at = at.cause) {

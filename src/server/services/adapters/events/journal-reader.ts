@@ -49,7 +49,7 @@ export class JournalReader {
   }
 
   /**
-   * Lets a sink continue with the first event from a time on, or in one slot with one event.
+   * Moves a sink's cursor to the first event at or after a time, or to a given event in one slot.
    * @returns the number of slots.
    */
   async replay(sink: string, start: { readonly fromMs: number } | SlotPosition): Promise<number> {
@@ -62,8 +62,8 @@ export class JournalReader {
   }
 
   /**
-   * Acts on some events that are dead-lettered, or without positions on all.
-   * @returns their number, and the first ones of each set.
+   * Acts on the given dead letters, or on all of them if no positions are given.
+   * @returns the count, and the first ones of each set.
    */
   async actOnDeadLetters(
     sink: string,
@@ -80,7 +80,7 @@ export class JournalReader {
     }
   }
 
-  /** Retries a request to the sets until the answers cover all slots. */
+  /** Retries a request to the sets until the responses cover all slots. */
   async #inOwners<Answer extends { readonly slots: readonly number[] }>(
     positions: readonly SlotPosition[],
     ask: (setId: string, positions: SlotPosition[]) => Promise<Answer>

@@ -9,19 +9,19 @@ import type { PublicEvent } from '../../foundation/events/event-format.ts'
 import { reasonOf } from './exporter.ts'
 import type { Sink } from './sink.ts'
 
-/** Records that wait for one sink on one node. Further ones are dropped and counted. */
+/** The maximum number of queued records per sink and node. Any more are dropped and counted. */
 const waitingMax = 20_000
-/** Records are collected for this time, unless they fill a batch. */
+/** Records are collected for this long, unless they fill a batch. */
 const collectMs = 1_000
 const retryMaxMs = 10_000
-/** A stopping node tries for this time to deliver the last records. */
+/** A stopping node tries for this long to deliver the last records. */
 const lastRecordsMs = 1_000
 
 export interface RequestLogPorts extends Instruments {
   readonly nodeId: string
   readonly bootId: number
   tenants(): readonly Tenant[]
-  /** Whether a sink must get nothing now. Its records wait. */
+  /** Whether delivery to a sink is paused. Its records stay queued. */
   isPaused(sinkId: string): boolean
 }
 
@@ -29,7 +29,10 @@ interface Output {
   readonly config: SinkConfig
   readonly types: readonly string[]
   readonly waiting: PublicEvent[]
-  /** Ends the pauses, and the output after its next failure or when nothing waits. */
+  /**
+   * Aborting cancels the delays; the output then stops on its next failure or once its queue is
+   * empty.
+   */
   readonly stopped: AbortController
   isOpen: boolean
   done: Promise<void> | undefined
@@ -38,7 +41,7 @@ interface Output {
 /**
  * Passes the finished requests of one node to the sinks that ask for them. The records wait in
  * memory, in a bounded queue for each sink, so a request never waits for a sink. The replicated
- * journal would turn each read into a write, and could not log a request to a set that is down.
+ * journal would turn each read into a write, and could not log a request to an unavailable set.
  */
 export class RequestLog {
   readonly #ports: RequestLogPorts
@@ -61,7 +64,7 @@ export class RequestLog {
       timestamp: new Date(clock.wallMs()).toISOString(),
       data: { ...facts, durationMs: Math.round(durationMs * 10) / 10, node }
     } as PublicEvent
-    // A key of a tenant has no uid. Its calls belong to the prefix of that tenant.
+    // A tenant's key has no uid. Its calls belong to the prefix of that tenant.
     const owner = facts.uid ?? this.#ports.tenants().find(({ id }) => id === facts.tenant)?.prefix
     for (const { config, types, waiting } of this.#outputs) {
       const { prefixes } = config
@@ -72,7 +75,7 @@ export class RequestLog {
     }
   }
 
-  /** Begins to deliver to a sink. Returns a function that ends this at once. */
+  /** Begins to deliver to a sink. Returns a function that stops delivery immediately. */
   add(config: SinkConfig, sink: Sink): () => void {
     const types = requestTypesOf(config)
     const stopped = new AbortController()
@@ -112,7 +115,7 @@ export class RequestLog {
       } catch (error) {
         if (signal.aborted) return
         this.#failures.warn(config.id, { sink: config.id, reason: reasonOf(error) })
-        // The receiver may refuse this batch for its content, and accept the next one.
+        // The receiver may refuse this batch because of its content, and accept the next one.
         if (waiting.length >= waitingMax) {
           waiting.splice(0, batch.length)
           this.#ports.metrics.count('request_log_dropped_total', batch.length)

@@ -12,26 +12,26 @@ import {
   publicEvent
 } from '../../foundation/events/event-format.ts'
 
-/** The result of a batch for a receiver that may refuse or miss single events. */
+/** The result of a batch for a receiver that may refuse or miss individual events. */
 export interface Delivery {
   /** The number of events that the receiver has stored. */
   readonly events: number
   readonly outcomes: readonly EventOutcome[]
 }
 
-/** The driver for one kind of receiver. Its calls settle within the timeout of the sink. */
+/** The driver for one kind of receiver. Its calls settle within the sink's timeout. */
 export interface Sink {
   /**
-   * Resolves when the receiver has stored the events that concern it, with their number. The events
-   * of one conversation must reach it in their order, even if the call fails halfway.
+   * Resolves when the receiver has stored the events that concern it, with their number. One
+   * conversation's events must reach it in order, even if the call fails halfway.
    */
   deliver(
     events: readonly JournalEvent[],
     progress: readonly SinkProgress[]
   ): Promise<number | Delivery>
-  /** Stores records of the request log. The archive takes none. */
+  /** Stores request log records. The archive does not accept them. */
   log?(records: readonly PublicEvent[]): Promise<void>
-  /** Checks address, credentials and permissions. Resolves with what the receiver has answered. */
+  /** Checks address, credentials and permissions. Resolves with the receiver's response. */
   test(event: PublicEvent): Promise<string>
   /**
    * Rejects if the receiver is set up so that some events would fail or be lost. It stores nothing.
@@ -41,7 +41,7 @@ export interface Sink {
   close(): Promise<void>
 }
 
-/** The events for a receiver of JSON. */
+/** Selects the events for a JSON receiver. */
 export function selected(config: SinkConfig, events: readonly JournalEvent[]): PublicEvent[] {
   const chosen: PublicEvent[] = []
   for (const event of events) {

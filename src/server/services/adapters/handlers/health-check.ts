@@ -1,10 +1,10 @@
 import { reasonOf } from '@ringset/core/base/errors.ts'
 
-/** The pause between two checks, while the endpoint is up and after a failure. */
+/** The delay between two checks, while the endpoint is up and after a failure. */
 const intervalMs = { passing: 2_000, failing: 500 } as const
-/** The number of checks in a row that change the state, in either direction. */
+/** The number of consecutive checks needed to change the state, in either direction. */
 const threshold = 2
-/** A check that takes this long to fail has found an endpoint that is blocked. */
+/** A check that takes this long to fail indicates a hung endpoint. */
 const blockedMs = 1_500
 
 /**
@@ -14,12 +14,12 @@ const blockedMs = 1_500
 export class HealthCheck {
   /** Why the endpoint is down; empty while it is up. */
   problem = ''
-  /** Whether it is down because it does not respond, unlike one that drains or has ended. */
+  /** Whether the endpoint is unresponsive, as opposed to draining or stopped. */
   isBlocked = false
   readonly #probe: () => Promise<void>
   #running: Promise<void> | undefined
   #dueAtMs = 0
-  /** The checks in a row that have contradicted the present state. */
+  /** The number of consecutive checks that contradicted the current state. */
   #contradictions = 0
   /** Before the first check and after a failed request, a single check decides. */
   #isInDoubt = true
@@ -40,12 +40,12 @@ export class HealthCheck {
     return this.problem === ''
   }
 
-  /** A request has got a result, so an endpoint that is slow to answer checks is only busy. */
+  /** Records a completed request, which shows that an endpoint with slow checks is merely busy. */
   confirm(): void {
     if (this.problem === '') this.#contradictions = 0
   }
 
-  /** A request has failed in a way that may be the fault of the request, or of the endpoint. */
+  /** Records a failure that either the request or the endpoint may have caused. */
   doubt(): void {
     this.#isInDoubt = true
   }
@@ -58,7 +58,7 @@ export class HealthCheck {
     return await this.isUp()
   }
 
-  /** Marks the endpoint as down at once. */
+  /** Marks the endpoint as down immediately. */
   fail(error: unknown): void {
     this.problem = reasonOf(error) || 'no connection'
     this.#contradictions = 0

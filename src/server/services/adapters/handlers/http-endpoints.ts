@@ -14,7 +14,9 @@ import type { HandlerEndpoint } from '#config/schema/handlers-schema.ts'
 import type { ClusterConfig } from '#config/schema/schema.ts'
 import { HttpHandler } from './http-handler.ts'
 
-/** What the endpoints need of their gateway. Each call that changes it is an input of that role. */
+/**
+ * The gateway interface that the endpoints use. Each mutating call is an input to the gateway role.
+ */
 export interface GatewayPorts {
   offer(from: EndpointId, offer: PayloadOf<'OFFER'>, facts: EndpointFacts): void
   deliver(from: EndpointId, sent: Packet): void
@@ -26,7 +28,7 @@ export interface GatewayPorts {
 interface Served {
   readonly config: HandlerEndpoint
   readonly instanceId: number
-  /** The order of the list stands for the age, and is the same at all gateways. */
+  /** The list index, which stands in for the instance's age and is the same on all gateways. */
   readonly position: number
   readonly handler: HttpHandler
   readonly runs: HandlerRuns
@@ -34,8 +36,8 @@ interface Served {
 }
 
 /**
- * Makes each HTTP endpoint of the configuration an instance of one gateway. Limits, canary rules
- * and metrics thus have one implementation.
+ * Registers each configured HTTP endpoint as a handler instance with one gateway. Limits, canary
+ * rules and metrics thus have one implementation.
  */
 export class HttpEndpoints {
   readonly #config: ClusterConfig
@@ -46,8 +48,8 @@ export class HttpEndpoints {
   readonly #timer: NodeJS.Timeout
 
   /**
-   * @param config the configuration in force, which changes in place.
-   * @param file that of the file. Administrators of the console cannot change it.
+   * @param config the configuration in effect, which is updated in place.
+   * @param file the configuration from the file. Administrators of the console cannot change it.
    */
   constructor(config: ClusterConfig, file: ClusterConfig, gateway: GatewayPorts, log: Log) {
     this.#config = config
@@ -57,11 +59,11 @@ export class HttpEndpoints {
     this.#timer = setInterval(() => this.#offer(), offerMs)
   }
 
-  /** Takes a packet of the gateway. False if the endpoint does not exist. */
+  /** Handles a packet from the gateway. False if the endpoint does not exist. */
   send(to: EndpointId, sent: Packet): boolean {
     const served = this.#served.get(to)
     if (served === undefined || sent.kind !== 'HANDLE') return false
-    // A role must not get an input while it sends.
+    // Deferred, because a role must not be re-entered while it is sending.
     queueMicrotask(() =>
       served.runs.take(sent.payload, result =>
         this.#gateway.deliver(to, answer(sent, 'HANDLE_OK', result))
@@ -75,7 +77,7 @@ export class HttpEndpoints {
     for (const { handler } of this.#served.values()) handler.close()
   }
 
-  /** Offers all endpoints, also those that are down. A changed or removed one drains first. */
+  /** Offers all endpoints, including those that are down. A changed or removed one drains first. */
   #offer(): void {
     const endpoints = this.#gateway.isProduction() ? this.#config.handlers.endpoints : []
     const listed = endpoints.map((config, i) => this.#servedOf(config, i))

@@ -19,12 +19,12 @@ import type { HandlerEndpoint } from '#config/schema/handlers-schema.ts'
 import { parseWebhookSecrets, webhookHeaders } from '#config/secrets.ts'
 import { HealthCheck } from './health-check.ts'
 
-/** The timeout of a health check, and of opening a connection for a request. */
+/** The timeout for a health check, and for opening a request's connection. */
 const reachTimeoutMs = 2_000
 /** The statuses with which a proxy reports that the service behind it is down. */
 const proxyFailures = [502, 503, 504]
 
-/** Runs requests by signed POSTs to one HTTP endpoint. It follows no redirect. */
+/** Executes requests as signed POSTs to one HTTP endpoint. Redirects are not followed. */
 export class HttpHandler {
   readonly health = new HealthCheck(() =>
     this.#probe().catch(error => {
@@ -47,7 +47,7 @@ export class HttpHandler {
 
   /**
    * Sends a request to the endpoint, and never rejects. Like any handler, the endpoint may run
-   * beyond the deadline of its request.
+   * beyond its request's deadline.
    */
   async run(request: Handle): Promise<RunResult> {
     if (!(await this.health.isUp())) return plainResult('busy', 'full')
@@ -121,13 +121,13 @@ export class HttpHandler {
   }
 }
 
-/** The id of a request, equal for all its attempts, also through other gateways. */
+/** The id of a request, equal for all its attempts, even through other gateways. */
 function idOf({ uid, name, mode, id }: Handle): string {
   const identity = JSON.stringify([uid, name, mode === 'keyed', id])
   return createHash('sha256').update(identity).digest('base64url')
 }
 
-/** The data has been checked, and keeps its bytes. */
+/** The data is already validated and is embedded verbatim. */
 function bodyOf({ name, uid, deviceId, tenant, mode, id, timeoutMs, data }: Handle): Buffer {
   const key = mode === 'keyed' ? id : null
   const fields = JSON.stringify({ name, uid, deviceId, tenant: tenant || null, key, timeoutMs })
@@ -135,9 +135,9 @@ function bodyOf({ name, uid, deviceId, tenant, mode, id, timeoutMs, data }: Hand
   return Buffer.from(`${head},"data":${fields.slice(0, -1)},"data":${data}}}`)
 }
 
-/** Rejects for an answer that is a failure. */
+/** Rejects if the response indicates a failure. */
 async function resultOf({ status, headers, body }: HttpAnswer): Promise<RunResult> {
-  // A proxy may answer 503 after the request has had an effect, but it then names no time.
+  // A proxy may answer 503 after the request has had an effect, but it then omits `Retry-After`.
   if ((status === 429 || status === 503) && headers['retry-after'] !== undefined) {
     const afterMs = Math.min(retryAfterMsOf(headers['retry-after']), handlerLimits.timeoutMs)
     return plainResult('busy', 'later', Math.max(afterMs, 0))
@@ -153,7 +153,7 @@ async function resultOf({ status, headers, body }: HttpAnswer): Promise<RunResul
     throw new Error(`the response exceeds ${handlerLimits.resultBytes} bytes`)
   }
   if (status === 409) return refusalOf(json!)
-  // The error of the parser would quote the answer in the log.
+  // The parser's error would quote the response in the log.
   if (parseJson(json) === undefined) throw new Error('the response is not JSON')
   exactValue(data, resultShape)
   return { outcome: 'done', reason: '', data }
@@ -167,7 +167,7 @@ function refusalOf(json: string): RunResult {
   return refusalResult(reason, typeof text === 'string' ? text : '')
 }
 
-/** Whether the request has failed before a connection could carry it. */
+/** Whether the request failed before it could be sent. */
 function wasNotSent(error: unknown): boolean {
   if (error instanceof RingsetError && error.code === 'ADDRESS_FORBIDDEN') return true
   return error instanceof RingsetError && error.facts.isUnsent === true

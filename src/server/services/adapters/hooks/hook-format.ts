@@ -29,10 +29,12 @@ export interface HookRequest {
   readonly data?: Uint8Array
 }
 
-/** Limit of the reason of a refusal. */
+/** The maximum length of a rejection reason. */
 const reasonChars = 200
 
-/** Limits of a rewrite. A handle or a type must not become another one than was chosen. */
+/**
+ * Size limits for rewritten fields. A handle or type must not be rewritten to a different value.
+ */
 const fieldBytes: Readonly<Record<HookedField, number>> = {
   'group.title': groupLimits.titleBytes,
   'group.description': groupLimits.descriptionBytes,
@@ -61,7 +63,7 @@ export function requestOf(message: HookedMessage): HookRequest {
     ...(field && { field }),
     text: isOpaque ? '' : content.text,
     ...(type === 'structured' && { content }),
-    // A copy, because a worker would get the whole buffer of which the body is a part.
+    // Copied, because the worker would otherwise receive the body's entire backing buffer.
     ...(isOpaque && { data: new Uint8Array(body) })
   }
 }
@@ -74,8 +76,8 @@ function placeOf({ kind, place, uid, deviceId }: HookedMessage): Partial<HookReq
 }
 
 /**
- * The meaning of an answer. Throws if it has no known action. A rewrite that cannot be applied is a
- * refusal: the hook does not want the original.
+ * Converts a hook response to a verdict. Throws if it has no known action. A rewrite that cannot be
+ * applied is a refusal: the hook does not want the original.
  */
 export function verdictOf(
   answer: unknown,
@@ -104,13 +106,13 @@ export function verdictOf(
   }
 }
 
-/** A text of structured content that readers see beside the text of the message. */
+/** A string in structured content that readers see alongside the message text. */
 export interface Label {
   readonly field: HookedField
   readonly text: string
 }
 
-/** Returns the content with the results of `change` in the place of its labels. */
+/** Returns the content with each label mapped through `change`. */
 function withChangedLabels(content: Content, change: (label: Label) => string): Content {
   const { files, preview, forwarded, customType } = content
   const changed = (field: HookedField, text: string): string => text && change({ field, text })
@@ -133,7 +135,7 @@ function withChangedLabels(content: Content, change: (label: Label) => string): 
 
 export const labelKey = ({ field, text }: Label): string => `${field} ${text}`
 
-/** The different labels of a content. */
+/** The distinct labels in structured content. */
 export function labelsOf(content: Content): Label[] {
   const labels = new Map<string, Label>()
   withChangedLabels(content, label => {

@@ -25,7 +25,7 @@ import { ModuleHook } from './module-hook.ts'
 
 type HookConfig = ClusterConfig['hook']
 
-/** Asks the hook of the configuration, with its deadline and its policy for failures. */
+/** Calls the configured hook, applying its deadline and failure policy. */
 export class HookService {
   readonly #config: HookConfig
   readonly #driver: HttpHook | ModuleHook
@@ -46,7 +46,7 @@ export class HookService {
     metrics.count('hook_failures_total', 0)
   }
 
-  /** Throws CONFIG_INVALID. @param config has `url` or `module`, and changes in place. */
+  /** Throws CONFIG_INVALID. @param config has `url` or `module`, and is updated in place. */
   static async start(config: HookConfig, log: Log, metrics: Metrics): Promise<HookService> {
     const { url, secretFile, module } = config
     const driver = url ? new HttpHook(url, secretFile!, log) : await ModuleHook.load(module!)
@@ -72,7 +72,7 @@ export class HookService {
 
   /** See `UserCalls.examine`. */
   async examine(given: FieldText): Promise<string> {
-    // The id of the call must differ for each message.
+    // The call's id must differ for each message.
     const message = { ...messageOfField(given), clientMsgId: given.field ? 0 : randomInt(2 ** 47) }
     const refusal = this.#fieldCalls.enter(message.uid, this.#config.concurrency)
     if (refusal !== undefined) throw refusal

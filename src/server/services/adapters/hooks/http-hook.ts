@@ -8,10 +8,10 @@ import { parseWebhookSecrets, webhookHeaders } from '#config/secrets.ts'
 import type { HookRequest } from './hook-format.ts'
 
 const answerBytes = 2 * 1024 * 1024
-/** Above each `hook.timeoutMs`, which ends a call by its signal. */
+/** Exceeds any `hook.timeoutMs`, which aborts a call through its signal. */
 const timeoutMs = 5_000
 
-/** Asks a hook by a signed POST. It neither retries a request nor follows a redirect. */
+/** Calls a hook with a signed POST. It neither retries a request nor follows a redirect. */
 export class HttpHook {
   readonly #url: URL
   readonly #client = new HttpClient()
@@ -24,7 +24,7 @@ export class HttpHook {
     this.#secrets = new Reloaded({ name: 'hook_secret', paths: [secretFile], parse, log })
   }
 
-  /** Resolves with the answer, or with HOOK_FAILED for a rewrite that would be changed. */
+  /** Resolves with the response, or with HOOK_FAILED for a rewrite that would be changed. */
   async call(asked: HookRequest, id: string, signal: AbortSignal): Promise<unknown> {
     const payload = { type: 'message.before_send', timestamp: new Date(), data: asked }
     const body = Buffer.from(JSON.stringify(payload, withBase64))
@@ -36,7 +36,7 @@ export class HttpHook {
     try {
       return parseExactJson(await textOfBody(answer.body, answer.headers['content-type']))
     } catch (fault) {
-      // The action still counts: the policy for failures could allow what the hook has refused.
+      // The action still applies: the failure policy could allow what the hook has refused.
       const { action, reason } = parseJson<Record<string, unknown>>(answer.body.toString()) ?? {}
       if (action === undefined) throw new Error('the response is not JSON')
       if (action === 'rewrite') return new RingsetError('HOOK_FAILED', undefined, {}, fault)

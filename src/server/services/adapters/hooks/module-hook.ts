@@ -3,7 +3,9 @@ import { Worker } from 'node:worker_threads'
 import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
 import type { HookRequest } from './hook-format.ts'
 
-/** A message without a request is a probe, and is answered at once. So is the start, with id 0. */
+/**
+ * A message without a request is a probe, and is answered immediately. So is the start, with id 0.
+ */
 const workerCode = `
 import('node:worker_threads').then(async ({ parentPort, workerData }) => {
   const { beforeSend: hook } = await import(workerData)
@@ -19,7 +21,7 @@ import('node:worker_threads').then(async ({ parentPort, workerData }) => {
 })`
 
 const loadMs = 20_000
-/** A thread that does not respond for this time is replaced, at most once in this time. */
+/** A thread that does not respond for this long is replaced, at most once per such interval. */
 const probeMs = 1_000
 const heapMb = 256
 
@@ -33,7 +35,7 @@ interface Reply {
 class HookThread {
   readonly startedAtMs = performance.now()
   readonly loaded: Promise<unknown>
-  /** Why the thread has ended. */
+  /** Why the thread exited. */
   failure: Error | undefined
   readonly #worker: Worker
   readonly #waiting = new Map<number, (reply: Reply | Error) => void>()
@@ -70,7 +72,7 @@ class HookThread {
     await this.#worker.terminate()
   }
 
-  /** Ends the thread unless the reply with the next id arrives in time. */
+  /** Terminates the thread unless the reply with the next id arrives in time. */
   #watch(withinMs: number): Promise<unknown> {
     this.#isWatched = true
     const timer = setTimeout(
@@ -97,8 +99,8 @@ class HookThread {
 }
 
 /**
- * Asks a JavaScript module. It runs in a thread of its own, so that an endless loop or an uncaught
- * error does not stop the roles of the node.
+ * Calls a hook implemented as a JavaScript module. It runs in a thread of its own, so that an
+ * endless loop or an uncaught error does not stop the node's roles.
  */
 export class ModuleHook {
   readonly #path: string

@@ -4,13 +4,13 @@ import type { Fields } from '@ringset/net/rpc/plain.ts'
 import type { CallWork } from '../../foundation/budgets/call-work.ts'
 import { binaryOf, jsonOf } from '../wire.ts'
 
-/** A piece takes no further item of a list when it has this much work. */
+/** No more list items are added to a chunk once its cost reaches this value. */
 const pieceBytes = 32 * 1024
 
-/** How a port encodes an answer. */
+/** How a port encodes a response. */
 export interface AnswerFormat {
   whole(schema: DescMessage, answer: object): Buffer
-  /** The encoding of some fields, or of some items of a list, in the order of the answer. */
+  /** The encoding of some fields, or of some items of a list, in the order of the response. */
   part(schema: DescMessage, part: Part): Buffer
 }
 
@@ -35,15 +35,15 @@ export const jsonAnswers: AnswerFormat = {
   }
 }
 
-/** A reader of protobuf merges consecutive messages, and joins their lists. */
+/** A protobuf decoder merges concatenated messages and appends their repeated fields. */
 export const binaryAnswers: AnswerFormat = {
   whole: (schema, answer) => binaryOf(schema, jsonOf(schema, answer)),
   part: (schema, { field, value }) => binaryOf(schema, jsonOf(schema, { [field.localName]: value }))
 }
 
 /**
- * Encodes an answer, and charges its values and bytes. A large one is made in pieces, between which
- * the call waits for its budget and other work has its turn.
+ * Encodes a response, and charges its values and bytes. A large one is encoded in chunks, between
+ * which the call waits for its budget and yields to other work.
  */
 export async function encodeAnswer(
   format: AnswerFormat,
@@ -75,7 +75,7 @@ export async function encodeAnswer(
   return pieces
 }
 
-/** A list in parts of about `pieceBytes`, or any other value as it is. */
+/** Splits a list into chunks of about `pieceBytes`; yields any other value unchanged. */
 function* partsOf(
   field: DescField,
   value: unknown

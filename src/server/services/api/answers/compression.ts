@@ -7,8 +7,8 @@ import Negotiator from 'negotiator'
 import type { Outcome } from '../dispatcher.ts'
 
 /**
- * The methods whose answers carry the messages of a client. They have no keys or tokens, which an
- * observer could guess from the size of a compressed answer.
+ * The methods whose responses carry a client's messages. They have no keys or tokens, which an
+ * observer could guess from the size of a compressed response.
  */
 const compressedMethods: ReadonlySet<DescMethod> = new Set([
   ServerApi.method.sync,
@@ -16,14 +16,14 @@ const compressedMethods: ReadonlySet<DescMethod> = new Set([
   ServerApi.method.listMessages,
   ServerApi.method.searchMessages
 ])
-/** A smaller answer fits into one packet. Only back ends get larger ones. */
+/** A response below the minimum fits in one packet. Only back ends get larger ones. */
 const compressedBytes = { min: 1024, max: 2 * 1024 * 1024 } as const
 /** Higher levels take twice the CPU time, and save a tenth of the bytes. */
 const level = 3
 
 const compress = promisify(gzip)
 
-/** The outcome with gzip, if the client accepts that. It then sets the header of `response`. */
+/** Gzips the outcome if the client accepts gzip. It then sets the header of `response`. */
 export async function compressed(
   method: DescMethod,
   request: IncomingMessage,

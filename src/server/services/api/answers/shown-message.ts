@@ -5,7 +5,9 @@ import type { Plain } from '@ringset/net/rpc/plain.ts'
 import { ReceivedMessage } from '@ringset/sdk/client/receiving/received-message.ts'
 import { currentWork } from '../../foundation/budgets/call-work.ts'
 
-/** Maps items that may take long, such as messages, and waits for the budget between them. */
+/**
+ * Maps items that may be slow to convert, such as messages, and waits for the budget between them.
+ */
 export async function mapPaced<T, R>(items: readonly T[], convert: (item: T) => R): Promise<R[]> {
   const work = currentWork()
   const converted: R[] = []
@@ -16,7 +18,7 @@ export async function mapPaced<T, R>(items: readonly T[], convert: (item: T) => 
   return converted
 }
 
-/** A message as the API returns it. The values of its content are charged to the present call. */
+/** A message as the API returns it. The values of its content are charged to the current call. */
 export function shownMessage(session: string, stored: Message): Plain<api.Message> {
   const message = new ReceivedMessage(session, stored)
   const { msgid, from, atMs, type, editedAtMs, recalled, pinned, reactions, content } = message

@@ -81,7 +81,7 @@ export function roleGuard(call: Call, uid: string): AccountGuard {
   }
 }
 
-/** The lifetime of a new link in ms. It does not exceed that of the caller's key. */
+/** The lifetime of a new link in ms. It does not exceed the lifetime of the caller's key. */
 export function lifetimeOf(
   { caller, clock, config }: Call,
   ttlSeconds: number | undefined,
@@ -101,7 +101,10 @@ export async function inviterOf({ caller: { uid }, directory }: Call): Promise<s
   return uid && (await directory.fullProfile(uid).catch(() => undefined))?.name
 }
 
-/** Checks the address before the account changes. The result sends the link, and never rejects. */
+/**
+ * Checks the address before the account changes. The returned function sends the link, and never
+ * rejects.
+ */
 export function mailerOf(call: Call, email: string | undefined, isReset: boolean) {
   if (email !== undefined) {
     checkRecipient(call.config, email)
@@ -153,14 +156,14 @@ export const accountMethods = {
       const guard = linkGuard(call, uid)
       guard?.(role)
       const account = await call.accounts.get(uid)
-      // The holder of the link could read the conversations of a user who has no password yet.
+      // The link holder could read the conversations of a user who has no password yet.
       const isInUse = account ? hasConversations : isTaken
       if (call.caller.isOnChatPage && !account?.isOfNewUser && (await isInUse(call, uid)))
         throw new RingsetError('ACCOUNT_EXISTS')
       const mail = mailerOf(call, request.email, false)
       const text = invitationTexter(call, request.phone)
       inRange('the length of name', name.length, 0, nameLength)
-      // An invitation can also replace the link of a reset.
+      // An invitation can also replace a password reset link.
       const lifetimeMs = lifetimeOf(call, ttlSeconds, account?.link?.isReset)
       if (await new Deactivations(call).has(uid)) throw new RingsetError('USER_DEACTIVATED')
       await checkRole(call, uid, role)
@@ -199,7 +202,7 @@ export const accountMethods = {
       await refuseRetired(call, uid)
       const before = await accounts.get(uid)
       guard?.(before?.role)
-      // Also before, so that a crash cannot leave the old sign-ins.
+      // Sign out beforehand too, so that a crash cannot leave the old sign-ins valid.
       if (before?.passwordHash) await asBackend().signOut(uid)
       const link = await accounts.reset(uid, lifetimeMs, secondFactors, guard, creatorOf(call))
       // A restore has voided all sign-ins. A sign-out would only wipe the user's devices.
@@ -300,7 +303,9 @@ export const accountMethods = {
   }
 } satisfies Partial<Methods>
 
-/** Call it before the account changes. The result sends an invitation, and never rejects. */
+/**
+ * Call it before the account changes. The returned function sends an invitation, and never rejects.
+ */
 function invitationTexter(call: Call, phone: string | undefined) {
   const send = phone === undefined ? undefined : call.textSender(phone)
   const page = call.config.entry.publicUrl?.replace(/\/+$/, '')

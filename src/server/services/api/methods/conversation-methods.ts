@@ -9,7 +9,7 @@ import { mapPaced } from '../answers/shown-message.ts'
 import { type Call, inRange, type Methods, namesAt, ownsSession, sessionAt } from '../method.ts'
 import { pageCursorOf, pageTokenOf } from '../page-token.ts'
 
-/** An answer takes no further page of a router after these bytes of previews, or of work. */
+/** Stop fetching router pages once the previews or the work reach these sizes. */
 const listLimits = {
   initial: 50,
   max: 1_000,
@@ -41,7 +41,7 @@ async function readList(
   }
 }
 
-/** The list of a user, and what the user does in a conversation apart from messages. */
+/** Methods for a user's conversation list, and for conversation actions other than messaging. */
 export const conversationMethods = {
   listConversations: {
     names: ({ uid }) => [uid],

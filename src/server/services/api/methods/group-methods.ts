@@ -37,7 +37,8 @@ function groupOf({ group }: OfGroup, { actor, idempotency }: Call, uid?: string)
 async function shownGroup(request: OfGroup, call: Call) {
   const group = groupOf(request, call)
   const info = await group.info()
-  // The code lets its holder change the members. For a user, the router has decided.
+  // The code lets its holder change the members. For a user, the router has already checked
+  // permissions.
   const { caller } = call
   const isUser = caller.actsAs !== undefined && caller.bot === undefined
   const invitation = isUser || caller.hasScope('groups:write') ? info.invitation : undefined
@@ -164,7 +165,7 @@ export const groupMethods = {
   createGroupInvitation: {
     audit: { of: 'people', title: ({ group }) => `Create an invitation to group ${group}` },
     names: groupName,
-    // Without the key: a retry has another random code, which must be stored.
+    // No idempotency key: a retry generates a new random code, which must be stored.
     run: ({ group, expiresAtMs }, { actor }) => actor.group(group).invite({ expiresAtMs })
   },
   revokeGroupInvitation: {

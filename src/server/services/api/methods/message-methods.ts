@@ -52,9 +52,9 @@ async function send(request: SendRequest, { actor, caller }: Call, callKey: stri
 }
 
 /**
- * Limit of the messages of one sender to one conversation in a batch with keys, before cluster
- * version 4.0. Routers then remember only that sender's last 255 keys. The rest is for other calls
- * before the retry.
+ * The maximum number of messages from one sender to one conversation in a batch with keys, before
+ * cluster version 4.0. Routers then remember only that sender's last 255 keys. The rest is for
+ * other calls before the retry.
  */
 const keyedBatchItems = 100
 
@@ -86,11 +86,11 @@ const hasPlace = ({ to, group, session }: ConversationFields): boolean =>
   (to ?? group ?? session) !== undefined
 
 /**
- * A page of messages ends after this much work. That of a back end has room for the most messages
- * of the default size limit.
+ * A page of messages ends after this much work. A back end's page fits the maximum number of
+ * messages at the default size limit.
  */
 const pageWorkBytes = { user: 1024 * 1024, key: 16 * 1024 * 1024 } as const
-/** The size of the largest page of a router. */
+/** The maximum size of a router page. */
 const readBytes = 256 * 1024
 
 const pageWorkOf = ({ caller }: Call): number => pageWorkBytes[caller.actsAs ? 'user' : 'key']
@@ -112,7 +112,7 @@ async function readMessages(
     return { ...page, messages: page.messages.filter(isContent), next: hasMore ? edge : undefined }
   }
   const read: ReadPage = (from, limit) => call.actor.readPage({ uid, session, from, limit })
-  // A caller without page tokens takes an empty page for the end of the history.
+  // A caller without page tokens mistakes an empty page for the end of the history.
   const isFull = (count: number) => (count > 0 || pageToken !== undefined) && isPageFull(call)
   if (!isBackward) return await contentAfter(read, from, limit, isFull)
   return await contentBefore(read, from, limit, { isFull, readsMax: pageWorkOf(call) / readBytes })
@@ -280,7 +280,7 @@ export const messageMethods = {
     }
   },
   createUpload: {
-    // The message that gets the file has an entry.
+    // The message to which the file is attached is audited instead.
     audit: { of: 'people', title: () => undefined },
     names,
     async run(request, { files, caller }) {

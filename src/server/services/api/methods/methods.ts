@@ -74,7 +74,7 @@ export class MethodTable {
     return extension.textSender!(phone, call, this.#stateOf(extension, context))
   }
 
-  /** Ends the background work of the features' methods. */
+  /** Stops the background work of the features' methods. */
   close(): void {
     for (const [extension, state] of this.#states) extension.close?.(state)
     this.#states.clear()

@@ -10,7 +10,7 @@ interface OwnRequest extends ConversationFields {
 
 /**
  * A method that does what the user `uid` can do in a client, and that an entry point may serve. It
- * must have the scope `tokens`: a key gets the same unfiltered results as with the user's token.
+ * must have the `tokens` scope: a key gets the same unfiltered results as with the user's token.
  * @param action begins the title in the audit log, for a method with effects.
  */
 export function onBehalf<Request extends OwnRequest, Response, State>(

@@ -12,7 +12,7 @@ const waitSecondsDefault = 50
 const waitSecondsMax = 300
 const requestTimeoutMs = 10_000
 const eventsMax = 100
-/** Of the tokens with which the device of a key connects. */
+/** The lifetime of the connect tokens issued for a key's device. */
 const tokenMs = 3_600_000
 
 /** Throws BAD_REQUEST. */
@@ -25,8 +25,8 @@ function checkDevice(device: string, field = 'device'): void {
 }
 
 /**
- * A gateway passes on the request of a server of the API without a check of its user. Rejects with
- * BANNED, and with FORBIDDEN for a guest.
+ * A gateway forwards an API server's request without checking the user. Rejects with BANNED, and
+ * with FORBIDDEN for a guest.
  */
 async function requireHandlerAccess({ asBackend }: Call, uid: string): Promise<void> {
   const { users } = await asBackend().request(uid, 'LOOKUP', { uids: [uid] })
@@ -35,7 +35,7 @@ async function requireHandlerAccess({ asBackend }: Call, uid: string): Promise<v
   if (guest !== undefined) throw new RingsetError('FORBIDDEN', 'a guest cannot call handlers')
 }
 
-/** What a client by HTTP does in place of a connection. */
+/** Methods that HTTP clients use instead of a persistent connection. */
 export const syncMethods = {
   sync: {
     names: ({ uid }) => [uid],
@@ -61,7 +61,7 @@ export const syncMethods = {
         limit: inRange('limit', limit, 1, eventsMax),
         secret,
         connection,
-        // The gateway ends the connection of a token that is not valid any more.
+        // The gateway closes a connection whose token is no longer valid.
         ...(!isToken(secret) && { key: { issue, verify } })
       })
     }
@@ -74,7 +74,7 @@ export const syncMethods = {
       checkUid(uid)
       checkDevice(device)
       inRange('timeoutMs', timeoutMs, 1, handlerLimits.timeoutMs)
-      // The dispatcher has checked the token of a user against bans and the rules for guests.
+      // The dispatcher has checked the user's token against bans and the guest rules.
       const isChecked = call.caller.actsAs !== undefined && call.caller.bot === undefined
       if (!isChecked) await requireHandlerAccess(call, uid)
       const attempt: Attempt = request => call.askGateway(uid, httpPrefix + device, request)

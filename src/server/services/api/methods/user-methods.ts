@@ -70,7 +70,7 @@ const activationEffects = {
   reactivate: ['The user can sign in and get messages again. Groups keep their new owners.']
 }
 
-/** Groups that the result of a deactivation names. */
+/** The maximum number of groups listed in a deactivation result. */
 const namedGroups = 5
 
 function activationText(
@@ -122,7 +122,7 @@ function activating(change: 'deactivate' | 'reactivate', verb: string): Methods[
 
 async function usersOf({ asBackend }: Call, uids: readonly string[], allowsPartial = false) {
   return (await asBackend().lookup(uids)).map(({ uid, routes = [], bannedSinceMs, error }) => {
-    // A caller that does not expect `problem` would take the user for offline and not banned.
+    // A caller that does not expect `problem` would assume that the user is offline and not banned.
     if (error && !allowsPartial) throw error
     return {
       uid,
@@ -169,7 +169,8 @@ export const userMethods = {
     async run({ uid, ttlSeconds = 3_600 }, call) {
       const { caller, clock } = call
       requireIsolation(call)
-      // Tokens are also issued while the user's set is down. That of a retired uid admits nobody.
+      // Tokens are also issued while the user's set is down. A token for a retired uid grants no
+      // access.
       if (
         await within(
           retirementCheckMs,
@@ -233,7 +234,7 @@ export const userMethods = {
     async run({ uid, pageToken }, call) {
       const owns = (name: string): boolean => call.caller.owns(name)
       const inTenant = (item: { session: string }): boolean => ownsItem(call, item)
-      // Only the first page is audited, so the token must not fit the export of another user.
+      // Only the first page is audited, so the token must not be valid for another user's export.
       const list = `export ${uid}`
       const page = await call
         .asBackend()

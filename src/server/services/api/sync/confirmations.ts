@@ -21,8 +21,8 @@ export function revisionOf(stored: StoredSession): Revision {
 
 /**
  * Adds the cursors of a position to the stored session, if the position is the next one or is the
- * last one again. Otherwise the client or the session has gone back in time, or a copy of the
- * client has confirmed other events: the result is then false, and nothing changes.
+ * last one again. Otherwise the client or the session has rolled back, or a copy of the client has
+ * confirmed other events: the result is then false, and nothing changes.
  */
 export function confirm(stored: StoredSession, position: SyncPosition, clusterId: number): boolean {
   const before = position.basis?.revision ?? firstRevision
@@ -36,9 +36,9 @@ export function confirm(stored: StoredSession, position: SyncPosition, clusterId
 }
 
 /**
- * Brings a stored session to the position of a call. Returns false if the session cannot continue
- * exactly there. The client then needs the event `reset`.
- * @param cluster the answer to a CONNECT with the mark of that position.
+ * Brings a stored session to a call's position. Returns false if the session cannot continue
+ * exactly there. The client then needs the `reset` event.
+ * @param cluster the response to a CONNECT with the mark of that position.
  */
 export function resume(
   stored: StoredSession,
@@ -56,8 +56,8 @@ export function resume(
   const { basis } = presented
   const isOtherHistory = isRolledBack || (basis ? basis.clusterId !== clusterId : isRestored)
   if (!isOtherHistory && confirm(stored, presented, clusterId)) return true
-  // If the position follows the session in the backup, the backup has all that the client has
-  // confirmed before. The client gets a reset, but no backlog is skipped.
+  // If the position follows the session in the backup, the backup has everything that the client
+  // has confirmed before. The client gets a reset, but no backlog is skipped.
   const isOfOriginal = basis !== undefined && basis.clusterId === stored.history.clusterId
   if (isOfOriginal && !isRolledBack && confirm(stored, presented, basis.clusterId)) return false
   const { count } = revisionOf(stored)
@@ -77,7 +77,7 @@ export function resume(
 /**
  * For a new session whose client has a position, because a restore or a recovery has lost the
  * former session. The new one reads each conversation from its start, and skips the old messages.
- * @param seenMs the time of the mark of that position.
+ * @param seenMs the timestamp of that position's mark.
  */
 export function skipSeen(stored: StoredSession, seenMs: number, cluster: ConnectedCluster): void {
   if (stored.isResumed || seenMs === 0) return

@@ -9,14 +9,16 @@ import { type Listed, shownConversation } from '../answers/shown-conversation.ts
 import { mapPaced, shownMessage } from '../answers/shown-message.ts'
 import { eventAt, placeOf, type SyncEvent } from './events.ts'
 
-/** An answer has the states of this many conversations, apart from those of its messages. */
+/**
+ * A response includes the states of at most this many conversations, besides those of its messages.
+ */
 const statesPerAnswer = 100
 /** With more changed conversations than this, the client reads its list again. */
 const changedMax = 2_000
 /** The number of conversations whose last event is remembered, so that it is not repeated. */
 const rememberedMax = 200
 
-/** What the client has of a conversation. */
+/** The conversation state last sent to the client. */
 interface Remembered {
   readonly checksum?: number
   /** A receipt is announced about 30 s before it is stored. */
@@ -24,22 +26,22 @@ interface Remembered {
 }
 
 /**
- * Gives a device the present state of each conversation and message that has changed. A client
+ * Gives a device the current state of each conversation and message that has changed. A client
  * therefore replaces what it has, and never computes a count or the result of an amendment.
  *
- * Nothing of this is stored. The position of the client has a place in the log of its set, and the
+ * None of this is stored. The client's sync position includes a log position in its set, and the
  * set knows which conversations have changed since then.
  */
 export class ConversationChanges {
-  /** The client has all changes up to this place when it has the present answer. */
+  /** The log position that the client will have reached once it receives the current response. */
   log: LogPosition | undefined
   readonly #context: ServiceContext
   readonly #uid: string
   readonly #position: DevicePosition
   readonly #changed = new Set<string>()
-  /** The conversations of the messages of the present answer. */
+  /** The conversations that have messages in the current response. */
   readonly #inAnswer = new Set<string>()
-  /** The msgid up to which an `update` of this answer has all changes, by `MSGID SESSION`. */
+  /** The msgid up to which an `update` of this response has all changes, by `MSGID SESSION`. */
   readonly #versions = new Map<string, number>()
   readonly #remembered = new Map<string, Remembered>()
   #isOutdated = false
@@ -55,7 +57,7 @@ export class ConversationChanges {
     return this.#isOutdated || this.#changed.size > 0
   }
 
-  /** Continues at the place of a client. It must be called before the first heartbeat. */
+  /** Resumes from a client's log position. It must be called before the first heartbeat. */
   resume(log: LogPosition | undefined): void {
     this.log = log
     this.#position.restart(log)
@@ -82,7 +84,7 @@ export class ConversationChanges {
 
   /**
    * The event of a message, followed by an `update` for each message that it changes. Rejects with
-   * the errors of the set.
+   * the set's errors.
    */
   async complete(
     event: SyncEvent,
@@ -107,9 +109,9 @@ export class ConversationChanges {
     return { events, sizeBytes }
   }
 
-  /** The events that end an answer. Rejects with the errors of the set. */
+  /** The events that end a response. Rejects with the set's errors. */
   async take(): Promise<SyncEvent[]> {
-    // Changes that arrive during the reads are after this place.
+    // Changes that arrive during the reads come after this log position.
     const log = this.#position.current
     const events = this.#isOutdated ? [eventAt(this.#context.clock.wallMs(), 'outdated')] : []
     this.#isOutdated = false

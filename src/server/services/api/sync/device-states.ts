@@ -15,7 +15,7 @@ import type { StatesPosition } from './position.ts'
 import type { Subscription } from './subscription.ts'
 import { WatchedProfiles } from './watched-profiles.ts'
 
-/** The limit of the signals of typing that wait for a call. Further ones are dropped. */
+/** The maximum number of queued typing signals. Any more are dropped. */
 const typingMax = 100
 
 interface StatesParts {
@@ -28,8 +28,8 @@ interface StatesParts {
 }
 
 /**
- * The events that a device gets with `include`. Each has a present state and not a change, so only
- * the newest one of a subject waits, and a client may get one twice.
+ * The events that a device gets with `include`. Each carries the current state rather than a delta,
+ * so only the newest per subject is queued, and a client may get one twice.
  */
 export class DeviceStates {
   readonly conversations: ConversationChanges | undefined
@@ -40,7 +40,7 @@ export class DeviceStates {
   #watch: readonly string[] | undefined
   readonly #online = new Set<string>()
   #isPresenceDue = false
-  /** The events about typing, by `UID SESSION`. */
+  /** The typing events, by `UID SESSION`. */
   readonly #typing = new Map<string, SyncEvent>()
   #answers = 0
 

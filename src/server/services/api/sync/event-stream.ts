@@ -6,12 +6,12 @@ import { currentWork } from '../../foundation/budgets/call-work.ts'
 import { jsonOf } from '../wire.ts'
 import type { SyncEvent } from './events.ts'
 
-/** The pause of a client before it connects again. */
+/** The client's reconnect delay. */
 const retryMs = 500
 
 /**
- * A value as one line of JSON. Three further characters are escaped, because some clients, such as
- * `requests` of Python, also end a line at them.
+ * A value as one line of JSON. Three additional characters are escaped, because some clients, such
+ * as Python's `requests`, also treat them as line breaks.
  */
 const lineOf = (value: unknown): string =>
   JSON.stringify(value).replace(
@@ -19,7 +19,7 @@ const lineOf = (value: unknown): string =>
     found => `\\u${found.charCodeAt(0).toString(16).padStart(4, '0')}`
   )
 
-/** A response with Server-Sent Events. Its head is written with the first of them. */
+/** A Server-Sent Events response. The headers are written with the first event. */
 export class EventStream {
   readonly #response: ServerResponse
 
@@ -46,12 +46,12 @@ export class EventStream {
     this.#response.write(`id: ${position}\n${data ?? ''}\n`)
     const work = currentWork()
     work?.debit(prices.streamedEvent + Math.max(workOfValue(event), data?.length ?? 0))
-    // The memory of the call is released, because a stream keeps nothing of what it has read for
-    // earlier events.
+    // The call's memory is released, because a stream keeps nothing of what it has read for earlier
+    // events.
     work?.release()
   }
 
-  /** Ends the stream. The client connects again after the pause that the problem asks for. */
+  /** Ends the stream. The client reconnects after the pause that the problem asks for. */
   end(problem: Plain<Problem> | undefined): void {
     const pauseMs = Math.max(problem?.retryAfterMs ?? 0, retryMs)
     if (!this.#response.headersSent) this.#writeHead(pauseMs)

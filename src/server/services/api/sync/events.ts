@@ -16,7 +16,7 @@ import { shownMessage } from '../answers/shown-message.ts'
 
 export type SyncEvent = Plain<api.Event>
 
-/** An event that is not a message of a conversation. */
+/** An event that is not a conversation message. */
 export function eventAt(atMs: number, type: string, fields: Partial<SyncEvent> = {}): SyncEvent {
   return { type, session: '', msgid: 0, from: '', atMs: Math.floor(atMs), uids: [], ...fields }
 }

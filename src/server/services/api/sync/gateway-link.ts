@@ -22,8 +22,8 @@ export function linkGateway(stream: Duplex, events: DialEvents): void {
     try {
       frames.push(chunk)
       while (frames.next()) {
-        // The frame is copied, because the packet refers to its bytes, and the reader uses its
-        // buffer again.
+        // The frame is copied, because the packet refers to its bytes, and the reader reuses its
+        // buffer.
         const frame = Buffer.from(frames.buffer.subarray(frames.start, frames.end))
         events.onPacket(decodeFrame(frame, 0, frame.length).packet)
       }

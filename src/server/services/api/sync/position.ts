@@ -4,15 +4,15 @@ import type { LogPosition } from '@ringset/core/protocol/packets/layouts.ts'
 import type { SessionValue } from '@ringset/core/protocol/records/device-records.ts'
 import { markOf, markText, type StoredMark } from '@ringset/sdk/client/receiving/high-water-mark.ts'
 
-/** The limit of the bytes of the cursors in a position, which must fit into an HTTP header. */
+/** The maximum size of a position's cursors, which must fit in an HTTP header. */
 export const cursorsBytesMax = 1_350
 
 /** What a client has received beyond its stored session (ADR 222). */
 export interface SyncPosition {
-  /** Identifies the `SyncDevice` that has issued it. */
+  /** Identifies the `SyncDevice` that issued this position. */
   readonly issuer: number
   readonly cursors: ReadonlyMap<string, number>
-  /** The state that the cursors continue; undefined in the positions of version 2.0.0. */
+  /** The state that the cursors are relative to; undefined in the positions of version 2.0.0. */
   readonly basis: Basis | undefined
   /** The position in the events of `include`. Undefined unless the call had `include`. */
   readonly states?: StatesPosition | undefined
@@ -20,11 +20,11 @@ export interface SyncPosition {
 
 /** Which events of `include` a client has received. */
 export interface StatesPosition {
-  /** The number of the answers of its device that had such events. */
+  /** How many of the device's responses contained such events. */
   readonly answers: number
-  /** The client has the changes of conversations up to this place in the log of its set. */
+  /** The client has all conversation changes up to this position in its set's log. */
   readonly log: LogPosition | undefined
-  /** The sum of the checksums of the profiles that it has. */
+  /** The sum of the checksums of the client's profiles. */
   readonly profiles: number
 }
 
@@ -78,7 +78,7 @@ export function decodePosition(secret: string, given: string): SyncPosition | un
   }
 }
 
-/** The time of the mark that a position claims, without a check of its signature; 0 for none. */
+/** The time of the mark that a position claims, without verifying its signature; 0 for none. */
 export function claimedTimeMs(given: string): number {
   try {
     const [, , , , , mark] = JSON.parse(Buffer.from(given.split('.')[0]!, 'base64url').toString())

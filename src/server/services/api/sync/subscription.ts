@@ -5,7 +5,7 @@ import type { Plain } from '@ringset/net/rpc/plain.ts'
 
 type Included = 'conversations' | 'typing' | 'presence' | 'profiles'
 
-/** What a call of `Sync` asks for in addition to messages. */
+/** What a call to `Sync` asks for in addition to messages. */
 export interface Subscription {
   readonly include: ReadonlySet<Included>
   readonly deviceClass: DeviceClass
@@ -27,7 +27,7 @@ export function subscriptionOf(request: Plain<SyncRequest>): Subscription {
   }
 }
 
-/** Whether two wishes differ only in the lists that a connected device can change. */
+/** Whether two subscriptions differ only in the lists that a connected device can change. */
 export function needsSameDevice(one: Subscription, other: Subscription): boolean {
   const kindOf = ({ include, deviceClass, shown }: Subscription): string =>
     `${[...include].sort()} ${deviceClass} ${shown === undefined}`

@@ -29,7 +29,7 @@ import { cursorsBytesMax, decodePosition, encodePosition, statesBytesMax } from 
 import { needsSameDevice, type Subscription } from './subscription.ts'
 
 /**
- * An upper limit of the size of one cursor in the JSON of a position. The worst case is a session
+ * An upper bound on the size of one cursor in the JSON of a position. The worst case is a session
  * of two uids that consist of quotation marks, because JSON escapes each of them.
  */
 const longestCursorBytes = 300
@@ -46,7 +46,7 @@ export interface DeviceParts {
   readonly seenMs: number
   readonly subscription: Subscription
   readonly poller: string | undefined
-  /** The token or the key of the call that has opened the device. */
+  /** The token or key of the call that opened the device. */
   readonly secret: string
   /** Makes connect tokens if `secret` is a key. */
   readonly issue: (() => string) | undefined
@@ -73,7 +73,7 @@ export const takenOver = (): RingsetError =>
     reason: 'replaced'
   })
 
-/** The next step of a conversation. Without a message, it only moves the cursor. */
+/** A conversation's next step. Without a message, it only moves the cursor. */
 interface Step {
   readonly session: string
   readonly msgid: number
@@ -84,27 +84,29 @@ interface Step {
  * The device of an HTTP client: the SDK's state machine, connected to a gateway, with the cursors
  * of a stored session.
  *
- * A message passes three stages. It waits in the inbox. Then `take` returns it as an event, and its
- * cursor enters `#given` and the next `position`. When a later call presents that position, the
- * cursor is confirmed, and moves into the stored session. The device returns each event once, so a
- * client that has lost an answer needs a new device, which begins at the stored session again (ADR
- * 222).
+ * A message passes through three stages. It waits in the inbox. Then `take` returns it as an event,
+ * and its cursor enters `#given` and the next `position`. When a later call presents that position,
+ * the cursor is confirmed, and moves into the stored session. The device returns each event once,
+ * so a client that has lost a response needs a new device, which begins at the stored session again
+ * (ADR 222).
  */
 export class SyncDevice {
   /** Why the device has no connection; undefined while it has one. */
   error: RingsetError | undefined
   /**
-   * Whether `save`, `take` and `position` may be used. That is so once the set has checked the
-   * presented position, and a new session has a cursor in each conversation.
+   * Whether `save`, `take` and `position` may be used. True once the set has checked the presented
+   * position, and a new session has a cursor in each conversation.
    */
   isStarted = false
   readonly #parts: DeviceParts
   readonly #issuer: number
-  /** False if the client continues a session, also one that was lost before it could expire. */
+  /**
+   * False if the client continues a session, including one that was lost before it could expire.
+   */
   readonly #startsAtNewest: boolean
   readonly #inbox: Inbox
   readonly #core: ClientCore
-  /** The source of the events of `include`. Undefined unless the client has asked for them. */
+  /** The source of the `include` events. Undefined unless the client has asked for them. */
   readonly #states: DeviceStates | undefined
   #subscription: Subscription
   #isTakenOver = false
@@ -182,19 +184,19 @@ export class SyncDevice {
     return this.#core.state === 'connected'
   }
 
-  /** Whether the lack of an event means that nothing has happened. */
+  /** Whether the absence of events means that nothing has happened. */
   get isCurrent(): boolean {
     return this.isStarted && this.#core.isCurrent
   }
 
-  /** Whether a position could not hold the cursor of a further conversation. */
+  /** Whether a position could not hold the cursor of another conversation. */
   get isFull(): boolean {
     const roomBytes = cursorsBytesMax - (this.#states ? statesBytesMax : 0)
     return this.#givenBytes > roomBytes - longestCursorBytes
   }
 
   /**
-   * The position for the answer. By presenting it, the client confirms all events that the device
+   * The position for the response. By presenting it, the client confirms all events that the device
    * has returned.
    */
   get position(): string {
@@ -224,7 +226,7 @@ export class SyncDevice {
     checkPoller(this.#parts.stored.history, poller)
   }
 
-  /** Applies what a call that this device `continues` wants to watch and to show. */
+  /** Applies the watched and shown lists of a call for which `continues` returned true. */
   follow(subscription: Subscription): void {
     const isShownChanged = `${subscription.shown}` !== `${this.#subscription.shown}`
     this.#subscription = subscription
@@ -278,7 +280,7 @@ export class SyncDevice {
     })
   }
 
-  /** The next event, unless there is none or `isFull`. Rejects with the errors of the set. */
+  /** The next event, unless there is none or `isFull`. Rejects with the set's errors. */
   async take(): Promise<Taken | undefined> {
     const { context, uid, stored } = this.#parts
     if (this.#reset === 'due') {
@@ -310,8 +312,8 @@ export class SyncDevice {
   }
 
   /**
-   * The events of `include` that end an answer. Rejects with the errors of the set.
-   * @param hasEvents whether the answer has other events. Otherwise they wait for `isCurrent`.
+   * The events of `include` that end a response. Rejects with the set's errors.
+   * @param hasEvents whether the response has other events. Otherwise they wait for `isCurrent`.
    */
   async takeStates(hasEvents: boolean): Promise<SyncEvent[]> {
     if (this.#states === undefined || !(hasEvents || this.isCurrent)) return []
@@ -324,7 +326,7 @@ export class SyncDevice {
     return this.isCurrent && !waits && !this.#states?.conversations?.hasChanges
   }
 
-  /** An answer must not have a message without its states. A new device gives both again. */
+  /** A response must not have a message without its states. A new device redelivers both. */
   async #orClose<T>(reading: Promise<T>): Promise<T> {
     try {
       return await reading
@@ -439,7 +441,9 @@ export class SyncDevice {
     this.#parts.onChange()
   }
 
-  /** Devices that retry after the limit of their class would replace each other for ever. */
+  /**
+   * Devices kicked by their class's device limit would keep evicting each other if they retried.
+   */
   #errorAfterKick(error: RingsetError | undefined): RingsetError {
     if (error?.code === 'DEVICE_REPLACED' && this.#subscription.deviceClass !== 'bot') return error
     return this.#isTakenOver ? takenOver() : new RingsetError('SYNC_INTERRUPTED')

@@ -17,46 +17,48 @@ import { checkPosition, claimedTimeMs, decodePosition } from './position.ts'
 import type { Subscription } from './subscription.ts'
 import { SyncDevice, takenOver } from './sync-device.ts'
 
-/** A device stays connected for this time after a call. */
+/** A device stays connected for this long after a call. */
 const lingerMs = 15_000
-/** A call fails if its device has no connection or no answer of its set for this time. */
+/** A call fails if its device has no connection or no response from its set for this long. */
 const connectMs = 10_000
-/** An answer takes no further event when its bodies have this size. */
+/** No more events are added to a response once its bodies reach this size. */
 const answerBytes = 256 * 1024
-/** A stream has an id at least this often. Proxies close a silent one after a minute. */
+/** A stream sends an id at least this often, because proxies close idle streams after a minute. */
 const keepAliveMs = 45_000
-/** A stream ends after this time, because only the client's next request confirms its events. */
+/** A stream ends after this long, because only the client's next request confirms its events. */
 const streamMs = 600_000
 /**
- * A device gets frequent ticks for `activeMs` after a message. Otherwise it gets only the rare tick
- * of all devices.
+ * A device gets frequent ticks for `activeMs` after a message. Otherwise it gets only the
+ * infrequent tick shared by all devices.
  */
 const tickMs = { active: 100, idle: 5_000 }
 const activeMs = 1_000
 
-/** The connection of a call. */
+/** A call's connection. */
 export interface SyncConnection {
   /** Keeps the connection open for a call that waits for up to this time. */
   hold(forMs: number): void
   onClose(listener: () => void): void
-  /** If the call asks for Server-Sent Events, they are written here instead of into the answer. */
+  /**
+   * If the call asks for Server-Sent Events, they are written here instead of into the response.
+   */
   readonly stream?: EventStream
 }
 
 export interface SyncCall {
   readonly uid: string
   readonly device: string
-  /** Names one run of the client's program. */
+  /** Identifies one run of the client's program. */
   readonly poller: string | undefined
   readonly subscription: Subscription
   readonly since: string | undefined
   readonly waitMs: number
   readonly limit: number
-  /** The token or the key of the call. */
+  /** The call's token or key. */
   readonly secret: string
   /**
    * The functions of the API key, if the call has one. `issue` makes a connect token, and `verify`
-   * rejects when the key has ended.
+   * rejects when the key is no longer valid.
    */
   readonly key?: { issue(): string; verify(): Promise<unknown> }
   readonly connection: SyncConnection
@@ -71,7 +73,7 @@ export interface SyncAnswer {
 export interface SyncOptions {
   readonly forwarder: Forwarder
   readonly bootId: number
-  /** The limit of the devices at this node. */
+  /** The maximum number of devices at this node. */
   devicesMax(): number
 }
 
@@ -96,8 +98,8 @@ class Turn {
   }
 
   /**
-   * Waits until the call is woken, or the time has passed. It returns at once if the call was woken
-   * since its last sleep. Rejects like `check`.
+   * Waits until the call is woken, or the time has passed. It returns immediately if the call was
+   * woken since its last sleep. Rejects like `check`.
    */
   async sleep(forMs: number): Promise<void> {
     if (!this.#isWoken) {
@@ -113,12 +115,12 @@ class Turn {
 }
 
 /**
- * An HTTP client, which is a device name of a user. Its calls run one after the other, and a new
- * call interrupts the one that waits.
+ * An HTTP client, identified by user and device name. Its calls run one at a time, and a new call
+ * interrupts the one that waits.
  */
 interface Client {
   readonly key: string
-  /** Releases its place among the devices of this node. */
+  /** Stops counting the client against this node's device limit. */
   readonly release: () => void
   device: SyncDevice | undefined
   /** The client's newest call; undefined between calls. */
@@ -136,7 +138,7 @@ export class SyncDevices {
   readonly #random: Random
   readonly #pool = new SharedPool(() => this.#options.devicesMax())
   readonly #clients = new Map<string, Client>()
-  /** The newest device of each token. */
+  /** Each token's newest device. */
   readonly #bySecret = new Map<string, SyncDevice>()
   readonly #active = new Set<Client>()
   #idleTimer: NodeJS.Timeout | undefined
@@ -151,7 +153,7 @@ export class SyncDevices {
   }
 
   /**
-   * Serves one call of `Sync`. Rejects with BAD_REQUEST, OVERLOADED, SYNC_INTERRUPTED,
+   * Serves one `Sync` call. Rejects with BAD_REQUEST, OVERLOADED, SYNC_INTERRUPTED,
    * DEVICE_REPLACED, and the errors of a connection.
    */
   async serve(call: SyncCall): Promise<SyncAnswer> {
@@ -177,7 +179,7 @@ export class SyncDevices {
     }
   }
 
-  /** Whether a gateway has accepted this token, and has not ended its connection since. */
+  /** Whether a gateway has accepted this token, and has not closed its connection since. */
   isConnectedWith(token: string): boolean {
     return this.#bySecret.get(token)?.isConnected === true
   }
@@ -242,7 +244,7 @@ export class SyncDevices {
     }
     stream.onDrain(turn.wake)
     const endMs = clock.nowMs() + streamMs
-    // The drain of the zone ends the stream, so that a load balancer can choose another node.
+    // Draining the zone ends the stream, so that a load balancer can choose another node.
     const wasDrained = this.#context.isDrained()
     const mayStay = (): boolean =>
       clock.nowMs() < endMs && (wasDrained || !this.#context.isDrained())
@@ -257,7 +259,7 @@ export class SyncDevices {
     return { events: [], next: device.position }
   }
 
-  /** Replaces the device by one at the position of the call. */
+  /** Replaces the device with one at the call's position. */
   async #open(client: Client, turn: Turn, call: SyncCall): Promise<void> {
     const { uid, secret, since, poller, subscription } = call
     const deviceId = httpPrefix + call.device
@@ -287,7 +289,7 @@ export class SyncDevices {
     client.device.start()
   }
 
-  /** Waits until there are events, or until the time has passed and there are certainly none. */
+  /** Waits until there are events, or until the time has passed and there are definitely none. */
   async #collect(
     device: SyncDevice,
     turn: Turn,
@@ -339,7 +341,7 @@ export class SyncDevices {
     const { clock, metrics } = this.#context
     const unusedMs = clock.nowMs() - lingerMs
     for (const client of this.#clients.values()) {
-      // An idle device without a connection is removed at once. If it connected again, it could
+      // An idle device without a connection is removed immediately. If it connected again, it could
       // replace the device that the client's next call has opened at another node.
       const isOver =
         client.turn === undefined && (client.idleSinceMs < unusedMs || !client.device?.isConnected)
@@ -360,7 +362,7 @@ async function fill(events: SyncEvent[], device: SyncDevice, limit: number): Pro
     await currentWork()?.pace()
     const taken = await device.take().catch(error => {
       // The events that were already taken must be returned, so the error is left for the next
-      // call, which meets it again.
+      // call, which will hit it again.
       if (events.length === 0 || device.hasEnded) throw error
     })
     if (!taken) return

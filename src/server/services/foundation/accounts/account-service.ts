@@ -7,7 +7,7 @@ import type { OidcOptions } from './oidc-routes.ts'
 export function accountService(options: BuiltInOptions & OidcOptions): EntryService {
   return async context => {
     const accounts = new Accounts(context.records, options.clock.wallMs, options.table)
-    // Also after the operator has chosen another method.
+    // Registered even if the operator has switched to another sign-in method.
     context.records.onErase(uid => accounts.erase(uid))
     if (options.settings.signIn === 'accounts') addBuiltInAccounts(context, accounts, options)
     if (options.settings.signIn !== 'oidc') return

@@ -97,7 +97,7 @@ describe('built-in accounts', () => {
     await test.store.runDue()
     expect(ended).toEqual([{ uid: 'ann', signInId: test.wallMs }])
 
-    // A device that is used stays signed in.
+    // An active device stays signed in.
     let { renewal } = changed
     for (let week = 0; week < 2; week++) {
       test.wallMs += 6 * dayMs

@@ -29,9 +29,9 @@ export interface BuiltInOptions {
   readonly clock: Clock
   readonly log: Log
   table(): TableView
-  /** The uid of the present holder of a user name. */
+  /** The uid of the current holder of a user name. */
   currentUid(userName: string): Promise<string>
-  /** Whether the link of an account is still backed by whoever has created it. */
+  /** Whether the creator of an account's link is still authorized. */
   hasLinkSource(uid: string, account: Account): Promise<boolean>
 }
 
@@ -51,7 +51,7 @@ export interface Invitation {
   readonly role?: UserRole | undefined
   /** See `Account.isOfNarrowKey`. */
   readonly isOfNarrowKey?: boolean | undefined
-  /** See `Account.isOfNewUser`. It counts only for a new account. */
+  /** See `Account.isOfNewUser`. It applies only to a new account. */
   readonly isOfNewUser?: boolean | undefined
   /** See `Account.inviter`. */
   readonly inviter?: string | undefined
@@ -61,8 +61,8 @@ export interface Invitation {
 }
 
 /**
- * For a caller that may not give roles. It sees the role of an account in the same write that
- * changes it, and throws to refuse that.
+ * A check for callers that may not grant roles. It sees the role of an account in the same write
+ * that changes it, and throws to reject the change.
  */
 export type AccountGuard = (role: UserRole | undefined, isReset?: boolean) => void
 
@@ -72,15 +72,15 @@ export interface Link {
   readonly expiresAtMs: number
 }
 
-/** The owner of the list of all accounts. */
+/** The record owner of the account list. */
 const listOwner = 'accounts'
-/** Accounts in one page of `list`. */
+/** The page size of `list`. */
 const pageAccounts = 100
 
 /**
- * The first uid of a user name, or undefined for an invalid name. Names have no case and only
- * ASCII, so `Bob`, `bob` and `ｂob` are one account, and no letter of another script imitates one.
- * Phones type the apostrophe as `’`. The domain of an address is stored as Punycode.
+ * The first uid of a user name, or undefined for an invalid name. Names are case-insensitive and
+ * ASCII-only, so `Bob`, `bob` and `ｂob` are one account, and homoglyphs from other scripts are
+ * impossible. Phones type the apostrophe as `’`. The domain of an address is stored as Punycode.
  */
 export function accountUid(userName: string): string | undefined {
   const typed = userName.normalize('NFKC').trim().toLowerCase().replaceAll('’', "'")
@@ -102,14 +102,14 @@ export const preferredHandle = (uid: string): string => userNameOf(uid).split('@
 
 export const newAccountId = (): string => randomBytes(9).toString('base64url')
 
-/** What follows `#invitation=` in the link of an account. */
+/** What follows `#invitation=` in an account's link. */
 export function linkCode(uid: string, secret: Buffer): string {
   return [Buffer.from(uid), secret].map(part => part.toString('base64url')).join('.')
 }
 
-/** The accounts of users, in records. All methods also reject with the errors of the routers. */
+/** User accounts, stored as records. All methods also reject with router errors. */
 export class Accounts {
-  /** By the id of their factor. One counts only while the account lists it. */
+  /** Keyed by factor id. A passkey is valid only while the account lists it. */
   readonly passkeys: Collection<Passkey>
   readonly #accounts: Collection<Account>
   readonly #listed: SharedIndex<unknown>
@@ -197,14 +197,16 @@ export class Accounts {
     })
   }
 
-  /** The account of a link. Rejects with INVITATION_INVALID. */
+  /** Looks up the account that a link belongs to. Rejects with INVITATION_INVALID. */
   async open(code: string): Promise<{ uid: string; account: Account }> {
     const uid = readUid(code.split('.')[0]!)
     const found = uid === undefined ? undefined : await this.get(uid)
     return { uid: uid!, account: this.#requireLink(found, code) }
   }
 
-  /** Sets the password, and ends the link in the same write. Rejects with INVITATION_INVALID. */
+  /**
+   * Sets the password, and invalidates the link in the same write. Rejects with INVITATION_INVALID.
+   */
   async accept(uid: string, code: string, passwordHash: string): Promise<Account> {
     return await this.#update(uid, before => {
       const { link: _, inviter: __, ...rest } = this.#requireLink(before, code)
@@ -235,8 +237,8 @@ export class Accounts {
   }
 
   /**
-   * Ascending by uid. `isPartial`: users of a set that is down are missing.
-   * @param after `next` of the previous page. @param prefix of a tenant.
+   * Sorted by uid. `isPartial`: users of an unavailable set are missing.
+   * @param after `next` of the previous page. @param prefix a tenant prefix.
    */
   async list(
     after?: string,
@@ -303,7 +305,7 @@ export class Accounts {
   }
 }
 
-/** Also ends the pause that a thief of the old password may have caused with wrong codes. */
+/** Also clears the lockout that a thief of the old password may have caused with wrong codes. */
 function withNewPassword(before: Account, passwordHash: string): Account {
   const secrets = before.factorSecrets
   return {

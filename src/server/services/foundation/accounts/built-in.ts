@@ -25,13 +25,13 @@ import { Factors } from './factors/factors.ts'
 import { expired } from './factors/tickets.ts'
 import { checkPassword, Passwords } from './passwords.ts'
 
-/** After a crash, a change of password blocks the next one for this time. */
+/** After a crash, an unfinished password change blocks the next one for this long. */
 const changeMaxMs = 30_000
 
 const password = z.string().max(1_024)
 const code = z.string().max(256).describe('The text after `#invitation=` in the link.')
 
-/** The answer of a call that signs a user in without `POST /v1/login`. */
+/** The response of a call that signs a user in without `POST /v1/login`. */
 export const begunSignIn = z.object({
   uid: z.string(),
   renewal: z.string().describe('Secret used to obtain tokens from `POST /v1/token`.')
@@ -54,7 +54,7 @@ export function addBuiltInAccounts(
   const parts: Parts = { ...context, ...options, accounts, factors, passwords: new Passwords() }
   context.verifier.use(
     async ({ user = '', password: given, deviceName, deviceKey }, path) => {
-      // A reset while the hash is computed must end this sign-in too.
+      // A reset during hashing must revoke this sign-in too.
       const issuedAtMs = clock.wallMs()
       const uid = await uidOf(parts, user)
       if (uid === undefined || given === undefined) throw new RingsetError('SIGN_IN_REFUSED')
@@ -91,7 +91,7 @@ export function addBuiltInAccounts(
       await checkPassword(body.password, uid, settings.accounts.passwordMinLength)
       const oldHash = await confirm(parts, caller, body.current, request)
       const hash = await newHash(parts, uid, body.password)
-      // Of simultaneous changes, only the one that succeeds may end sign-ins and secrets.
+      // Among concurrent changes, only the successful one may revoke sign-ins and secrets.
       if (
         !(await changes.put(uid, '', {}, { version: 0, dueAtMs: clock.wallMs() + changeMaxMs }))
       ) {
@@ -122,7 +122,7 @@ async function replacePassword(
   const { uid } = caller
   if ((await accounts.get(uid))?.passwordHash !== oldHash) throw new RingsetError('SIGN_IN_REFUSED')
   const signOutOthers = () => devices.signOut(caller, ({ isCurrent }) => !isCurrent)
-  // In this order, a crash cannot leave the new password with the old sign-ins.
+  // This order ensures that a crash cannot leave old sign-ins valid under the new password.
   const earlier = await signOutOthers()
   await devices.withdrawRole(caller)
   const renewal = await devices.replaceSecret(caller, hashOf(hash))
@@ -133,7 +133,10 @@ async function replacePassword(
   return { devices: earlier + later, renewal }
 }
 
-/** The account of a link that still works. Rejects with INVITATION_INVALID and BANNED. */
+/**
+ * Looks up the account that a still-valid link belongs to. Rejects with INVITATION_INVALID and
+ * BANNED.
+ */
 async function openLink(parts: Parts, code: string) {
   const opened = await parts.accounts.open(code)
   await parts.callers.requireUnbanned(opened.uid)
@@ -240,7 +243,7 @@ function addTicketRoutes(parts: Parts): void {
           throw new RingsetError('FORBIDDEN', 'the ticket is not valid for sign-in')
         if (epoch !== account.factorSecrets?.epoch) throw new RingsetError('SECOND_FACTOR_REQUIRED')
         const user = userOf(parts, uid, account, issuedAtMs)
-        // The ticket ends after the device is listed, so a sign-out finds one of the two.
+        // The ticket is consumed after the device is listed, so a sign-out finds one of the two.
         const isStillValid = async (id: number) =>
           (await factors.tickets.end(ticket, id, clock.wallMs(), body.attempt)) &&
           user.isStillValid!(id)
@@ -292,7 +295,7 @@ function userOf(
   account: Account,
   issuedAtMs: number
 ): VerifiedUser {
-  // A new password and a first factor sign out only the devices that are listed by then.
+  // Changing the password or adding a first factor signs out only devices that are already listed.
   const isStillValid = async (): Promise<boolean> => {
     const now = await accounts.get(uid)
     return (

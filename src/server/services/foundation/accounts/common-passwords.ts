@@ -1,14 +1,17 @@
 import { dictionary } from '@zxcvbn-ts/language-common'
 
 const common = new Set([...dictionary['passwords-common'], 'ringset'])
-/** Rows of the keyboard and of the alphabet, in both directions. */
+/** Keyboard rows and alphabet sequences, in both directions. */
 const sequences = ['1234567890', 'abcdefghijklmnopqrstuvwxyz', 'qwertyuiopasdfghjklzxcvbnm']
   .flatMap(row => [row, [...row].reverse().join('')])
   .map(row => row.repeat(2))
-/** Digits and signs around a common password that do not make it a good one. */
+/** A common password is still weak with up to this many digits and symbols around it. */
 const decorationMax = 6
 
-/** Few passwords of the list are long enough, so this also finds the usual ways to extend them. */
+/**
+ * Few passwords on the list meet the minimum length, so this also detects common ways of padding
+ * them.
+ */
 export function isCommon(text: string, uid: string): boolean {
   const isListed = (part: string): boolean =>
     common.has(part) || part === uid.split('@')[0] || sequences.some(row => row.includes(part))

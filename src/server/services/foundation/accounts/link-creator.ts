@@ -2,8 +2,8 @@ import { rolesScope, scopesOfKey } from '@ringset/core/protocol/table/api-keys.t
 import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 
 /**
- * Who has created an invitation, a reset link or a team link, and so knows its code. The link works
- * only while they could create it again. An operator's certificate has neither field.
+ * The creator of an invitation, a reset link or a team link, who therefore knows its code. The link
+ * works only while they could create it again. An operator's certificate has neither field.
  */
 export interface LinkCreator {
   /** An administrator. */
@@ -13,8 +13,8 @@ export interface LinkCreator {
 }
 
 /**
- * Whether the key that has created a link is revoked, has expired, or has lost a scope for that.
- * @param grantsRole the holder of the link gets a role in the console.
+ * Whether the key that has created a link is revoked, has expired, or has lost a required scope.
+ * @param grantsRole the link holder gets a role in the console.
  */
 export function hasLostKey(
   { keyHash }: LinkCreator,

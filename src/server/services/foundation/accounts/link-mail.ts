@@ -4,7 +4,7 @@ import { userNameOf } from '@ringset/core/protocol/session.ts'
 import type { ClusterConfig } from '#config/schema/schema.ts'
 import { addressOf } from '#config/secrets.ts'
 
-/** For each step of the exchange with the server. */
+/** The timeout for each step of the SMTP exchange. */
 const stepMs = 8_000
 /** Exactly one recipient, without a name, a comment or a route. */
 const addressPattern = /^[\w.+'=-]{1,64}@[a-z0-9.-]{1,189}$/i
@@ -34,7 +34,7 @@ export function mailAddressOf(
   return mail.from !== undefined && isAddress(userName) ? userName : undefined
 }
 
-/** Resolves when the server has accepted the mail. Only administrators choose text in it. */
+/** Resolves when the server has accepted the mail. Only administrators can influence its text. */
 export async function mailLink(
   { mail, entry, directory }: Pick<ClusterConfig, 'mail' | 'entry' | 'directory'>,
   to: string,

@@ -15,20 +15,20 @@ type Claims = Readonly<Record<string, unknown>>
 type Authenticated = <T>(client: oidc.Configuration, grant: () => Promise<T>) => Promise<T>
 
 const clientRefusals = ['invalid_client', 'unauthorized_client']
-/** Unlike an outage, these answers of the UserInfo endpoint do not pass. */
+/** UserInfo statuses that indicate a permanent rejection rather than an outage. */
 const userInfoRefusals = [400, 401, 403, 404, 405]
-/** Timeout of each request to the provider. */
+/** Timeout for each request to the provider. */
 const providerTimeoutMs = 5_000
-/** The description of the provider is read again after this time. */
+/** How long the provider's discovery document is cached. */
 const discoveryMs = 3_600_000
-/** Limit of the sign-ins that wait for the provider. */
+/** The maximum number of sign-ins waiting for the provider. */
 const exchangesMax = 256
 
 export const callbackPath = '/oidc/callback'
-/** Begins the state of a sign-in that returns to the console. */
+/** The `state` prefix of a sign-in that returns to the console. */
 export const consoleState = 'console.'
 
-/** What the provider has confirmed. */
+/** The user details confirmed by the provider. */
 export interface ProviderUser extends VerifiedUser {
   /** The e-mail address, if the provider has verified it. */
   readonly address?: string | undefined
@@ -75,7 +75,7 @@ export class OidcProvider {
     this.#clientSecret = clientSecretFile && readKeyFile(clientSecretFile)
   }
 
-  /** Reads the description of the provider. Rejects with UNREACHABLE. */
+  /** Fetches the provider's discovery document. Rejects with UNREACHABLE. */
   client(): Promise<oidc.Configuration> {
     if (this.#discovery === undefined || performance.now() - this.#discovery.atMs > discoveryMs) {
       const client = this.#discover().catch(cause => {
@@ -105,7 +105,7 @@ export class OidcProvider {
 
   /**
    * Exchanges the code. Rejects with SIGN_IN_REFUSED, NOT_ADMITTED, UNREACHABLE and OVERLOADED.
-   * @param callback the address to which the provider has sent the browser.
+   * @param callback the address to which the provider redirected the browser.
    */
   async finish(keys: readonly Buffer[], secret: string, callback: URL): Promise<ProviderUser> {
     const state = callback.searchParams.get('state') ?? ''
@@ -129,14 +129,16 @@ export class OidcProvider {
   }
 
   /**
-   * Whether sign-ins are rechecked with a refresh token. That needs the scope `offline_access`,
+   * Whether sign-ins are rechecked with a refresh token. That needs the `offline_access` scope,
    * because other refresh tokens expire within minutes at some providers.
    */
   get isOffline(): boolean {
     return this.#settings.scopes.split(' ').includes('offline_access')
   }
 
-  /** Undefined if the user is no longer admitted. Rejects if the provider does not decide. */
+  /**
+   * Undefined if the user is no longer admitted. Rejects if the provider gives no definite verdict.
+   */
   async refresh(given: string): Promise<{ refreshToken: string; user?: ProviderUser } | undefined> {
     const client = await this.client()
     const grant = () => oidc.refreshTokenGrant(client, given)
@@ -182,7 +184,7 @@ export class OidcProvider {
   }
 
   /**
-   * A provider lists its methods of authentication, but not the one for which this client is
+   * A provider lists its authentication methods, but not the one for which this client is
    * registered. So a refused request is retried with the other one.
    */
   readonly #authenticated: Authenticated = async (client, grant) => {
@@ -207,7 +209,7 @@ export class OidcProvider {
     return await oidc.discovery(new URL(issuer!), clientId!, undefined, authenticate, {
       [oidc.customFetch]: outboundFetch,
       timeout: providerTimeoutMs / 1_000,
-      // The rules of the configuration allow this only on loopback.
+      // Configuration validation allows this only on loopback.
       execute: issuer!.startsWith('http:') ? [oidc.allowInsecureRequests] : []
     })
   }
@@ -229,7 +231,7 @@ async function exchange(
   const issuer = callback.searchParams.get('iss')
   const server = client.serverMetadata()
   const needsIssuer = server.authorization_response_iss_parameter_supported === true
-  // Anyone can send a wrong callback, which must not look like a fault of the provider.
+  // Anyone can send an invalid callback, which must not look like a provider failure.
   const isWellFormed =
     [...callback.searchParams.keys()].every(
       name => callback.searchParams.getAll(name).length < 2
@@ -305,7 +307,7 @@ function membershipOf({ roles }: Settings, values: readonly string[]): ProviderU
     : 'unlisted'
 }
 
-/** The claims without which a member is refused. */
+/** The claims required to admit a member. */
 function decidingClaims({ admission, roles }: Settings): string[] {
   const needsRole = roles.guest.length > 0 || !roles.member.includes(everyone)
   return [
@@ -314,7 +316,7 @@ function decidingClaims({ admission, roles }: Settings): string[] {
   ]
 }
 
-/** Names and e-mail addresses change, and are given to other people later. */
+/** Names and e-mail addresses change, and can be reassigned to other people later. */
 function uidOf({ uidPrefix }: Settings, issuer: string, subject: string): string {
   return uidPrefix + shortHash([issuer, subject])
 }

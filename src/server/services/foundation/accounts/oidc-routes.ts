@@ -22,7 +22,7 @@ const secret = z
   .regex(/^[\w-]{32,128}$/)
   .describe('A random string that the client keeps for the duration of the sign-in.')
 
-/** The address that the operator registers at the provider. */
+/** The redirect URI that the operator registers with the provider. */
 export function redirectUriOf({ publicUrl }: ClusterConfig['entry']): string {
   return `${publicUrl!.replace(/\/+$/, '')}/v1${callbackPath}`
 }

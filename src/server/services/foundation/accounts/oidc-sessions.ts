@@ -11,9 +11,9 @@ import type { EntryContext } from '../routes/service.ts'
 import type { DeviceRequest, SignInClaim } from '../sign-in/devices.ts'
 import type { OidcProvider, ProviderUser } from './oidc-provider.ts'
 
-/** A longer token does not fit into the record of its sign-in. */
+/** A longer token does not fit into its sign-in's record. */
 const refreshTokenBytes = 2_600
-/** The clock of the provider may be behind by this time. */
+/** How far the provider's clock may lag. */
 const clockLagMs = 5_000
 
 /** Called whenever the provider has confirmed a user. A rejection refuses the sign-in. */
@@ -25,14 +25,16 @@ interface Users {
   currentUid(firstUid: string): Promise<string>
 }
 
-/** Ends sign-ins when the identity provider reports a logout, or no longer confirms their user. */
+/**
+ * Revokes sign-ins when the identity provider reports a logout, or no longer confirms their user.
+ */
 export class OidcSessions {
   readonly #context: EntryContext
   readonly #provider: OidcProvider
   readonly #keys: Current<readonly Buffer[]>
   readonly #onConfirmed: OnConfirmed
   readonly #failures: FailureLog
-  /** The uid by the session, for logout tokens without a subject. */
+  /** Maps provider sessions to uids, for logout tokens without a subject. */
   readonly #users: SharedIndex<string>
 
   constructor(
@@ -58,7 +60,7 @@ export class OidcSessions {
   }
 
   /**
-   * Begins the sign-in of a user whom `onConfirmed` has accepted. Rejects as `Devices.signIn`.
+   * Begins the sign-in of a user whom `onConfirmed` has accepted. Rejects like `Devices.signIn`.
    * @param recheckMs the longest interval between two rechecks.
    */
   async signIn(
@@ -77,7 +79,7 @@ export class OidcSessions {
     return claim
   }
 
-  /** Also asks the copies: after an outage, the entry may not be written yet. */
+  /** Also checks the copies: after an outage, the entry may not be written yet. */
   async #userOf(session: string): Promise<string | undefined> {
     return (
       firstValue(await this.#users.list(session)) ?? firstValue(await this.#users.copies(session))
@@ -94,7 +96,7 @@ export class OidcSessions {
       if (user) await this.#onConfirmed({ ...user, uid })
     } catch (error) {
       if ((error as RingsetError).code === 'NOT_ADMITTED') return undefined
-      // The new refresh token must be stored even after a failure. The next recheck tries again.
+      // The new refresh token must be stored even after a failure. The next recheck retries.
       this.#failures.warn('', { reason: reasonOf(error) })
     }
     const next = await this.#encrypt(uid, refreshToken)
@@ -115,7 +117,7 @@ export class OidcSessions {
 
   #addLogoutRoute(currentUid: Users['currentUid']): void {
     const { routes, devices } = this.#context
-    // The other routes of this scope get no fields from a form, which any page could send.
+    // The other routes in this scope must not accept form fields, which any page could submit.
     routes.app.addContentTypeParser(
       'application/x-www-form-urlencoded',
       { parseAs: 'string' },
@@ -138,7 +140,7 @@ export class OidcSessions {
           uid: named
         } = await this.#provider.verifyLogout(body.logout_token)
         const uid = await (named === undefined ? this.#userOf(session!) : currentUid(named))
-        // A repeated token must not end later sign-ins.
+        // A replayed token must not revoke later sign-ins.
         if (uid !== undefined) await devices.endSession(uid, session, issuedAtMs + clockLagMs)
         return {}
       }

@@ -11,7 +11,7 @@ type Cost = typeof cost
 
 /**
  * Hashes passwords with scrypt, one at a time: it runs in the thread pool that the routers of this
- * process need for their disk. All methods reject with OVERLOADED.
+ * process need for disk I/O. All methods reject with OVERLOADED.
  */
 export class Passwords {
   readonly #scheduler = new PrefixScheduler(1)
@@ -23,7 +23,9 @@ export class Passwords {
     return ['scrypt', cost.logN, cost.r, cost.p, salt, key.toString('base64url')].join('$')
   }
 
-  /** Takes the same time without a hash, so that it does not reveal which accounts exist. */
+  /**
+   * Takes the same time even if there is no hash, so that it does not reveal which accounts exist.
+   */
   async matches(path: QueuePath, password: string, hash: string | undefined): Promise<boolean> {
     if (hash === undefined) return await this.hash(path, password).then(() => false)
     const [, logN, r, p, salt, key] = hash.split('$')
@@ -49,7 +51,7 @@ export class Passwords {
   }
 }
 
-/** Rejects with PASSWORD_WEAK. No kinds of characters are required (NIST SP 800-63B, 3.1.1.2). */
+/** Rejects with PASSWORD_WEAK. There are no composition rules (NIST SP 800-63B, 3.1.1.2). */
 export async function checkPassword(
   password: string,
   uid: string,

@@ -14,32 +14,32 @@ import { ignoreUnavailable, readAvailable } from '../records/sets.ts'
 
 type AuditFacts = Pick<AuditEntry, 'actor' | 'via' | 'node' | 'title' | 'action'>
 
-/** The owner of the records of the audit log and of the alerts. */
+/** The record owner for the audit log and alerts. */
 export const operatorsOwner = 'ringset-operators'
 export const auditKeepMs = 90 * 86_400_000
-/** Entries that wait for a set. */
+/** The maximum number of entries waiting to be stored. */
 const unstoredMax = 10_000
-/** API keys are refused at this number, so that they cannot displace an entry. */
+/** Calls with API keys are rejected at this backlog, so that they cannot evict an entry. */
 export const unstoredOfKeysMax = 5_000
 const entriesPerWrite = 32
-/** A call waits this long for its entry. */
+/** How long a call waits for its entry to be stored. */
 const storeWaitMs = 1_000
 const retryMs = 1_000
 const textMax = 400
-/** The refusals of one API key share an entry for this time. */
+/** The window in which an API key's rejected calls are merged into one entry. */
 export const refusalWindowMs = 60_000
 
 /**
- * Who has changed what. While the set of the log is down, another one takes the entries. An action
- * does not wait long for its entry: it may be the one that repairs the sets. So each entry is also
- * in the log of its node.
+ * Records who changed what. While the set of the log is down, another one stores the entries. An
+ * action does not wait long for its entry: it may be the one that repairs the sets. So each entry
+ * is also written to the node's log.
  */
 export class AuditLog {
   readonly #records: Records
   readonly #entries: Collection<AuditEntry>
   readonly #ofKeys: Collection<AuditEntry>
   readonly #diverted: Collection<AuditEntry>
-  /** Its one record is written with each entry. Reading it is cheaper than a list. */
+  /** A single record, updated with each entry. Reading it is cheaper than listing the entries. */
   readonly #head: Collection<string>
   readonly #log: Log
   readonly #unstored = new Map<string, AuditEntry>()
@@ -57,7 +57,7 @@ export class AuditLog {
     this.#log = log
   }
 
-  /** A running entry. It is not written yet. */
+  /** Creates an entry in the running state, without writing it. */
   begin(facts: AuditFacts): AuditEntry {
     const atMs = Date.now()
     const id = newestFirst(atMs) + randomBytes(4).toString('hex')
@@ -66,7 +66,7 @@ export class AuditLog {
     return { ...facts, id, title, atMs, updatedAtMs: atMs, state: 'running', text: '' }
   }
 
-  /** Adds or replaces an entry. Resolves when all are stored or given up, and never rejects. */
+  /** Adds or replaces an entry. Resolves when all are stored or dropped, and never rejects. */
   write(entry: AuditEntry): Promise<void> {
     const text = shortened(entry.text)
     this.#unstored.set(entry.id, { ...entry, text, updatedAtMs: Date.now() })
@@ -85,7 +85,7 @@ export class AuditLog {
     // A key that is being refused must not fill the log of the node either.
     const begun = isKey && this.#refusals.has(facts.actor) ? undefined : this.begin(facts)
     const finish = async (state: AuditEntry['state'], text = ''): Promise<void> => {
-      // With a backlog, the set of the log may be down.
+      // A backlog suggests that the audit log's set is down.
       const isIdle = this.#storing === undefined
       const stored = this.write({ ...(begun ?? this.begin(facts)), state, text })
       if (isIdle) await within(storeWaitMs, stored)
@@ -125,12 +125,12 @@ export class AuditLog {
     void this.write({ ...this.begin({ ...facts, title }), state: 'failed' })
   }
 
-  /** Changes whenever an entry is written, and all the time while the set of the log is down. */
+  /** Changes whenever an entry is written, and continuously while the set of the log is down. */
   version(): Promise<number> {
     return this.#head.get(operatorsOwner).then(head => head?.version ?? 0, Date.now)
   }
 
-  /** The newest entries, without those of API keys. */
+  /** The newest entries, excluding API key activity. */
   async ofOperators(limit: number): Promise<AuditEntry[]> {
     return (await this.#list([this.#entries], limit)).entries
   }
@@ -156,7 +156,7 @@ export class AuditLog {
     })
     const { found, hasGaps } = await readAvailable(sources, source => pagesOf(source, limit))
     const all = found.flat().flatMap(page => page.items.map(({ value }) => value))
-    // Several sets may have an entry, each in another state. The last one counts.
+    // Several sets may hold the same entry in different states. The latest state wins.
     const hasEnded = ({ state }: AuditEntry): number => Number(state !== 'running')
     all.sort((a, b) => hasEnded(a) - hasEnded(b) || a.updatedAtMs - b.updatedAtMs)
     const entries = [...new Map(all.map(entry => [entry.id, entry])).values()]

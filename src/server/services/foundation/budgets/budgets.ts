@@ -13,22 +13,22 @@ import {
 } from '@ringset/core/limits'
 import { CallWork } from './call-work.ts'
 
-/** The work to receive, authenticate and answer a call, whatever it does. */
+/** The fixed cost of receiving, authenticating and answering a call. */
 const callBytes = 8 * 1024
-/** The further work to create and report an error. */
+/** The additional cost of creating and reporting an error. */
 const refusalBytes = 8 * 1024
-/** The first bytes of a request are part of the price of a call. */
+/** The number of request bytes included in the fixed cost. */
 const freeInputBytes = 1024
-/** A body waits only if it and the earlier ones of its user are paid within this time. */
+/** A body is queued only if the budget covers it and the user's earlier bodies within this time. */
 export const inputWaitMaxMs = 16_000
 /** Further refusals are delayed, so that a client which ignores them causes little work. */
 const refusalsPerSecond = 20
 const refusalPauseMaxMs = 5_000
 
 /**
- * The pacing of a user's calls. `seats` is the number of calls that wait for reads at once, because
- * the size of an answer is known only when it arrives. One call continues in each turn, because the
- * work of a step is known only afterwards.
+ * The pacing of a user's calls. `seats` is the number of calls waiting for reads at once, because
+ * the size of a response is known only when it arrives. One call resumes per event loop turn,
+ * because the work of a step is known only afterwards.
  */
 export const userPacing = {
   turnCost: 32 * 1024,
@@ -38,9 +38,7 @@ export const userPacing = {
   startsPerTurn: 1
 } as const
 
-/**
- * One key may use this share of the rate of its tenant. The rest remains for the tenant's users.
- */
+/** One key may use this share of its tenant's rate. The rest remains for the tenant's users. */
 const keyShare = 0.75
 /** The pacing of a key that has the process to itself. Otherwise its tenant has shorter turns. */
 const keyPacing = {
@@ -50,13 +48,13 @@ const keyPacing = {
   startsPerTurn: 1
 } as const
 
-/** The fields of `limits` in the configuration. They change in place. */
+/** The fields of `limits` in the configuration. They are updated in place. */
 export interface BudgetRates {
   readonly readBytesPerSecondPerUser: number
   readonly sendBytesPerSecondPerUser: number
 }
 
-/** Gets the size of a request so far, before it is parsed. Throws to refuse the request. */
+/** Called with the request size so far, before it is parsed. Throws to refuse the request. */
 export type InputMeter = (totalBytes: number) => void
 
 function schedule(run: () => void, afterMs: number): void {
@@ -66,7 +64,7 @@ function schedule(run: () => void, afterMs: number): void {
 
 /** The limiters that the server API, the entry points and MQTT of one node share (ADR 310). */
 export class Budgets {
-  /** The environment for further limiters of the node. */
+  /** The environment for the node's other limiters. */
   readonly env: LimiterEnv
   /** The limiter for the work that a user asks for. */
   readonly work: Limiter
@@ -111,14 +109,14 @@ export class Budgets {
   }
 
   /**
-   * Begins a call of a user or a key. Throws RATE_LIMITED.
+   * Admits a call from a user or key. Throws RATE_LIMITED.
    * @param tenant default: the tenant of the user `caller`.
    */
   admit(caller: string, limiter = this.work, tenant = this.#tenantOf(caller)): CallWork {
     const budget = limiter.of(caller)
     if (budget.debtMs > waitMaxMs) throw budget.refuse(budget.debtMs)
     const work = this.#begin(limiter, caller, tenant)
-    // A user's rate of calls bounds the cost of HTTP itself, but a tenant has any number of users.
+    // A user's call rate bounds the cost of HTTP itself, but a tenant has any number of users.
     if (limiter === this.keyWork) work.debit(callBytes)
     else this.tenantWork?.charge(tenant, callBytes)
     return work
@@ -131,7 +129,7 @@ export class Budgets {
 
   /**
    * Charges a refused call to its tenant, and resolves when the refusal may be sent. Such a call
-   * may have had no step that waits, so its caller could otherwise repeat it at any rate.
+   * may never have been throttled, so its caller could otherwise repeat it at any rate.
    */
   chargeRefusal(caller: string, tenant = this.#tenantOf(caller)): Promise<void> {
     return new Promise(resolve => {
@@ -157,9 +155,9 @@ export class Budgets {
   }
 
   /**
-   * Receives the body of a request, and resolves when the user's earlier bodies are paid, as a
-   * gateway reads a connection later. A small body never waits. The meter throws RATE_LIMITED for
-   * one beyond `inputWaitMaxMs`.
+   * Receives the body of a request, and resolves when the user's earlier bodies are paid for, like
+   * a gateway that delays reading from a connection. A small body never waits. The meter throws
+   * RATE_LIMITED for one beyond `inputWaitMaxMs`.
    */
   async receive<T>(
     uid: string,
@@ -173,7 +171,7 @@ export class Budgets {
       body.countedBytes = totalBytes
       if (isForHandler && this.#sent.takeAllowance(uid, newBytes)) return
       const budget = this.#sent.of(uid)
-      // A body that waits for no other one always passes, whatever its size is.
+      // A body at the head of the queue is always accepted, regardless of size.
       const isNext = budget.waitMsAfter(budget.heldBytes - body.dueBytes) === 0
       const paidAfterMs = budget.waitMsAfter(budget.heldBytes + newBytes)
       const excessMs = isNext ? 0 : paidAfterMs - inputWaitMaxMs
@@ -184,12 +182,12 @@ export class Budgets {
     try {
       return await read(meter)
     } finally {
-      // A body that its sender ends early is paid for too. A refused one is not.
+      // An aborted body is still charged, but a rejected one is not.
       if (body.dueBytes > 0) await pay(this.#sent.of(uid), body)
     }
   }
 
-  /** Delays a caller who gets many refusals. Call it before a refusal for a limit is sent. */
+  /** Delays a caller who is rejected frequently. Call it before sending a rate limit error. */
   async delayRefusal(uid: string): Promise<void> {
     const budget = this.#refusals.of(uid)
     const { debtMs } = budget
@@ -199,7 +197,7 @@ export class Budgets {
     await pause(Math.min(debtMs, refusalPauseMaxMs), undefined, { ref: false })
   }
 
-  /** Runs the check of a limit, and delays its refusal. */
+  /** Runs a limit check and delays any rejection. */
   async limited<T>(uid: string, check: () => T): Promise<T> {
     try {
       return check()

@@ -11,10 +11,10 @@ import {
 } from '@ringset/core/limits'
 import { type Effect, type WorkMeter, workOfValue } from '@ringset/core/protocol/work/work.ts'
 
-/** The price of a request of a service to a set, in addition to the work that its answer states. */
+/** The fixed cost of a service's request to a set, added to the work reported in the response. */
 export const stepBytes = 4 * 1024
 
-/** The part of its tenant's turn that a step takes when it starts. Its real work follows later. */
+/** The amount charged to the tenant's turn when a step starts. The actual cost is charged later. */
 const stepTurnBytes = 8 * 1024
 
 /** Who pays for a call. */
@@ -39,17 +39,18 @@ const current = new AsyncLocalStorage<CallWork | undefined>()
 let lastNumber = 0
 
 /**
- * The work of one call of a user or a key. Code that runs within `run`, even after an `await`,
- * finds it by `currentWork`. So an operation is charged and paced without knowing it (ADR 310).
+ * Tracks the work of one call from a user or key. Code that runs within `run`, even after an
+ * `await`, can access it through `currentWork`. So an operation is charged and paced transparently
+ * (ADR 310).
  */
 export class CallWork implements Waiter {
-  /** The oldest call continues first, so that few answers are incomplete at any time. */
+  /** The oldest call continues first, so that few responses are incomplete at any time. */
   readonly rank = ++lastNumber
   /** The cost of a step is known only afterwards. */
   readonly cost = 0
-  /** All work of the call so far. */
+  /** The call's total work so far. */
   spentBytes = 0
-  /** The answers of sets that the call has got, and the answer that it has made. */
+  /** The memory held by responses from sets and by the call's own response. */
   heldBytes = 0
   /** The call's requests to sets, and those of them that store a message. */
   requests = 0
@@ -58,7 +59,9 @@ export class CallWork implements Waiter {
   effect: Effect | undefined
   readonly #payer: Payer
   readonly #steps = new Queue<Step>()
-  /** The number of reads in progress. While the call has any, it has one seat of the budget. */
+  /**
+   * The number of reads in progress. While the call has any, it occupies one seat in the budget.
+   */
   #reads = 0
   #isRefusable = true
   #refusalTimer: NodeJS.Timeout | undefined
@@ -97,7 +100,7 @@ export class CallWork implements Waiter {
     }
   }
 
-  /** Charges work that is done. */
+  /** Charges for completed work. */
   debit(bytes: number): void {
     this.spentBytes += bytes
     this.#payer.tenantWork?.charge(this.#payer.tenant, bytes)
@@ -112,7 +115,7 @@ export class CallWork implements Waiter {
     this.#budget.hold(this, this.heldBytes)
   }
 
-  /** The answer so far has been sent, or its connection has ended. */
+  /** Releases held memory once the response so far is sent or its connection closes. */
   release(): void {
     if (this.heldBytes > 0) this.#budget.hold(this, 0)
     this.heldBytes = 0
@@ -124,7 +127,7 @@ export class CallWork implements Waiter {
     this.release()
   }
 
-  /** Rejects all further steps. Only for a call without effects, or one that has not begun. */
+  /** Rejects all further steps. Only for a call without side effects, or one that has not begun. */
   cancel(error: RingsetError): void {
     this.#error ??= error
     clearTimeout(this.#refusalTimer)
@@ -137,7 +140,7 @@ export class CallWork implements Waiter {
     return this.#step(false, 0)
   }
 
-  /** Waits for data of an unknown size, as one of the few readers of the budget. */
+  /** Waits for data of an unknown size, occupying one of the budget's few seats. */
   async read<T>(receive: () => Promise<T>, priceBytes = 0): Promise<T> {
     await this.#step(true, priceBytes)
     try {
@@ -193,7 +196,7 @@ export class CallWork implements Waiter {
     return (!isRead || this.#reads > 0 || budget.hasSeat) && budget.mayHold(this)
   }
 
-  /** A step waits first for its tenant, in the order of arrival, and then for its user or key. */
+  /** A step waits first for its tenant, in arrival order, and then for its user or key. */
   #step(isRead: boolean, priceBytes: number): Promise<void> {
     return new Promise((start, fail) => {
       const step = { isRead, priceBytes, start, fail }
@@ -235,25 +238,25 @@ export class CallWork implements Waiter {
   }
 }
 
-/** The work of the present call. Undefined outside the calls of users and keys. */
+/** The work of the current call. Undefined outside the calls of users and keys. */
 export function currentWork(): CallWork | undefined {
   const work = current.getStore()
   return work?.isRunning ? work : undefined
 }
 
 /**
- * Runs code that serves several callers, such as the filling of a shared cache, or code of the
- * roles. Otherwise the debt of the present caller would delay the others.
+ * Runs code that serves several callers, such as filling a shared cache, or role code. Otherwise
+ * the debt of the current caller would delay the others.
  */
 export function uncharged<T>(run: () => T): T {
   return current.getStore() === undefined ? run() : current.run(undefined, run)
 }
 
 /**
- * Sends a request of a service to a set, when the budget of the present call allows it, and charges
- * its work and its answer. The requests of one call start in their order. Rejects with
- * RATE_LIMITED only if the call is not accepted yet.
- * @param isMessage it stores a message. Its answer is small, and a hook may delay it.
+ * Sends a service's request to a set, when the budget of the current call allows it, and charges
+ * its work and its response. The requests of one call start in order. Rejects with RATE_LIMITED
+ * only if the call is not accepted yet.
+ * @param isMessage it stores a message. Its response is small, and a hook may delay it.
  */
 export function chargedRequest<T>(
   isMessage: boolean,

@@ -15,11 +15,12 @@ export interface Caller {
   readonly uid: string
   /**
    * Identifies the sign-in among those of the user, and so the device: all its tokens have this
-   * time of issue. Each token that a back end has issued counts as a sign-in of its own.
+   * issue time. Each token that a back end has issued counts as a sign-in of its own.
    */
   readonly signInId: number
   /**
-   * The token states that it comes from the present sign-in method; without one, from an operator.
+   * Whether the token was issued by the current sign-in method or, if there is none, by an
+   * operator.
    */
   readonly isSignedIn?: boolean
 }
@@ -35,7 +36,7 @@ interface Request {
   readonly ip: string | undefined
 }
 
-/** What each sign-in has for `Route.isRecovery` after the limit of its user is used up. */
+/** The per-sign-in allowance for `Route.isRecovery` routes once the user's limit is exhausted. */
 const recoveryRequestsPerMinute = 30
 
 /** Authenticates requests by their connect token, and limits them per user or per address. */
@@ -70,17 +71,17 @@ export class Callers {
     this.#tokens = new ConnectTokens(options)
   }
 
-  /** Counts a request without a user. Throws RATE_LIMITED. */
+  /** Rate-limits an anonymous request by address. Throws RATE_LIMITED. */
   limitAddress({ ip }: Pick<Request, 'ip'>): void {
-    // A socket that was reset before this has no address.
+    // A socket that was reset by now has no address.
     if (ip === undefined) throw new RingsetError('BAD_REQUEST', 'the connection was closed')
     this.#ofAddress.of(networkOf(ip)).take()
   }
 
   /**
-   * The caller of a request with `authorization: Bearer TOKEN`. A refused request counts for its
-   * address, so that a revoked token cannot use up the limit of its user. Rejects as `check`, and
-   * with BAD_TOKEN, TOKEN_EXPIRED and RATE_LIMITED.
+   * The caller of a request with `authorization: Bearer TOKEN`. A refused request counts against
+   * its address, so that a revoked token cannot use up the limit of its user. Rejects like `check`,
+   * and with BAD_TOKEN, TOKEN_EXPIRED and RATE_LIMITED.
    */
   async authenticate(request: Request, isRecovery = false): Promise<Caller> {
     const { settings } = this.#options
@@ -111,8 +112,8 @@ export class Callers {
   }
 
   /**
-   * Rejects with BANNED or TOKEN_REVOKED, within a second of a ban or a sign-out. While the set
-   * of the user does not respond, its last answer counts; without one, rejects with its error.
+   * Rejects with BANNED or TOKEN_REVOKED, within a second of a ban or a sign-out. While the user's
+   * set does not respond, its last response is used; without one, rejects with its error.
    */
   check({ uid, signInId }: Caller): Promise<void> {
     return this.#tokens.check({ uid, issuedAtMs: signInId })
@@ -123,7 +124,7 @@ export class Callers {
     return this.#tokens.isGuest(uid)
   }
 
-  /** Rejects with NOT_MEMBER or USER_UNKNOWN for a conversation outside the scope of a guest. */
+  /** Rejects with NOT_MEMBER or USER_UNKNOWN for a conversation outside a guest's scope. */
   async requireScope(caller: Caller, sessions: string[]): Promise<void> {
     if (sessions.length === 0 || !(await this.isGuest(caller))) return
     await this.#options.guestScopes.requireReadable(caller.uid, sessions)
@@ -146,12 +147,18 @@ export class Callers {
     return (await this.#tokens.refusalOf({ uid, issuedAtMs: signInId })) !== undefined
   }
 
-  /** This entry point has ended a sign-in of the user, which counts at once. */
+  /**
+   * Drops cached state after this entry point revokes a sign-in, so that it takes effect
+   * immediately.
+   */
   forget(uid: string): void {
     this.#tokens.forget(uid)
   }
 
-  /** Sets what a sign-in needs for its role and for further tokens, such as a second factor. */
+  /**
+   * Sets the condition, such as a second factor, that a sign-in must meet to use its role or renew
+   * tokens.
+   */
   setCondition(condition: (caller: Caller) => Promise<boolean>): void {
     this.#condition = condition
   }
@@ -160,14 +167,14 @@ export class Callers {
     return this.#condition(caller)
   }
 
-  /** Adds the roles of a sign-in method that stores them by user. */
+  /** Registers a role source for a sign-in method that stores roles per user. */
   addRoles(source: (uid: string) => Promise<UserRole>): void {
     this.#roleSources.push(source)
   }
 
   /**
-   * The highest role of an authenticated caller. A token of a back end has none: the permission to
-   * issue tokens must not include the control of the cluster.
+   * The highest role of an authenticated caller. A token issued by a back end has none: the
+   * permission to issue tokens must not include control of the cluster.
    */
   roleOf(caller: Caller): Promise<UserRole> {
     const { uid, signInId } = caller
@@ -178,7 +185,7 @@ export class Callers {
       // A role would show a guest all users and groups.
       if (own === undefined || (await this.isGuest(caller))) return 'none'
       const roles = [own, ...(await Promise.all(this.#roleSources.map(source => source(uid))))]
-      // After the roles, because it depends on them.
+      // Checked after the roles, because the condition depends on them.
       if (!(await this.#condition(caller))) return 'none'
       if (administrators.includes(uid) || roles.includes('administrator')) return 'administrator'
       return viewers.includes(uid) || roles.includes('viewer') ? 'viewer' : 'none'
@@ -192,7 +199,7 @@ export class Callers {
   }
 }
 
-/** Empty without a token. */
+/** The bearer token, or an empty string. */
 export function bearerOf({ headers }: Pick<Request, 'headers'>): string {
   return /^Bearer (\S+)$/i.exec(headers.authorization ?? '')?.[1] ?? ''
 }

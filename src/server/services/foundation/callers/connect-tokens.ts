@@ -17,14 +17,14 @@ export interface TokenOptions extends TokenCluster {
   /** The accepted cluster secrets. The first one signs connect tokens. */
   readonly tokenKeys: Current<readonly Buffer[]>
   readonly clock: Clock
-  /** Rejects if the set of the user does not respond. */
+  /** Rejects if the user's set does not respond. */
   accessOf(uid: string): Promise<UserAccess>
 }
 
 /**
  * Checks connect tokens, for the routes of an entry point and for the server API. The signature
- * proves who the user is. Only the set of the user knows whether the token still counts, and its
- * answer is reused for less than a second.
+ * proves who the user is. Only the set of the user knows whether the token is still valid, and its
+ * response is reused for less than a second.
  */
 export class ConnectTokens {
   readonly #options: TokenOptions
@@ -43,17 +43,17 @@ export class ConnectTokens {
   }
 
   /**
-   * Why the tokens of a sign-in do not count any more. While the set of the user does not respond,
-   * its last answer counts; without one, this rejects with the error of the set.
+   * Why a sign-in's tokens are no longer valid. While the user's set does not respond, its last
+   * response is used; without one, this rejects with the set's error.
    */
   async refusalOf(credential: UserCredential): Promise<CredentialRefusal | undefined> {
-    // An answer from before the replay of revocations must not stay in the cache.
+    // A response from before revocation replay must not stay in the cache.
     if (isClosedTo(this.#options.table().table, credential.uid)) return 'SET_UNAVAILABLE'
     const access = await this.#accessOf(credential.uid)
     return credentialRefusal(credential, this.#options.table().table, access)
   }
 
-  /** Whether a user is a guest. It uses the same answer of the user's set as `refusalOf`. */
+  /** Whether a user is a guest. It uses the same response from the user's set as `refusalOf`. */
   async isGuest(uid: string): Promise<boolean> {
     return (await this.#accessOf(uid)).guest !== undefined
   }
@@ -65,7 +65,7 @@ export class ConnectTokens {
 
   #accessOf(uid: string): Promise<UserAccess> {
     return this.#access.get(uid, async () => {
-      // The cache would keep the other fields of the answer in memory.
+      // The cache would keep the other fields of the response in memory.
       const { bannedSinceMs, isTenantBan, notBeforeMs, endedSignIns, guest, accountId } =
         await this.#options.accessOf(uid)
       return { bannedSinceMs, isTenantBan, notBeforeMs, endedSignIns, guest, accountId }
@@ -78,7 +78,7 @@ export class ConnectTokens {
     if (code !== undefined) throw refusalError(code)
   }
 
-  /** The next check of this user asks the set again. */
+  /** Drops the user's cached state, so that the next check queries the set. */
   forget(uid: string): void {
     this.#access.delete(uid)
   }

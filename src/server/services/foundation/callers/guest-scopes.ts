@@ -6,14 +6,14 @@ import type { AnswerKind, PayloadOf } from '@ringset/core/protocol/packets/kinds
 import { groupSession, isBotUid } from '@ringset/core/protocol/session.ts'
 import { RecentAnswers } from './recent-answers.ts'
 
-/** Sends a request to the set of a user. */
+/** Sends a request to a user's set. */
 type SendRequest = <K extends 'LOOKUP' | 'GUEST_SCOPE'>(
   uid: string,
   kind: K,
   payload: PayloadOf<K>
 ) => Promise<PayloadOf<AnswerKind<K>>>
 
-/** The users about whom one viewer has asked in this turn of the event loop. */
+/** The users that one viewer has looked up in this event loop turn. */
 interface Batch {
   readonly uids: string[]
   readonly scope: Promise<GuestScope>
@@ -21,7 +21,7 @@ interface Batch {
 
 /**
  * Asks the set of a guest what the guest may see, for services that read with the permissions of a
- * back end (ADR 370). The methods also reject with the errors of that set, so that an outage shows
+ * back end (ADR 370). The methods also reject with the errors of that set, so that an outage leaks
  * nothing.
  */
 export class GuestScopes {
@@ -42,7 +42,7 @@ export class GuestScopes {
     if (refused !== undefined) throw new RingsetError(scopeRefusal(refused))
   }
 
-  /** For a guest, those of these groups that the guest is a member of. For other users, all. */
+  /** Filters the groups to those that a guest belongs to. Returns all of them for other users. */
   async groupsInScope(uid: string, names: readonly string[]): Promise<readonly string[]> {
     if (!(await this.isGuest(uid))) return names
     const sessions = names.map(name => groupSession(name))
@@ -50,7 +50,7 @@ export class GuestScopes {
     return names.filter(name => writable.includes(groupSession(name)))
   }
 
-  /** False if the viewer is a guest who must not see the profile of this user. */
+  /** False if the viewer is a guest who must not see this user's profile. */
   async isVisible(viewer: string, uid: string): Promise<boolean> {
     if (viewer === uid || !(await this.isGuest(viewer))) return true
     const open = this.#batches.get(viewer)

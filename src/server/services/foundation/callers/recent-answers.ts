@@ -1,11 +1,11 @@
 import { LRUCache } from 'lru-cache'
 import { uncharged } from '../budgets/call-work.ts'
 
-/** An answer is used for this time without a new request. A ban counts within a second. */
+/** How long a cached response stays fresh. A ban takes effect within a second. */
 const freshMs = 800
-/** While requests fail, an answer is used up to this age. */
+/** The maximum age of a stale response that is served while requests fail. */
 const staleMs = 3_600_000
-/** Limit of the answers; the one that was requested longest ago is forgotten. */
+/** The cache capacity; the least recently requested entry is evicted. */
 const answersMax = 20_000
 
 interface RecentAnswer<T> {
@@ -15,7 +15,7 @@ interface RecentAnswer<T> {
   last: { readonly value: T; readonly atMs: number } | undefined
 }
 
-/** A short cache of answers of routers. Concurrent readers of a key share one request. */
+/** A short-lived cache of router responses. Concurrent readers of a key share one request. */
 export class RecentAnswers<T> {
   readonly #nowMs: () => number
   readonly #entries = new LRUCache<string, RecentAnswer<T>>({ max: answersMax })
@@ -24,7 +24,7 @@ export class RecentAnswers<T> {
     this.#nowMs = nowMs
   }
 
-  /** Rejects with the error of `request`, unless there is an earlier answer. */
+  /** Rejects with the error of `request`, unless there is an earlier response. */
   get(key: string, request: () => Promise<T>): Promise<T> {
     const known = this.#entries.get(key)
     if (known !== undefined && this.#nowMs() < known.freshUntilMs) return known.answer
@@ -51,7 +51,7 @@ export class RecentAnswers<T> {
     return answer
   }
 
-  /** The value has changed. */
+  /** Invalidates an entry. */
   delete(key: string): void {
     this.#entries.delete(key)
   }

@@ -12,9 +12,9 @@ import type { Records } from '../records/records.ts'
 import type { NodeBackend } from './node-backend.ts'
 import type { UserCalls } from './user-calls.ts'
 
-/** All that a feature uses of its node: see docs/internals/extending.md and ADR 209. */
+/** The node services available to a feature: see docs/internals/extending.md and ADR 209. */
 export interface ServiceContext extends Instruments {
-  /** Changes in place. */
+  /** Updated in place. */
   readonly config: ClusterConfig
   readonly records: Records
   readonly budgets: Budgets
@@ -22,20 +22,18 @@ export interface ServiceContext extends Instruments {
   readonly accounts: Accounts
   readonly guestScopes: GuestScopes
   table(): TableView
-  /** The features that are on, as clients learn them. */
+  /** The enabled features, as reported to clients. */
   enabledFeatures(): Feature[]
   /** Undefined if the program has no feature that issues such keys. */
   userKeys(): Promise<UserKeys | undefined>
-  /** Whether this node is in a drained zone. It should then give up the leases that it has. */
+  /** Whether this node is in a drained zone. It should then release its leases. */
   isDrained(): boolean
-  /**
-   * Calls with the permissions of a user. Bans, blocks, quotas, tenants, guests and the hook apply.
-   */
+  /** Calls with a user's permissions. Bans, blocks, quotas, tenants, guests and the hook apply. */
   asUser(uid: string): UserCalls
   /** Calls with all permissions. Use them only for what an operator or the cluster itself does. */
   asBackend(): NodeBackend
   /** Copies a file that the user may read to a new upload in its conversation. Returns the id. */
   copyFile(uid: string, file: { session: string; id: string }): Promise<string>
-  /** Without an answer, and without retries. */
+  /** Fire-and-forget: there is no response and no retry. */
   signal(payload: PayloadOf<'SIGNAL'>): void
 }

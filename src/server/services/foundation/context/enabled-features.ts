@@ -7,8 +7,8 @@ import type { ClusterConfig } from '#config/schema/schema.ts'
 type Switches = Partial<Record<Feature, boolean>>
 
 /**
- * The features that are on, as clients learn them. A feature whose name is also in `featureLevels`
- * is off until the upgrade that brings it is finalized.
+ * The enabled features, as reported to clients. A feature whose name is also in `featureLevels` is
+ * off until the upgrade that introduces it is finalized.
  */
 export function enabledFeatures(
   config: ClusterConfig,

@@ -14,10 +14,10 @@ export type SendRequest = <K extends RequestKind>(
 
 export type PageRange = Pick<PayloadOf<'HISTORY_READ'>, 'uid' | 'session' | 'from' | 'limit'>
 
-/** Timeout of a call of a service, with all its retries. */
+/** The deadline for a service call, including retries. */
 export const callDeadlineMs = 10_000
 
-/** The calls of `LogicClient`, on the links of a node. */
+/** The calls of `LogicClient`, sent over the node's peer links. */
 export class NodeBackend extends BackendCalls {
   readonly request: SendRequest
 
@@ -39,7 +39,7 @@ export class NodeBackend extends BackendCalls {
     )
   }
 
-  /** The newest msgid of one session; 0 if it has no messages. */
+  /** One session's newest msgid; 0 if it has no messages. */
   async latestOf(session: string): Promise<number> {
     return allAnswered(await this.latest([session]))[0]!.msgid
   }

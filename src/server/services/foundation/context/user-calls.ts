@@ -21,12 +21,13 @@ import type { PageRange } from './node-backend.ts'
 import type { ShownText, UserGateway, UserRequest } from './user-gateway.ts'
 
 type Own<Options> = Omit<Options, 'uid'>
-/** The fields of a header that services may send, and devices may not. */
+/** Header fields that services may set but devices may not. */
 type ServiceFields = Pick<MessageHeader, 'onBehalfOf' | 'previewOf' | 'permit'>
 
 /**
- * What a service does for one user. The calls are like those of `LogicClient`, but they reject with
- * the refusals that this user's own client would get. Calls that are not awaited have no order.
+ * Calls that a service makes on behalf of one user. The calls are like those of `LogicClient`, but
+ * they reject with the refusals that this user's own client would get. Calls that are not awaited
+ * have no ordering guarantee.
  */
 export class UserCalls {
   readonly #gateway: UserGateway
@@ -70,7 +71,7 @@ export class UserCalls {
     if (peerOf(parts, uid) !== uid) await this.#gateway.signal({ uid, session, name })
   }
 
-  /** @param options `key` is that of `LogicClient.group`. */
+  /** @param options `key` works as in `LogicClient.group`. */
   group(name: string, { key }: Own<GroupOptions> = {}): Group {
     const identify = changeIds(key)
     const call: GroupCall = (kind, request) =>
@@ -78,7 +79,7 @@ export class UserCalls {
     return new GroupHandle(name, call)
   }
 
-  /** Undefined unless the user is a present member. It also answers for a banned user. */
+  /** Undefined unless the user is a current member. It also works for a banned user. */
   async roleIn(group: string): Promise<GroupRole | undefined> {
     const request = { uid: this.#uid, session: groupSession(group), invite: '' }
     try {
@@ -100,7 +101,7 @@ export class UserCalls {
     return this.request(routingKey, 'HISTORY_READ', { ...range, copy: false })
   }
 
-  /** Sends any request of a user to the set of a uid, group or room. */
+  /** Sends any user request to the set of a uid, group or room. */
   request<K extends UserRequest>(
     name: string,
     kind: K,
@@ -112,9 +113,10 @@ export class UserCalls {
   }
 
   /**
-   * For work that others notice before its message is stored, such as a call. Rejects with the
-   * refusal that the routers would give to a message now.
-   * @param body with it, the quotas apply too, and a new conversation counts for the user.
+   * A pre-check for work that others notice before its message is stored, such as a call. Rejects
+   * with the refusal that the routers would give to a message now.
+   * @param body with it, the quotas apply too, and a new conversation counts against the user's
+   * quota.
    */
   async check(session: string, body?: Body): Promise<void> {
     const { backend } = this.#gateway.ports
@@ -122,7 +124,7 @@ export class UserCalls {
     const parts = parseSession(session)
     if (parts.type === 'p2p' && !parts.members.includes(uid)) throw new RingsetError('FORBIDDEN')
     const message = this.#gateway.identity.message({ uid, session, body: body ?? '' })
-    // The refusal of the home could show a guest that a name exists, so it comes second.
+    // The home set's error could reveal to a guest that a name exists, so that check comes second.
     await this.#gateway.admit(uid, packet('APPEND_CHECK', message))
     await backend.request(parts.routingKey, 'APPEND_CHECK', message)
     if (body !== undefined && (await this.checkRecipient(session))) {
@@ -146,8 +148,8 @@ export class UserCalls {
   }
 
   /**
-   * Passes a text through the hook that readers see outside a message of this user. Resolves with
-   * the text to store. Rejects with MESSAGE_REFUSED, HOOK_FAILED and RATE_LIMITED.
+   * Runs the hook on user text that is displayed outside a message. Resolves with the text to
+   * store. Rejects with MESSAGE_REFUSED, HOOK_FAILED and RATE_LIMITED.
    */
   examine(shown: ShownText): Promise<string> {
     return this.#gateway.ports.examine(this.#uid, shown)

@@ -34,20 +34,20 @@ export interface UserGatewayPorts {
   ): void
   /** See `ServiceContext.signal`. */
   signal(payload: PayloadOf<'SIGNAL'>): void
-  /** Asks the hook, if the cluster has one. Resolves with the text to store. */
+  /** Calls the hook, if the cluster has one. Resolves with the text to store. */
   examine(uid: string, shown: ShownText): Promise<string>
 }
 
 /**
  * Does for services what a gateway does for devices: it refuses banned users, other tenants and
- * names outside the scope of a guest, and passes requests to a logic. From there they take the path
- * of a person's requests.
+ * names outside the scope of a guest, and passes requests to a logic. From there they follow the
+ * same path as a person's requests.
  */
 export class UserGateway {
   readonly ports: UserGatewayPorts
   readonly identity = new AppendIdentity()
   readonly #signals: Limiter
-  /** Recent users who are no guests. Their requests continue while their set is down. */
+  /** Recent users who are not guests. Their requests continue while their set is down. */
   readonly #members = new LRUCache<string, true>({ max: 20_000 })
 
   constructor(ports: UserGatewayPorts) {
@@ -83,18 +83,19 @@ export class UserGateway {
 
   /**
    * Resolves with the request as it may be served. Rejects with OUTSIDE_TENANT, BANNED, and the
-   * refusals for guests. It knows no bans of a set that is down.
+   * refusals for guests. Bans stored in an unavailable set are not enforced.
    */
   async admit(uid: string, request: Packet): Promise<Packet> {
     const { backend, config, env } = this.ports
     const { table } = env.table()
-    // The uid of a webhook can be older than the tenant of the member for whom it posts.
+    // A webhook's uid can predate the tenant of the member for whom it posts.
     const actor = (request.kind === 'APPEND' && request.payload.header?.onBehalfOf) || uid
     if (table && config.cluster.isolateTenants && !withinTenant(table, actor, request)) {
       throw new RingsetError('OUTSIDE_TENANT')
     }
     const lookup = backend.request(uid, 'LOOKUP', { uids: [uid] })
-    // While the set is down, the user could be a guest. A check has no effect, and a bot is none.
+    // While the set is down, the user could be a guest. But a check has no side effects, and a bot
+    // is never a guest.
     const isHarmless = request.kind === 'APPEND_CHECK' || isBotUid(uid) || this.#members.has(uid)
     const [user] =
       (await (isHarmless ? lookup.catch(ignoring('SET_UNAVAILABLE')) : lookup))?.users ?? []

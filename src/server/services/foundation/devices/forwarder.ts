@@ -10,7 +10,7 @@ import type { PeerNetwork } from '@ringset/net/peers/peer-network.ts'
 import { forwardProtocol } from '@ringset/net/tls/tls-dial.ts'
 import { ignoreError } from '@ringset/net/transports/socket-transport.ts'
 
-/** Limit of simultaneous handshakes: the links between nodes need the same ports. */
+/** The maximum number of simultaneous handshakes: the links between nodes need the same ports. */
 const dialsMax = 8
 const waitingDialsMax = 1_000
 const dialTimeoutMs = 2_000
@@ -25,8 +25,8 @@ const keepAliveMs = 30_000
 export type ForwardedProtocol = 'translated' | 'client' | 'polling'
 
 /**
- * The protocols whose name and a tab precede the id of the gateway. For `translated` the id
- * stands alone.
+ * The protocols whose preamble is the protocol name, a tab and the gateway id. For `translated` the
+ * id stands alone.
  */
 const namedProtocols = ['client', 'polling'] as const
 
@@ -41,14 +41,14 @@ export interface ForwarderOptions {
 }
 
 /**
- * Connects a client that follows no redirects, by MQTT or HTTP, with a gateway of its user's set.
+ * Connects a client that cannot follow redirects (MQTT or HTTP) to a gateway of its user's set.
  * Each client has its own connection to the peer port of that node (ADR 126).
  */
 export class Forwarder {
   readonly #options: ForwarderOptions
   #dials = 0
   readonly #waiting: (() => void)[] = []
-  /** The gateways of a table, by their tags. */
+  /** A table's gateways, by their tags. */
   #tagged: { readonly view: TableView; readonly gateways: Map<number, TransferEntry> } | undefined
 
   constructor(options: ForwarderOptions) {
@@ -67,7 +67,7 @@ export class Forwarder {
     throw new RingsetError('SET_UNAVAILABLE', "no gateway in the user's set is reachable")
   }
 
-  /** Lets a gateway of this node forward requests of long polling. */
+  /** Lets a gateway of this node forward long-polling requests. */
   pollingPeers(ownId: string): PollingPeers {
     return {
       ownTag: gatewayTag(ownId),
@@ -79,7 +79,7 @@ export class Forwarder {
     }
   }
 
-  /** A connection from another node. Its first bytes name the gateway. */
+  /** Accepts a connection from another node. Its first bytes identify the gateway. */
   accept(socket: Duplex): void {
     const timer = setTimeout(() => socket.destroy(), dialTimeoutMs)
     socket.once('data', (first: Buffer) => {
@@ -165,7 +165,7 @@ export class Forwarder {
   }
 }
 
-/** Two ends of a connection in memory. As with sockets, an end reads all data before it closes. */
+/** An in-memory socket pair. As with sockets, an end reads all data before it closes. */
 function linkedPair(): [Duplex, Duplex] {
   const pair = duplexPair()
   for (const [i, end] of pair.entries()) {

@@ -1,10 +1,10 @@
 import { breakAt, isBreak, lastBefore } from '@ringset/core/protocol/eras.ts'
 import type { HistoryPage, Message } from '@ringset/core/protocol/packets/layouts.ts'
 
-/** Reads the messages of a bot's periods of membership, also from the archive. */
+/** Reads the messages sent while a bot was a member, including archived ones. */
 export type ReadReceived = (from: number, limit: number) => Promise<HistoryPage>
 
-/** The next messages after a cursor. With them, all up to `to` are covered. */
+/** The next messages after a cursor, covering everything up to `to`. */
 export interface Batch {
   readonly messages: readonly Message[]
   readonly to: number
@@ -24,8 +24,8 @@ export function withoutOutdated(messages: readonly Message[], nowMs: number): re
 }
 
 /**
- * The next of the messages between `cursor` and `first`, which SYNC has skipped. A break stands for
- * those that retention has deleted.
+ * Reads the next batch of messages between `cursor` and `first`, which SYNC has skipped. A break
+ * stands for those that retention has deleted.
  * @param sinceMs earlier messages are not wanted.
  */
 export async function readMissed(

@@ -16,15 +16,18 @@ import { currentWork } from '../budgets/call-work.ts'
 import type { Collection, Item } from '../records/collection.ts'
 import type { Records } from '../records/records.ts'
 
-/** Begins the ids of the devices of `Sync`. All others are MQTT clients. */
+/** The id prefix of `Sync` devices. All others are MQTT clients. */
 export const httpPrefix = 'http:'
-/** A stored session ends after this time without a connection. */
+/** A stored session expires after this long without a connection. */
 export const sessionSecondsMax = 30 * 86_400
-/** Limit of the stored sessions of one user, for each protocol. */
+/** The maximum number of stored sessions of one user, for each protocol. */
 const sessionsMax = 100
-/** Cursors share records of about this size. A change of one writes its record. */
+/** Cursors share records of about this size. Changing a cursor rewrites its record. */
 const chunkBytes = 1024
-/** A connected session renews its expiry after a tenth of its lifetime, but not more often. */
+/**
+ * A connected session renews its expiry after a tenth of its lifetime, but not more often than
+ * this.
+ */
 const renewMs = 600_000
 
 const randomId = (): number => randomInt(1, 2 ** 48)
@@ -32,11 +35,11 @@ const randomId = (): number => randomInt(1, 2 ** 48)
 interface Opening {
   readonly cleanStart: boolean
   readonly sessionSeconds: number
-  /** Names one run of an HTTP client. */
+  /** Identifies one run of an HTTP client. */
   readonly poller?: string | undefined
 }
 
-/** Throws DEVICE_REPLACED if a later program has polled with the name of this one. */
+/** Throws DEVICE_REPLACED if a newer client has polled under the same device name. */
 export function checkPoller({ pollers = [] }: SessionHistory, poller: string | undefined): void {
   if (poller === undefined || !pollers.slice(0, -1).includes(poller)) return
   throw new RingsetError('DEVICE_REPLACED', 'another client connected with the same device name')
@@ -48,7 +51,7 @@ export class SessionStore {
   readonly sessions: Collection<SessionValue>
   readonly chunks: Collection<ValueOfCollection<typeof storedSessionRecords.cursors>>
   readonly wallMs: () => number
-  /** The end of the newest call of `keepLimit`, by uid. */
+  /** Completion of the latest `keepLimit` call, by uid. */
   readonly #counting = new Map<string, Promise<void>>()
 
   constructor(records: Records, wallMs: () => number) {
@@ -64,8 +67,8 @@ export class SessionStore {
   }
 
   /**
-   * Takes over the stored session of a device, or replaces it by a new one. Undefined if none is
-   * resumed and none is wanted. Rejects with the errors of records, and like `checkPoller`.
+   * Takes over the stored session of a device, or replaces it with a new one. Undefined if none is
+   * resumed and none is wanted. Rejects with record store errors, and like `checkPoller`.
    */
   async open(
     uid: string,
@@ -86,9 +89,9 @@ export class SessionStore {
   }
 
   /**
-   * Keeps the limit of sessions after the first write of a new one. A count before the write would
+   * Enforces the session limit after a new session's first write. A count before the write would
    * miss the sessions that other connections are creating. Rejects with TOO_MANY_MQTT_SESSIONS and
-   * the errors of records.
+   * record store errors.
    */
   keepLimit(uid: string, deviceId: string): Promise<void> {
     // Concurrent calls would all discard the same sessions.
@@ -114,12 +117,15 @@ export class SessionStore {
       if (own) await this.#discard(own)
       throw new RingsetError('TOO_MANY_MQTT_SESSIONS')
     }
-    // An HTTP client cannot delete its session, but it learns of the loss.
+    // An HTTP client cannot delete its session, but it is notified if the session is lost.
     all.sort((a, b) => b.value.expiresAtMs - a.value.expiresAtMs)
     for (const session of all.slice(sessionsMax)) await this.#discard(session)
   }
 
-  /** The session expires first, so that a crash leaves no cursors and no half of a session. */
+  /**
+   * The session expires first, so that a crash leaves neither orphaned cursors nor a partial
+   * session.
+   */
   async #discard(session: Item<SessionValue>): Promise<void> {
     const { owner, key, value } = session
     const ended = { ...value, writer: 0, expiresAtMs: 0 }
@@ -150,10 +156,10 @@ interface Chunk {
 /** The fields of a session that say which history and which program its cursors belong to. */
 type SessionHistory = Pick<SessionValue, 'clusterId' | 'revision' | 'skipToMs' | 'pollers'>
 
-/** A persistent session while one connection has it. */
+/** A persistent session, held by one connection. */
 export class StoredSession {
   readonly isResumed: boolean
-  /** Lifetime after the connection. */
+  /** How long the session lives after a disconnect. */
   seconds: number
   readonly #store: SessionStore
   readonly #uid: string
@@ -198,7 +204,10 @@ export class StoredSession {
     return this.#value
   }
 
-  /** The next save stores these fields, no later than any cursor. No save may be in progress. */
+  /**
+   * The next save stores these fields, before or together with any cursor. No save may be in
+   * progress.
+   */
   setHistory(fields: SessionHistory): void {
     const value = { ...this.#value, ...fields }
     if (isDeepStrictEqual(value, this.#value)) return
@@ -206,7 +215,9 @@ export class StoredSession {
     this.#renewAtMs = 0
   }
 
-  /** Whether the session came with a backup. Its client may then be further than its cursors. */
+  /**
+   * Whether the session was restored from a backup. Its client may then be ahead of its cursors.
+   */
   isRestored({ clusterId, restoredEra }: ConnectedCluster): boolean {
     if (!this.isResumed) return false
     if (this.#value.clusterId !== undefined) return this.#value.clusterId !== clusterId
@@ -227,7 +238,7 @@ export class StoredSession {
     return this.#changed.size > 0 || this.#store.wallMs() >= this.#renewAtMs
   }
 
-  /** Excludes the previous connection, whose last save may come first, and reads the cursors. */
+  /** Fences off the previous connection, whose last save may come first, and reads the cursors. */
   async resume(): Promise<void> {
     const { sessions, chunks } = this.#store
     while (!(await this.#tryWrite([], this.#expiryWhileConnected()))) {
@@ -258,10 +269,10 @@ export class StoredSession {
   }
 
   /**
-   * Saves run one after the other. Rejects with DEVICE_REPLACED if a newer connection has the
-   * session, with TOO_MANY_MQTT_SESSIONS at the first save, and with the errors of records; the
-   * next save then stores the same changes.
-   * @param isLast the connection has ended, and the lifetime begins.
+   * Saves run one at a time. Rejects with DEVICE_REPLACED if a newer connection has the session,
+   * with TOO_MANY_MQTT_SESSIONS at the first save, and with record store errors; the next save then
+   * stores the same changes.
+   * @param isLast the connection has closed, and the lifetime begins.
    */
   save(subscriptions: MqttSubscription[], isLast = false): Promise<void> {
     const saved = this.#saving.then(() => this.#save(subscriptions, isLast))
@@ -331,7 +342,7 @@ export class StoredSession {
   }
 }
 
-/** Upper bound of the size of a cursor as JSON. */
+/** An upper bound on a cursor's JSON size. */
 export function cursorBytes(session: string): number {
   return Buffer.byteLength(JSON.stringify([session, Number.MAX_SAFE_INTEGER])) + 1
 }

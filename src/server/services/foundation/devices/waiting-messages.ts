@@ -2,10 +2,13 @@ import type { Message, Page } from '@ringset/core/protocol/packets/layouts.ts'
 import { pageBytes } from '@ringset/core/roles/transfer'
 import type { Inbox } from '@ringset/sdk/client/receiving/inbox.ts'
 
-/** Limit of the pages that wait for a slow client. Further messages are read again later. */
+/** The size limit for pages queued for a slow client. Further messages are reread later. */
 const waitingBytesMax = 256 * 1024
 
-/** The next message of each conversation that waits for its client. They take turns. */
+/**
+ * The next message of each conversation that waits for its client. Conversations are served
+ * round-robin.
+ */
 export class WaitingMessages extends Map<string, Message> {
   #waitingBytes = 0
 

@@ -28,26 +28,26 @@ import { checkedHandle, checkedName, checkedStatus, nameFrom } from './names.ts'
 import { checkedPicture, type Picture, pictureLimits } from './pictures.ts'
 
 export const serviceLimits = {
-  /** Changes of the user's own profile. Each one is several writes in several sets. */
+  /** The rate limit for a user's profile changes. Each takes several writes across sets. */
   changesPerMinute: 20,
   /** A sign-in waits this long for its profile, which is then completed in the background. */
   signInWaitMs: 1_000,
-  /** Pictures of identity providers that are being fetched, and the timeout of each. */
+  /** The concurrency limit and timeout for fetching pictures from identity providers. */
   fetches: 8,
   fetchMs: 5_000
 } as const
 
 export interface DirectoryServiceOptions {
   readonly directory: Directory
-  /** Changes in place. */
+  /** Updated in place. */
   readonly config: Pick<ClusterConfig, 'cluster' | 'console' | 'directory' | 'entry'>
-  /** Fetches the pictures of identity providers. It must refuse private addresses. */
+  /** Fetches pictures from identity providers. It must refuse private addresses. */
   readonly http: Pick<HttpClient, 'request' | 'close'>
   readonly examine: ExamineField
   readonly log: Log
   readonly clock: Clock
   features(): Feature[]
-  /** Called at the first sign-in of a user, and at the next ones until it has resolved. */
+  /** Called on a user's first sign-in, and on later ones until it succeeds. */
   welcome?(uid: string): Promise<void>
 }
 
@@ -65,7 +65,7 @@ const ownProfile = z
   .describe('Also has the fields of a profile, as `POST /v1/update-profile` returns them.')
 const profileText = z.string().max(1_024).optional()
 
-/** The routes of docs/reference/rules.md, and the profile at a sign-in. */
+/** Serves the routes in docs/reference/rules.md, and updates profiles on sign-in. */
 export function directoryService(options: DirectoryServiceOptions): EntryService {
   return context => {
     addOwnProfile(context, options)
@@ -125,7 +125,7 @@ function addOwnProfile(context: EntryContext, options: DirectoryServiceOptions):
   serveMethods(context, { access: 'guest', options: limits }, { updateProfile })
 }
 
-/** Passes the texts that change through the hook, in the form in which they would be stored. */
+/** Passes the changed fields through the hook, in the form in which they would be stored. */
 async function examined(
   { directory, examine }: DirectoryServiceOptions,
   uid: string,
@@ -140,7 +140,7 @@ async function examined(
     const given = parse(profileText, change[name], name)
     if (given === undefined || given === before?.[name]) continue
     const text = checks[name](given)
-    // HANDLE_TAKEN would show which handles exist.
+    // HANDLE_TAKEN would reveal which handles exist.
     if (isGuest && name === 'handle' && text !== before?.handle) {
       throw new RingsetError('FORBIDDEN', 'a guest cannot change their handle')
     }
@@ -183,7 +183,7 @@ function profileReads(
   }
 }
 
-/** Creates and updates profiles at sign-ins. A failure does not keep the user out. */
+/** Creates and updates profiles at sign-ins. A failure does not block the sign-in. */
 class SignInProfiles {
   readonly #context: EntryContext
   readonly #options: DirectoryServiceOptions

@@ -28,13 +28,13 @@ import { checkedPicture, type Picture } from './pictures.ts'
 import { isFindable, ProfileStore, storedPicture } from './profile-store.ts'
 
 export const directoryLimits = {
-  /** Users in one request for profiles. */
+  /** The maximum number of users per profile request. */
   batchUsers: 100,
-  /** The default of a search, and the most that it may request. */
+  /** The default and maximum number of search results. */
   searchResults: 20,
   searchResultsMax: 100,
   listedPerPage: 50,
-  /** Profiles in the memory of a server, and how long it uses them. */
+  /** The size and TTL of a server's profile cache. */
   cachedProfiles: 10_000,
   cachedMs: 10_000
 } as const
@@ -43,7 +43,7 @@ const retiredHandlePrefix = 'deleted.'
 
 export interface DirectoryOptions {
   readonly records: Records
-  /** Changes in place. */
+  /** Updated in place. */
   readonly cluster: { readonly isolateTenants: boolean }
   wallMs(): number
   /** Sorted by prefix. Undefined without a routing table. */
@@ -59,7 +59,7 @@ export interface DirectoryOptions {
 /** The users in a guest's conversations. */
 interface Contacts {
   readonly uids: readonly string[]
-  /** The members of groups in a set that is down are missing. */
+  /** The members of groups in an unavailable set are missing. */
   readonly isPartial: boolean
 }
 
@@ -70,7 +70,7 @@ export interface FullProfile extends Profile {
 
 export interface People {
   readonly profiles: Profile[]
-  /** People of a set that is down may be missing. */
+  /** Users in an unavailable set may be missing. */
   readonly isPartial: boolean
 }
 
@@ -78,8 +78,8 @@ export interface People {
 type Viewer = string | undefined
 
 /**
- * Profiles, handles and the search for people: see docs/reference/rules.md. Unless stated
- * otherwise, methods reject with the errors of the routers.
+ * Profiles, handles and people search: see docs/reference/rules.md. Unless stated otherwise,
+ * methods reject with router errors.
  */
 export class Directory {
   readonly #options: DirectoryOptions
@@ -104,23 +104,26 @@ export class Directory {
     })
   }
 
-  /** The prefix of the tenant of a user; empty without a tenant. Throws NO_TABLE. */
+  /** The prefix of a user's tenant; empty without a tenant. Throws NO_TABLE. */
   prefixOf(uid: string): string {
     return tenantOf(uid, this.#tenants())?.prefix ?? ''
   }
 
-  /** For texts that servers write: the name, or the uid if it is not known. Never rejects. */
+  /** For server-generated text: the name, or the uid if it is not known. Never rejects. */
   async displayName(uid: string): Promise<string> {
     return (await this.profile(uid).catch(() => undefined))?.name ?? uid
   }
 
-  /** May be `directoryLimits.cachedMs` old. Also undefined if the viewer must not see it. */
+  /**
+   * The result may be up to `directoryLimits.cachedMs` old. Also undefined if the viewer must not
+   * see it.
+   */
   async profile(uid: string, viewer?: Viewer): Promise<Profile | undefined> {
     const stored = (await this.#maySee(viewer, uid)) ? await this.#cached(uid) : undefined
     return stored?.handle ? this.#shown(uid, stored, viewer) : undefined
   }
 
-  /** The present profile. Throws BAD_UID. */
+  /** The current profile. Throws BAD_UID. */
   async fullProfile(uid: string): Promise<FullProfile | undefined> {
     checkUid(uid)
     const stored = await this.#store.get(uid)
@@ -156,12 +159,12 @@ export class Directory {
   async #holderOf(prefix: string, handle: string, viewer: Viewer) {
     const contacts = viewer === undefined ? undefined : await this.#options.guestContacts(viewer)
     if (contacts === undefined) return await this.#store.holderOf(prefix, handle)
-    // Many handles are user names, which also finds people beyond the limit on contacts.
+    // Many handles equal user names, so this also finds people beyond the contact limit.
     const uids = [...new Set([prefix + handle, ...contacts.uids])]
     const { found, hasGaps } = await readAvailable(uids, async owner => {
       if (this.prefixOf(owner) !== prefix || !(await this.#maySee(viewer, owner))) return undefined
       if ((await this.#cached(owner))?.handle !== handle) return undefined
-      // The cached handle may have gone to another user.
+      // The cached handle may have been reassigned to another user.
       const value = await this.#store.get(owner)
       return value?.handle === handle ? { owner, value } : undefined
     })
@@ -171,7 +174,7 @@ export class Directory {
     return found[0]
   }
 
-  /** The listed users of the tenant with this prefix who match `text`, the best match first. */
+  /** The listed users of the tenant with this prefix who match `text`, best match first. */
   async search(
     prefix: string,
     text: string,
@@ -245,7 +248,7 @@ export class Directory {
     return await this.ensure(hints)
   }
 
-  /** A handle whose claim is in a set that is down is skipped, and a task tries it again. */
+  /** A handle whose claim is in an unavailable set is skipped, and a task tries it again. */
   async #giveHandle(hints: NameHints, old = ''): Promise<StoredProfile> {
     const { wallMs } = this.#options
     let wanted: string | undefined
@@ -306,7 +309,7 @@ export class Directory {
 
   /**
    * Stores the picture of an identity provider, unless the user has chosen or removed one.
-   * @param source differs for each picture. `fetch` is not called for the same one again.
+   * @param source differs for each picture. `fetch` is not called twice for the same source.
    */
   async providePicture(uid: string, source: string, fetch: () => Promise<Picture>): Promise<void> {
     const isWanted = (profile: StoredProfile | undefined): profile is StoredProfile =>
@@ -331,8 +334,8 @@ export class Directory {
   }
 
   /**
-   * Moves the handle and the search terms of a user to the user's present tenant, after a tenant
-   * was added or removed. Repeating it is harmless.
+   * Moves the handle and the search terms of a user to the user's current tenant, after a tenant
+   * was added or removed. It is idempotent.
    * @returns the new handle, if another user has the former one there.
    */
   async reindex(uid: string): Promise<string | undefined> {
@@ -346,7 +349,7 @@ export class Directory {
     throw new RingsetError('HANDLE_TAKEN')
   }
 
-  /** The handle of a user of a tenant, if a user without a tenant has it too. */
+  /** A tenant user's handle, if a user outside any tenant has the same one. */
   async handleTakenOutside(uid: string): Promise<string | undefined> {
     const handle = (await this.#store.get(uid))?.handle
     return handle && (await this.#store.holderOf('', handle)) ? handle : undefined
@@ -393,7 +396,7 @@ export class Directory {
     return await this.#options.isVisible(viewer, uid)
   }
 
-  /** A handle is unique only in its tenant, so users of other tenants see that too. */
+  /** A handle is unique only within its tenant, so users of other tenants also see the tenant. */
   #shown(uid: string, stored: StoredProfile, viewer: Viewer): Profile {
     const profile = profileOf(uid, stored)
     if (viewer === undefined || this.prefixOf(viewer) === this.prefixOf(uid)) return profile
@@ -402,8 +405,8 @@ export class Directory {
   }
 
   /**
-   * The other prefixes under which the users of a tenant may still be stored, until `reindex` has
-   * run for all of them. @param prefix empty for the users without a tenant.
+   * The other prefixes under which a tenant's users may still be stored, until `reindex` has run
+   * for all of them. @param prefix empty for the users without a tenant.
    */
   #formerPrefixes(prefix: string): string[] {
     const changed = (this.#options.splits?.() ?? []).filter(split => split.changedEpoch > 0)

@@ -6,13 +6,13 @@ import unhomoglyph from 'unhomoglyph'
 /** In characters. */
 export const nameLimits = { name: 64, handle: 32, status: 140 } as const
 
-/** Characters that are not drawn, or change the order of text. Emoji and joiners keep theirs. */
+/** Invisible and bidirectional control characters. Those used in emoji and as joiners are kept. */
 const unseen =
   /(?!\u200c|\u200d|\ufe0f)[\p{Cc}\p{Cs}\p{Cf}\p{Co}\p{Default_Ignorable_Code_Point}\u2800]/gu
 const stackedMarks = /(\p{M}{4})\p{M}+/gu
 const word = '(?:[\\p{L}\\p{Nd}]\\p{M}{0,3})+'
 const handlePattern = new RegExp(`^${word}(?:[._-]${word})*$`, 'u')
-/** Many letters of these scripts look alike, more than the skeletons cover. */
+/** Many letters of these scripts look alike, beyond what confusable skeletons detect. */
 const similarScripts = ['Latin', 'Cyrillic', 'Greek', 'Armenian', 'Cherokee', 'Coptic'].map(
   script => new RegExp(`\\p{sc=${script}}`, 'u')
 )
@@ -28,7 +28,7 @@ const ofRareScript = new RegExp(`[^${commonScripts}\\p{sc=Common}\\p{sc=Inherite
 /** Identity providers and back ends can send texts of any length. */
 const headOf = (text: string): string => text.slice(0, 1_024)
 
-/** One line in NFC, without invisible characters. */
+/** Normalizes text to a single NFC line without invisible characters. */
 function plainLine(text: string): string {
   const visible = normalized(headOf(text).replace(/\s/gu, ' ').replace(unseen, ''), 'NFC')
   return visible.replace(stackedMarks, '$1').replace(/ +/g, ' ').trim()
@@ -38,7 +38,7 @@ const lengthOf = (text: string): number => [...text].length
 const cut = (text: string, length: number): string => [...text].slice(0, length).join('')
 const refused = (text: string): RingsetError => new RingsetError('BAD_PROFILE', text)
 
-/** The name as it is stored. Throws BAD_PROFILE. */
+/** Validates a name and returns its stored form. Throws BAD_PROFILE. */
 export function checkedName(given: string): string {
   const name = plainLine(given)
   if (!/[\p{L}\p{N}\p{S}]/u.test(name) || lengthOf(name) > nameLimits.name) {
@@ -49,7 +49,7 @@ export function checkedName(given: string): string {
   return name
 }
 
-/** The status as it is stored. Throws BAD_PROFILE. */
+/** Validates a status and returns its stored form. Throws BAD_PROFILE. */
 export function checkedStatus(given: string): string {
   const status = plainLine(given)
   if (lengthOf(status) <= nameLimits.status) return status
@@ -58,7 +58,7 @@ export function checkedStatus(given: string): string {
 
 /** The form in which handles are stored and compared. */
 export function normalHandle(given: string): string {
-  // The way through upper case joins what has two forms in lower case, such as σ and ς.
+  // Round-tripping through upper case unifies letters with two lower-case forms, such as σ and ς.
   return normalized(headOf(given), 'NFKC')
     .toUpperCase()
     .toLowerCase()
@@ -66,7 +66,7 @@ export function normalHandle(given: string): string {
     .replace(/^@/, '')
 }
 
-/** The handle as it is stored. Throws BAD_PROFILE. */
+/** Validates a handle and returns its stored form. Throws BAD_PROFILE. */
 export function checkedHandle(given: string): string {
   const handle = normalHandle(given.trim())
   const fault = handleFault(handle)
@@ -92,7 +92,8 @@ function handleFault(handle: string): string | undefined {
  */
 export function skeletonOf(handle: string): string {
   const skeleton = (text: string): string => unhomoglyph(text.normalize('NFD')).normalize('NFD')
-  // Fonts draw a repeated mark over the first one, and a dot above in place of that of i and j.
+  // Fonts draw a repeated combining mark over the first one, and a dot above replaces the dot of i
+  // and j.
   return skeleton(skeleton(handle).toLowerCase())
     .replace(/(\p{Mn})\1+/gu, '$1')
     .replaceAll('\u0237', 'j')
@@ -108,7 +109,7 @@ export interface NameHints {
 
 const localPart = (text: string): string => text.replace(/^@/, '').split('@')[0]!
 
-/** Any text as a valid name; undefined if nothing of it remains. */
+/** Sanitizes arbitrary text into a valid name; undefined if nothing remains. */
 export function nameFrom(text: string | undefined): string | undefined {
   const name = cut(
     plainLine(localPart(normalized(headOf(text ?? ''), 'NFKC'))),

@@ -9,17 +9,17 @@ import anyAscii from 'any-ascii'
 import type { Records } from '../records/records.ts'
 import { SharedIndex } from '../records/shared-index.ts'
 
-/** The words of a name or handle that are indexed, and the characters of a term. */
+/** The maximum number of indexed words per name or handle, and the maximum term length. */
 const wordsMax = 8
 const termLength = 64
-/** Entries that one look-up reads. */
+/** The number of entries read per lookup. */
 export const entriesRead = 200
-/** Begins the term under which a profile is in the list of all people. No word contains it. */
+/** The prefix of the term that places a profile in the list of all people. No word contains it. */
 const listMark = '*'
 
 /**
  * The terms under which a profile is found: each rotation of the words of its name, and of its
- * handle. `ann lee` and `lee ann` let a query with two words be one range of keys.
+ * handle. `ann lee` and `lee ann` turn a two-word query into a single key range.
  */
 export function termsOf({ name, handle }: { name: string; handle: string }): string[] {
   if (handle === '') return []
@@ -58,15 +58,15 @@ function termOf(words: readonly string[]): string {
   return [...words.join(' ')].slice(0, termLength).join('').trimEnd()
 }
 
-/** Whether each word of the query begins one of `words`. */
+/** Whether each word of the query is a prefix of one of `words`. */
 export function matches(query: readonly string[], words: readonly string[]): boolean {
   return query.every(wanted => words.some(word => word.startsWith(wanted)))
 }
 
 /**
- * Finds users by the beginning of a term. The key of an entry is the term and the uid. Its owner
- * depends on the tenant and the first character, so a look-up is one request, whatever the number
- * of users and sets.
+ * Finds users by term prefix. The key of an entry is the term and the uid. Its owner depends on the
+ * tenant and the first character, so a lookup is one request, whatever the number of users and
+ * sets.
  */
 export class PeopleIndex {
   readonly #records: Records
@@ -94,12 +94,12 @@ export class PeopleIndex {
       byOwner.set(owner, [...(byOwner.get(owner) ?? []), change])
     }
     const writes = [...byOwner].map(([owner, changes]) => this.#records.write(owner, changes))
-    // The sets that are up have their entries also after a failure.
+    // Let the writes to available sets finish even if one fails.
     await Promise.allSettled(writes)
     await Promise.all(writes)
   }
 
-  /** The changes of the user's copies of the entries. */
+  /** The record changes that update the user's copies of the entries. */
   copying(prefix: string, uid: string, before: string[], wanted: string[]): RecordChange[] {
     return [...new Set([...before, ...wanted])].map(term =>
       this.#index.copying({
@@ -114,7 +114,7 @@ export class PeopleIndex {
   async find(prefix: string, query: readonly string[], count: number) {
     let isPartial = false
     const uids = new Set<string>()
-    // Words that are shortened or in another order are compared with the entries of one of them.
+    // Abbreviated or reordered words are matched against the entries for one of the words.
     const longest = query.reduce((best, word) => (word.length > best.length ? word : best))
     for (const start of new Set([termOf(query), termOf([longest])])) {
       const range = { prefix: start, limit: entriesRead, tenant: prefix }
@@ -128,7 +128,9 @@ export class PeopleIndex {
     return { uids: [...uids], isPartial }
   }
 
-  /** A page of the list of all people. An entry counts only if its profile still has its `term`. */
+  /**
+   * A page of the list of all people. An entry is valid only if its profile still has its `term`.
+   */
   async list(prefix: string, after: string | undefined, limit: number) {
     const range = { after, limit, tenant: prefix }
     const { items, ...rest } = await this.#index.list(ownerOf(prefix, listMark), range)

@@ -50,7 +50,8 @@ function longestSide(bytes: Buffer, type: string): number | undefined {
 
 /**
  * The size in the first frame header. `imageSize` skips the first segment and damaged ones, so it
- * can be led to another header than a browser. Throws if the file ends early.
+ * can be tricked into reading a different header than a browser would. Throws if the file ends
+ * early.
  */
 function jpegSize(bytes: Buffer) {
   for (let at = 2; bytes[at] === 0xff; ) {
@@ -58,7 +59,7 @@ function jpegSize(bytes: Buffer) {
     if (marker >= 0xc0 && marker <= 0xc2) {
       return { type: 'jpeg', height: bytes.readUInt16BE(at + 5), width: bytes.readUInt16BE(at + 7) }
     }
-    // Only fill bytes, tables, comments and the data of applications precede the frame.
+    // Only fill bytes, tables, comments and application data precede the frame.
     if (marker === 0xff) at++
     else if (marker >= 0xe0 || jpegTables.includes(marker)) at += 2 + bytes.readUInt16BE(at + 2)
     else break

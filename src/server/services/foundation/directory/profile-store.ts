@@ -14,22 +14,22 @@ import { skeletonOf } from './names.ts'
 import { PeopleIndex, termsOf } from './people-index.ts'
 import { type Picture, pictureIdOf } from './pictures.ts'
 
-/** Characters of Base64 in one record. */
+/** Base64 characters per record. */
 const partLength = 4_000
 
 export interface ProfileStoreOptions {
   readonly records: Records
   wallMs(): number
-  /** The prefix of the tenant of a user; empty without a tenant. */
+  /** The prefix of a user's tenant; empty without a tenant. */
   prefixOf(uid: string): string
   /** The other prefixes under which users with this one may still have claims and entries. */
   formerPrefixes(prefix: string): readonly string[]
 }
 
 /**
- * Profiles, and what is derived from them: the claims of handles and the index for the search. The
- * three have different owners, so they cannot be written at once. Only the profile counts: a claim
- * or an entry that it does not confirm has no effect.
+ * Profiles, and what is derived from them: handle claims and the search index. The three have
+ * different owners, so they cannot be written atomically. The profile is the source of truth: a
+ * claim or an entry that it does not confirm has no effect.
  */
 export class ProfileStore {
   readonly index: PeopleIndex
@@ -38,7 +38,7 @@ export class ProfileStore {
   readonly #pictures: Collection<string>
   /** The uid that has claimed a skeleton. */
   readonly #claims: Collection<string>
-  /** Its copies only find a holder. They never decide that a handle is free. */
+  /** Its copies are used only to find a holder, never to decide that a handle is free. */
   readonly #handles: SharedIndex<string>
   readonly #tasks: Collection<Names>
 
@@ -81,9 +81,9 @@ export class ProfileStore {
   }
 
   /**
-   * Claims the handle of a user, and writes the entries, under the user's present prefix. It
+   * Claims the handle of a user, and writes the entries, under the user's current prefix. It
    * deletes those under former ones.
-   * @returns the profile if another user has its handle there; nothing has changed then.
+   * @returns the profile if another user has its handle there; in that case nothing is changed.
    */
   async reindex(uid: string): Promise<StoredProfile | undefined> {
     return compareAndSet<StoredProfile | undefined>(async () => {
@@ -113,7 +113,7 @@ export class ProfileStore {
   }
 
   /**
-   * Replaces a profile by the result of `edit`, which is retried after a concurrent change.
+   * Replaces a profile with the result of `edit`, which is retried after a concurrent change.
    * Undefined deletes it. A new profile has no handle. Rejects with HANDLE_TAKEN.
    * @param picture the bytes, if the result may have a new picture.
    */
@@ -240,7 +240,7 @@ export class ProfileStore {
     return await this.#profiles.put(profile.owner, '', profile.value, { version: profile.version })
   }
 
-  /** Makes the index and the claims agree with the present profile. */
+  /** Reconciles the index and the claims with the current profile. */
   async #reconcile(uid: string, names: Names): Promise<void> {
     const prefix = this.#options.prefixOf(uid)
     const touched = new Set(names.flatMap(termsOf))
@@ -256,7 +256,7 @@ export class ProfileStore {
       for (const former of this.#options.formerPrefixes(prefix)) {
         if (uid.startsWith(former)) released.push(await this.#leave(former, uid, touched, names))
       }
-      // These writes may have undone those of a later change.
+      // These writes may have overwritten a later change.
       const present = await this.get(uid)
       if (derivedFrom(present) === derivedFrom(profile) && !released.includes(false)) return
       profile = present
@@ -266,7 +266,7 @@ export class ProfileStore {
 
   /**
    * Deletes a user's entries and claims under a former prefix. A claim stays while it is the only
-   * one of the user's handle. False after a concurrent change.
+   * claim on the user's handle. False after a concurrent change.
    */
   async #leave(prefix: string, uid: string, terms: Set<string>, names: Names): Promise<boolean> {
     const { records, prefixOf } = this.#options
@@ -296,7 +296,7 @@ const listedTerms = (profile?: StoredProfile): string[] =>
 
 const partKeys = (count: number): string[] => Array.from({ length: count }, (_, i) => `${i}`)
 
-/** Differs if the index or the claims must change. */
+/** A fingerprint that changes whenever the index or the claims need updating. */
 function derivedFrom(profile: StoredProfile | undefined): string {
   return profile?.handle ? JSON.stringify([profile.name, profile.handle, isFindable(profile)]) : ''
 }
@@ -305,7 +305,7 @@ function holds(profile: StoredProfile | undefined, handle: string): boolean {
   return profile !== undefined && skeletonOf(profile.handle) === skeletonOf(handle)
 }
 
-/** With the prefix, the record is in the slots of its tenant. A skeleton can be long. */
+/** With the prefix, the record is in its tenant's slots. A skeleton can be long. */
 function claimOwner(prefix: string, handle: string): string {
   return `${prefix}#handle/${createHash('sha256').update(skeletonOf(handle)).digest('base64url')}`
 }

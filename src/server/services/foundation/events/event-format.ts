@@ -28,8 +28,8 @@ import { payloadOf } from './push-payload.ts'
 /** An event as receivers get it: see docs/build/events.md. */
 export interface PublicEvent {
   /**
-   * The id of the event, the same in each delivery: the slot, a number that rises within it, and
-   * the branch.
+   * The id of the event, the same in each delivery: the slot, a number that increases within it,
+   * and the branch.
    */
   readonly id: string
   readonly type: EventType
@@ -45,7 +45,10 @@ interface EventData {
   readonly [field: string]: unknown
 }
 
-/** More events than a slot can have. Positions repeat after the loss of a set, but ids must not. */
+/**
+ * An upper bound on the events in one slot. Positions repeat after the loss of a set, but ids must
+ * not.
+ */
 const eraEvents = 2 ** 40
 
 /** APNs and FCM accept 4,096 bytes, of which the gateway needs some. */
@@ -65,7 +68,7 @@ type Placed = Pick<JournalEvent, 'slot' | 'position' | 'item'>
 
 const versionOf = ({ item, position }: Placed): number => item.era * eraEvents + position
 
-/** A set or cluster that has gone back in time uses its positions again, but in a new branch. */
+/** A set or cluster that has rolled back reuses positions, but in a new branch. */
 export function eventId(event: Placed): string {
   const branch = event.item.branch?.toString(16).padStart(12, '0')
   return `${event.slot}-${versionOf(event)}${branch === undefined ? '' : `-${branch}`}`
@@ -119,7 +122,7 @@ export function messageEvent(
   const [type, fields] = describe(message) ?? []
   if (type === undefined) return undefined
   const data = { ...conversationOf(session), msgid: message.msgid, ...fields }
-  // A receiver that notifies users of new messages must not take these for news.
+  // A receiver that notifies users of new messages must not treat these as new.
   if (!message.header?.importedAtMs || type === 'group.changed' || type === 'message.expired')
     return { type, data }
   return {
@@ -231,7 +234,7 @@ function structuredOf(message: Message): unknown {
   return type === 'structured' ? withBase64({ ...content, text: undefined }) : undefined
 }
 
-/** What remains of the text of an event that is too large. */
+/** The length to which an oversized event's text is truncated. */
 const truncatedCharacters = 100
 /** Upper bound of an ordinary event without its body: 100 mentions, 20 files, a truncated text. */
 const eventOverheadBytes = 10 * 1024
@@ -241,9 +244,9 @@ export const largestEventBytes = (bodyBytes: number): number =>
   4 * Math.ceil(bodyBytes / 3) + eventOverheadBytes
 
 /**
- * The JSON of an event. Escapes can make a text six times as large, and structured content has its
- * text twice. So above the limit, only `body` has the whole content. The result may still exceed
- * it.
+ * The JSON of an event. Escapes can make a text six times as large, and structured content contains
+ * its text twice. So above the limit, only `body` has the whole content. The result may still
+ * exceed it.
  */
 export function encodeEvent(event: PublicEvent, limitBytes: number): string {
   const whole = JSON.stringify(event)
@@ -278,7 +281,7 @@ export function passesType(patterns: readonly string[], type: EventType): boolea
   return patterns.some(pattern => types.some(type => matchesType(pattern, type)))
 }
 
-/** Whether an event passes the filters of a sink. */
+/** Whether an event passes a sink's filters. */
 export function passes(
   { types, prefixes }: Pick<SinkConfig, 'types' | 'prefixes'>,
   { type, data }: PublicEvent

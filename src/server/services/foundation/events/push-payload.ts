@@ -12,14 +12,14 @@ import { isGroup, parseSession } from '@ringset/core/protocol/session.ts'
 /** How long a push service keeps a notification for an unreachable device. */
 const ttlMs = 86_400_000
 
-/** Created on demand: the first one of a process takes many milliseconds. */
+/** Created on demand: creating the first one takes many milliseconds. */
 let graphemes: Intl.Segmenter | undefined
 const headingBytes = 256
 const ellipsis = '…'
 
 /**
- * What a device gets. Its JSON has at most `limitBytes`: a text is cut between characters, and
- * another body is omitted.
+ * The payload sent to a device. Its JSON is at most `limitBytes`: text is truncated at a character
+ * boundary, and any other body is omitted.
  */
 export function payloadOf(
   notification: Notification,
@@ -54,12 +54,12 @@ export function payloadOf(
   return jsonBytes(whole) <= limitBytes ? whole : bare
 }
 
-/** Equal for the notifications that replace each other. APNs allows 64 bytes. */
+/** The key shared by notifications that replace each other. APNs allows 64 bytes. */
 export function collapseKeyOf({ uid, session }: PushPayload): string {
   return createHash('sha256').update(`${uid} ${session}`).digest('base64url').slice(0, 22)
 }
 
-/** How long a push service may keep a notification. A call must not ring after its time. */
+/** How long a push service may keep a notification. A call must not ring after it has timed out. */
 export function lifetimeMsOf({ call, atMs }: PushPayload, wallMs: number): number {
   return call === 'ringing'
     ? Math.max(Math.min(ttlMs, atMs + callLimits.ringMs - wallMs), 0)
@@ -75,8 +75,9 @@ const defaultTexts = {
 }
 
 /**
- * A message for a service whose phones show it themselves. Its JSON fits the limit of APNs and FCM.
- * @param wrap gets the texts to show, and the payload without them.
+ * A message for a push service whose notifications the phone's OS displays. Its JSON fits the limit
+ * of APNs and FCM.
+ * @param wrap receives the texts to show, and the payload without them.
  */
 export function fittedAlert<T>(
   { text, bodyType, body, title, fromName, ...facts }: PushPayload,
@@ -100,7 +101,7 @@ export function fittedAlert<T>(
 }
 
 const jsonBytes = (value: unknown): number => Buffer.byteLength(JSON.stringify(value))
-/** In JSON, without the quotes. */
+/** The JSON-encoded size, excluding the quotes. */
 const textBytes = (text: string): number => jsonBytes(text) - 2
 
 function cutText(text: string, roomBytes: number): string {

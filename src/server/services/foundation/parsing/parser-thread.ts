@@ -25,7 +25,7 @@ export const parsingLimits = {
   pauseMs: 500,
   idleMs: 60_000
 }
-/** What a job costs in the queue besides its input. */
+/** The fixed queue cost of a job, in addition to its input. */
 const jobBytes = 4_096
 
 interface Job {
@@ -40,8 +40,8 @@ interface Job {
 type ArgumentsOf<F> = F extends (input: Buffer, ...args: infer A) => unknown ? A : never
 
 /**
- * Runs the parsers of foreign content in one worker thread, one job at a time. The thread starts
- * with the first job, and ends when it is idle or has exceeded a limit. A parser can need far more
+ * Runs parsers for untrusted content in one worker thread, one job at a time. The thread starts
+ * with the first job, and exits when it is idle or has exceeded a limit. A parser can need far more
  * time or memory than its input suggests, and the event loop also runs Raft.
  */
 export class ParserThread<P extends ParserTable> {
@@ -88,7 +88,7 @@ export class ParserThread<P extends ParserTable> {
     return result as Awaited<ReturnType<P[N]>>
   }
 
-  /** Jobs that have not ended, and later ones, reject with OVERLOADED. */
+  /** Pending and future jobs reject with OVERLOADED. */
   async close(): Promise<void> {
     this.#closing.abort()
     await this.#stop()
@@ -180,7 +180,7 @@ export function parserProgram(feature: string): string {
   return packagePath('src', 'features', feature, 'parsers.ts')
 }
 
-/** A thread does not inherit the loader of TypeScript from tsx or vitest. */
+/** A thread does not inherit the TypeScript loader from tsx or vitest. */
 function sourceLoader(file: string): string {
   const path = JSON.stringify(file)
   return `const load = require('node:module').createRequire(${path})
@@ -188,7 +188,7 @@ function sourceLoader(file: string): string {
     load(${path})`
 }
 
-/** Rejects if the thread ends first. */
+/** Rejects if the thread exits first. */
 function nextMessage(worker: Worker): Promise<unknown> {
   return new Promise((resolve, reject) => {
     const endWith = (settle: (value: unknown) => void) => (value: unknown) => {

@@ -2,7 +2,7 @@ import { parentPort } from 'node:worker_threads'
 import type { ErrorCode } from '@ringset/core/base/error-codes/error-codes.ts'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 
-/** Functions without effects. Their arguments and results must survive `structuredClone`. */
+/** Pure functions. Their arguments and results must survive `structuredClone`. */
 export type ParserTable = Readonly<Record<string, (input: Buffer, ...args: never[]) => unknown>>
 
 export interface ParseAnswer {

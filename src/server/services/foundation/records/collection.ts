@@ -16,7 +16,9 @@ import { compareAndSet, conflict } from './compare-and-set.ts'
 import { isHousekeeping } from './housekeeping.ts'
 import { findInSets, type Sets } from './sets.ts'
 
-/** How records reach the routers. The calls reject with the code of the error. */
+/**
+ * The transport that carries record requests to the routers. The calls reject with the error code.
+ */
 export interface RecordPort {
   /** Sends a request to the set that owns the slot of `owner`. */
   call<K extends 'RECORDS_READ' | 'RECORDS_WRITE'>(
@@ -25,7 +27,7 @@ export interface RecordPort {
     payload: PayloadOf<K>
   ): Promise<PayloadOf<`${K}_OK`>>
   wallMs(): number
-  /** Only nodes have them, and only with a routing table. */
+  /** Available only on nodes that have a routing table. */
   sets?(): Sets | undefined
 }
 
@@ -34,16 +36,16 @@ export interface Item<T> {
   readonly owner: string
   readonly key: string
   readonly value: T
-  /** Changes with each write. It has no order. */
+  /** Changes with each write. Versions are not ordered. */
   readonly version: number
-  /** A time of the wall clock; 0 for never. */
+  /** A wall-clock time; 0 means never. */
   readonly dueAtMs: number
 }
 
 export interface WriteOptions {
   /** The version that the record must have; 0 if it must not exist. By default, any. */
   readonly version?: number | undefined
-  /** By default 0: never. */
+  /** Defaults to 0, which means never. */
   readonly dueAtMs?: number | undefined
 }
 
@@ -67,7 +69,7 @@ export interface FoundPage<T> {
   readonly isPartial: boolean
 }
 
-/** A part of a key by which later times come first. */
+/** A key component that sorts later times first. */
 export const newestFirst = (atMs: number): string =>
   (2 ** 48 - 1 - atMs).toString(16).padStart(12, '0')
 
@@ -88,8 +90,8 @@ export async function writeRecords(
 
 /**
  * The records of one kind, with values in JSON: see docs/internals/records.md. Reads are
- * linearizable. All methods reject with INVALID_ARGUMENT above `recordLimits`, and with the errors
- * of the routers.
+ * linearizable. All methods reject with INVALID_ARGUMENT above `recordLimits`, and with router
+ * errors.
  */
 export class Collection<T> {
   readonly name: string
@@ -107,14 +109,14 @@ export class Collection<T> {
     return stored && this.#isLive(stored) ? this.decode(stored) : undefined
   }
 
-  /** Ascending by key. A page may be short, or empty, although it has `next`. */
+  /** Sorted by key. A page may be short, or empty, even if `next` is set. */
   async list(owner: string, options: ListOptions = {}): Promise<Omit<FoundPage<T>, 'isPartial'>> {
     const { records, more } = await this.#read(owner, this.#rangeOf(options))
     const items = records.filter(record => this.#isLive(record)).map(record => this.decode(record))
     return { items, next: more ? parseRecordKey(records.at(-1)!.key).key : undefined }
   }
 
-  /** Like `list`, over all owners. It asks each set. Only for collections named `local-…`. */
+  /** Like `list`, over all owners. It queries every set. Only for collections named `local-…`. */
   async find(options: FindOptions = {}): Promise<FoundPage<T>> {
     const sets = this.#port.sets?.()
     if (sets === undefined) throw new RingsetError('NO_TABLE')
@@ -127,7 +129,7 @@ export class Collection<T> {
     return { items, next: next && parseRecordKey(next).key, isPartial }
   }
 
-  /** All pages of `list`. */
+  /** Iterates over all pages of `list`. */
   async *all(owner: string, prefix = ''): AsyncGenerator<Item<T>> {
     let after: string | undefined
     do {
@@ -147,7 +149,10 @@ export class Collection<T> {
     return stored !== undefined && this.#isLive(stored) ? false : write(stored?.version ?? 0)
   }
 
-  /** False if the version differs. Of several deletions with one version, only one succeeds. */
+  /**
+   * False if the version differs. Among concurrent deletions of the same version, only one
+   * succeeds.
+   */
   async delete(owner: string, key: string, version?: number): Promise<boolean> {
     return writeRecords(this.#port, owner, [this.deleting(key, version)])
   }

@@ -1,11 +1,11 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import pRetry from 'p-retry'
 
-/** The result of an attempt whose conditional write has found another version. */
+/** Returned by an attempt whose conditional write hit a version conflict. */
 export const conflict = Symbol('conflict')
 
 const attemptsMax = 16
-/** Random pauses separate the writers that have collided. */
+/** Jittered backoff separates conflicting writers. */
 const backoff = { minTimeout: 1, maxTimeout: 200, randomize: true } as const
 
 /**

@@ -4,7 +4,8 @@ const current = new AsyncLocalStorage<{ isRunning: boolean }>()
 
 /**
  * Runs background work that no user or operator has requested. The records that it writes do not
- * make the log of a stale machine a fork (docs/internals/lineage.md), so they may be discarded.
+ * cause a stale machine's log to count as a fork (docs/internals/lineage.md), so they may be
+ * discarded.
  */
 export async function asHousekeeping<T>(work: () => Promise<T>): Promise<T> {
   const scope = { isRunning: true }

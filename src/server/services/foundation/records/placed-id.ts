@@ -1,8 +1,8 @@
 import { randomInt } from 'node:crypto'
 
 /**
- * A random id of 12 hex digits, with which a name gets a wanted slot. If the name cannot have such
- * a slot, as in another tenant, any id.
+ * A random 12-digit hex id that makes a name hash to a desired slot. If that is impossible, as in
+ * another tenant, returns any id.
  */
 export function placedId(slotCount: number, hasWantedSlot: (id: string) => boolean): string {
   for (let attemptsLeft = 32 * slotCount; ; attemptsLeft--) {

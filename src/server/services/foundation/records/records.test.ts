@@ -15,7 +15,7 @@ import { SharedIndex } from './shared-index.ts'
 
 const schema = { parse: Number }
 
-/** Records in two scripted sets. Each write is sent twice, as after a lost answer. */
+/** Records in two scripted sets. Each write is sent twice, as after a lost response. */
 class RoutedRecords extends UserWorld {
   readonly failures: string[] = []
 

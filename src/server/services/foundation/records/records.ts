@@ -23,16 +23,16 @@ export interface DueSource {
   /** If set, this process runs only the tasks of these collections. */
   readonly tasks?: readonly string[] | undefined
   setIds(): readonly string[]
-  /** The id of the tenant of an owner; empty if it has none. */
+  /** The id of an owner's tenant; empty if it has none. */
   tenantOf(owner: string): string
   findDue(setId: string, after: string): Promise<PayloadOf<'RECORDS_DUE_OK'>>
 }
 
-/** A task that has not succeeded runs again after this time. */
+/** A task that has not succeeded runs again after this long. */
 export const taskRetryMs = 30_000
-/** A run is aborted after this time, so that it has ended before the next one begins. */
+/** A run is aborted after this long, so that it finishes before the next one begins. */
 export const taskTimeoutMs = 25_000
-/** An entry point asks each set for due records at this interval. */
+/** The interval at which an entry point polls each set for due records. */
 export const duePollMs = 2_000
 /** On average a poll reads at most this many records: a larger backlog is read less often. */
 const duePerPoll = 10_000
@@ -41,7 +41,10 @@ const duePerPoll = 10_000
 type Handler<Task> = (task: Task, signal: AbortSignal) => Promise<void>
 type FindDue = (after: string) => Promise<PayloadOf<'RECORDS_DUE_OK'>>
 
-/** Version 1.1.0 creates these tasks in each cluster. They have no work in one that it created. */
+/**
+ * Version 1.1.0 creates these tasks in each cluster. They are no-ops in a cluster created by that
+ * version.
+ */
 const retiredTasks = ['index-backfill', 'group-backfill']
 
 /** The durable store of the services: see docs/internals/records.md. */
@@ -49,7 +52,7 @@ export class Records {
   readonly #port: RecordPort
   readonly #handlers = new Map<string, Handler<StoredRecord>>()
   readonly #erasers: ((uid: string) => Promise<void>)[] = []
-  /** With the layout for which each one has run, or is running. */
+  /** Maps each handler to the layout for which it last ran or is running. */
   readonly #layoutHandlers = new Map<(sets: Sets) => Promise<unknown>, number | undefined>()
 
   constructor(port: RecordPort) {
@@ -80,10 +83,10 @@ export class Records {
   }
 
   /**
-   * Changes several records of one owner at once, also of different collections. False if a version
-   * differs; nothing has changed then. A record that has expired keeps its version for some
-   * seconds.
-   * @param version that the records get: a new random number of 48 bits, above 0.
+   * Changes several records of one owner atomically, even across collections. False if a version
+   * differs, in which case nothing is changed. A record that has expired keeps its version for a
+   * few seconds.
+   * @param version the version to assign: a new random number of 48 bits, above 0.
    */
   write(owner: string, changes: readonly RecordChange[], version?: number): Promise<boolean> {
     return writeRecords(this.#port, owner, changes, version)
@@ -100,7 +103,7 @@ export class Records {
 
   /**
    * `handler` runs at least once after the erasure of a user, before the user's records of the
-   * scope `user` are deleted. It removes what refers to the user elsewhere.
+   * scope `user` are deleted. It removes references to the user elsewhere.
    */
   onErase(handler: (uid: string) => Promise<void>): void {
     this.#erasers.push(handler)
@@ -137,7 +140,7 @@ export class Records {
       pauses.set(setId, Number.POSITIVE_INFINITY)
       const find = async (after: string) =>
         isStopped ? { records: [], next: '' } : source.findDue(setId, after)
-      // The health checks report a set that does not answer.
+      // The health checks report an unresponsive set.
       const found = await this.#queueDue(find, lanes, setId, handle).catch(() => 0)
       pauses.set(setId, Math.floor(found / duePerPoll))
     }

@@ -18,7 +18,7 @@ export interface Sets {
   ): Promise<PayloadOf<'RECORDS_FIND_OK'>>
 }
 
-/** For `catch`: throws the error again, unless it only says that a set cannot answer now. */
+/** For use in `catch`: rethrows unless the error means that a set is unavailable. */
 export function ignoreUnavailable(error: unknown): undefined {
   if (!(error instanceof RingsetError && errorCodes[error.code].retry)) throw error
 }
@@ -50,7 +50,7 @@ export async function findInSets(
   const found = pages.flatMap(page => page.records)
   const all = [...new Map(found.map(record => [`${record.key}\n${record.owner}`, record])).values()]
   all.sort((a, b) => (a.key < b.key ? -1 : 1))
-  // Beyond the end of any page, records of that set would be missing.
+  // Past the end of any one page, that set's records would be missing.
   const ends = pages.flatMap(page => page.next || [])
   if (all.length > request.limit) ends.push(all[request.limit - 1]!.key)
   const [next] = ends.sort()

@@ -24,8 +24,8 @@ export interface IndexEntry<T> {
 }
 
 /**
- * A collection that leads to users, and whose owners may be in any set. Each user has a copy of
- * their own entries. While the set of an owner is down, the other sets answer from these (ADR 176).
+ * An index that maps to users, and whose record owners may be in any set. Each user has a copy of
+ * their own entries. While an owner's set is down, the other sets answer from these (ADR 176).
  */
 export class SharedIndex<T> {
   readonly entries: Collection<T>
@@ -44,7 +44,7 @@ export class SharedIndex<T> {
     records.onDue(this.#changes, ({ owner, key, value }) => this.#complete(owner, key, value))
   }
 
-  /** Needs only the set of the user. If that of the entry is down, a task writes it later. */
+  /** Needs only the user's set. If the entry's set is down, a task writes it later. */
   async write(uid: string, entry: IndexEntry<T>): Promise<void> {
     const records = this.#records
     const { owner, key = '' } = entry
@@ -58,7 +58,7 @@ export class SharedIndex<T> {
       .catch(ignoreUnavailable)
   }
 
-  /** For a write to the user, by a service that writes the entry itself. */
+  /** The change to the user's copy, for a service that writes the entry itself. */
   copying({ owner, key = '', value, dueAtMs }: IndexEntry<T>): RecordChange {
     const copyKey = this.#copyKey(owner, key)
     if (value === undefined) return this.#copies.deleting(copyKey)
@@ -75,7 +75,7 @@ export class SharedIndex<T> {
     }
   }
 
-  /** Like `list`, with the entries that a task has yet to write. It asks each set. */
+  /** Like `list`, including entries that a task has yet to write. It queries every set. */
   async listAll(owner: string, options: FindOptions & { limit: number }): Promise<FoundPage<T>> {
     const pages = await Promise.all([this.list(owner, options), this.copies(owner, options)])
     const stored = (key: string): string => keyIn(this.#format, key)
@@ -109,12 +109,12 @@ export class SharedIndex<T> {
     return `${this.#format.name}/${owner}/${key}`
   }
 
-  /** Makes an entry agree with its copy. */
+  /** Reconciles an entry with its copy. */
   #complete(uid: string, copyKey: string, change: Change): Promise<void> {
     return compareAndSet<void>(async () => {
       const copy = await this.#copies.get(uid, copyKey)
       await this.#writeEntry(change, copy ?? {})
-      // This write may have undone that of a later change.
+      // This write may have overwritten a later change.
       const present = await this.#copies.get(uid, copyKey)
       return JSON.stringify(present?.value) === JSON.stringify(copy?.value) ? undefined : conflict
     })
@@ -132,7 +132,7 @@ export class SharedIndex<T> {
   }
 }
 
-/** Undefined if there is certainly none. Throws SET_UNAVAILABLE if a missing set may have it. */
+/** Undefined if no value exists. Throws SET_UNAVAILABLE if a missing set may have it. */
 export function firstValue<T>({ items, isPartial }: FoundPage<T>): T | undefined {
   if (items.length === 0 && isPartial) throw new RingsetError('SET_UNAVAILABLE')
   return items[0]?.value

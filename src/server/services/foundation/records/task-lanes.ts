@@ -1,16 +1,17 @@
 import { FairQueue } from '@ringset/core/base/collections/fair-queue.ts'
 import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
 
-/** Tasks of one lane that run at once. */
+/** The maximum number of concurrent tasks per lane. */
 const dueConcurrency = 8
 /**
- * Running and waiting tasks of one tenant in one lane. Further ones stay due, and are found again.
+ * The maximum number of running and queued tasks per tenant and lane. Excess tasks stay due and are
+ * picked up later.
  */
 const laneTasksMax = 2_000
 
 /** The tasks of one tenant in a lane. */
 interface Share {
-  /** Of the running and the waiting tasks. */
+  /** The ids of the running and queued tasks. */
   readonly ids: Set<string>
   readonly waiting: FairQueue<() => Promise<void>>
 }

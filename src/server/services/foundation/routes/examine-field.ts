@@ -1,7 +1,7 @@
 import type { FieldText } from '@ringset/core/protocol/hook.ts'
 
 /**
- * Asks the hook. Resolves with the text to store.
- * Rejects with MESSAGE_REFUSED, HOOK_FAILED and RATE_LIMITED.
+ * Calls the hook. Resolves with the text to store. Rejects with MESSAGE_REFUSED, HOOK_FAILED and
+ * RATE_LIMITED.
  */
 export type ExamineField = (given: FieldText) => Promise<string>

@@ -4,7 +4,7 @@ import { isFinalRefusal, RingsetError } from '@ringset/core/base/errors.ts'
 import { clientErrorCodes } from '@ringset/core/protocol/packets/client-errors.ts'
 import type { FastifyError } from 'fastify'
 
-/** The codes of the answers, and their HTTP status. */
+/** Maps error codes to HTTP statuses. */
 const statuses = {
   ADDRESS_FORBIDDEN: 400,
   BAD_REQUEST: 400,
@@ -82,19 +82,19 @@ const refusals = [...clientErrorCodes].filter(code => isFinalRefusal(new Ringset
 
 export const httpCodes = [...new Set([...(Object.keys(statuses) as HttpCode[]), ...refusals])]
 
-/** The coded error of anything that a handler or Fastify has thrown, and its HTTP status. */
+/** Converts anything thrown by a handler or Fastify to a coded error and an HTTP status. */
 export function codedError(thrown: unknown): { error: RingsetError; status: number } {
   if (thrown instanceof RingsetError && thrown.code in statuses) {
     return { error: thrown, status: statuses[thrown.code as HttpCode] }
   }
-  // The store refuses a value of the request that the schema has allowed, such as a long key.
+  // The store rejected a value that passed the schema, such as an overlong key.
   if (thrown instanceof RingsetError && thrown.code === 'INVALID_ARGUMENT') {
     return { error: new RingsetError('BAD_REQUEST', thrown.message), status: 400 }
   }
   if (thrown instanceof RingsetError && refusals.includes(thrown.code)) {
     return { error: thrown, status: 403 }
   }
-  // Errors between the servers, such as NO_LEADER, which clients need not tell apart.
+  // Internal cluster errors, such as NO_LEADER, which clients need not tell apart.
   if (thrown instanceof RingsetError && errorCodes[thrown.code].retry) {
     const code = thrown.outcome === 'unknown' ? 'TIMEOUT' : 'UNREACHABLE'
     return { error: new RingsetError(code, undefined, {}, thrown), status: 503 }
@@ -107,7 +107,7 @@ export function codedError(thrown: unknown): { error: RingsetError; status: numb
   return { error: new RingsetError('INTERNAL', undefined, {}, thrown), status: 500 }
 }
 
-/** The body of an answer that refuses a request. */
+/** The body of an error response. */
 export function failureOf({ code, message, remedy, facts }: RingsetError): object {
   const { retryAfterMs, ticket, reason } = facts
   return {

@@ -4,7 +4,7 @@ import { admitJson, type ShapeLimits } from '@ringset/core/protocol/work/json-sh
 import { textOfBody } from '@ringset/net/body-text.ts'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 
-/** The schema of a route examines each value, even after the first mistake. */
+/** Route schemas validate every value, even after the first error. */
 const bodyShape: ShapeLimits = { values: 512, depth: 16 }
 
 interface JsonSize {
@@ -16,10 +16,10 @@ const sizes = new WeakMap<FastifyRequest, JsonSize>()
 
 /**
  * Makes a scope refuse a JSON body with too many values or levels before it is parsed, and one
- * whose texts or numbers the parser would change.
+ * whose strings or numbers the parser would change.
  */
 export function readJsonBodies(scope: FastifyInstance, valuesMax = bodyShape.values): void {
-  // The parser of Fastify also refuses keys such as `__proto__`.
+  // Fastify's parser also refuses keys such as `__proto__`.
   const parse = scope.getDefaultJsonParser('error', 'error')
   const read = async (request: FastifyRequest, body: Buffer): Promise<unknown> => {
     const json = await textOfBody(body, request.headers['content-type'])
@@ -39,7 +39,9 @@ export function readJsonBodies(scope: FastifyInstance, valuesMax = bodyShape.val
   scope.addContentTypeParser('application/json', { parseAs: 'buffer' }, read)
 }
 
-/** Returns the number of values. Refuses as Fastify does for a body with too many bytes. */
+/**
+ * Returns the number of values. Fails with the same error that Fastify uses for an oversized body.
+ */
 function admitted(json: string, values: number): number {
   try {
     return admitJson(json, { ...bodyShape, values })

@@ -1,6 +1,6 @@
 /*
- * Serves methods of the server API at the entry point. The entry point authenticates and limits the
- * caller as for any route, and the dispatcher validates, executes and audits the call. This port is
+ * Serves server API methods at the entry point. The entry point authenticates and limits the caller
+ * as for any route, and the dispatcher validates, executes and audits the call. This port is
  * public, so it serves only the methods and request fields that a service lists.
  */
 
@@ -28,7 +28,7 @@ export interface ServedMethod {
   readonly alias?: Alias | readonly Alias[]
   /** The names that request fields have at `alias`, if they differ. */
   readonly formerNames?: Readonly<Record<string, string>>
-  /** Converts the request and the answer of `alias`, if they differ in other ways. */
+  /** Converts the request and the response of `alias`, if they differ in other ways. */
   viaAlias?(call: CallMethod, body: Json, caller: Caller): Promise<unknown>
 }
 
@@ -38,7 +38,7 @@ export type ServedMethods = Partial<Record<MethodName, ServedMethod>>
 export const onlyField = (field: string) => async (call: CallMethod, body: Json) =>
   (await call(body))[field]
 
-/** The methods for administrators are below `/admin`, so that a proxy can restrict them. */
+/** Admin methods are served under `/admin`, so that a proxy can restrict them. */
 export function serveMethods(
   { routes, callMethod }: EntryContext,
   shared: { access: 'guest' | 'user' | 'administrator'; options?: { bodyLimit: number } },

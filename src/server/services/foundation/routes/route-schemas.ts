@@ -35,7 +35,7 @@ const failure = z.object({
 
 let failureSchema: Record<string, unknown> | undefined
 
-/** The answers of a route. */
+/** The response schemas of a route. */
 export function answers(
   success: z.ZodType | undefined,
   statuses: Readonly<Record<number, string>> = success ? { 200: 'Success.' } : {}

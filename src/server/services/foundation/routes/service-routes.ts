@@ -25,24 +25,24 @@ type Parsed<S> = S extends z.ZodType ? z.output<S> : undefined
 
 export interface Route<A, Body, Query, Params, Answer> {
   readonly method: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE'
-  /** Below `/v1`, such as `/files/:id`. */
+  /** Relative to `/v1`, such as `/files/:id`. */
   readonly path: string
   /** For the OpenAPI description, like the descriptions in the schemas. */
   readonly summary: string
   /** Extension fields for that description, or `hide` to omit the route. */
   readonly description?: { readonly hide?: boolean; readonly [name: `x-${string}`]: unknown }
   readonly access: A
-  /** A user needs it to remove an intruder, so other devices cannot use up its limit. */
+  /** Marks a route needed to evict an intruder, so other devices cannot exhaust its rate limit. */
   readonly isRecovery?: boolean
   readonly body?: Body
-  /** Its values are texts, like those of `params`: use `z.coerce.number()`. */
+  /** Its values are strings, like those of `params`: use `z.coerce.number()`. */
   readonly query?: Query
   readonly params?: Params
   /** Other fields of the result are not sent. Without it, the result is sent as it is. */
   readonly answer?: Answer
-  /** Of a route that answers without JSON: the statuses of success, and their meanings. */
+  /** For non-JSON routes: the success statuses and their meanings. */
   readonly statuses?: Readonly<Record<number, string>>
-  /** Further options of Fastify. */
+  /** Additional Fastify options. */
   readonly options?: Pick<RouteShorthandOptions, 'bodyLimit' | 'exposeHeadRoute'>
 }
 
@@ -55,7 +55,7 @@ export interface Call<A, Body, Query, Params> {
   readonly reply: FastifyReply
 }
 
-/** A request whose head was accepted. Without `work`, it is not charged to a user. */
+/** A request whose headers were accepted. Without `work`, it is not charged to a user. */
 interface Admitted {
   readonly caller?: Caller
   readonly work?: CallWork
@@ -63,7 +63,7 @@ interface Admitted {
 
 /** The HTTP routes of one service. */
 export class ServiceRoutes {
-  /** A scope of Fastify for this service alone: for content type parsers and `onClose`. */
+  /** This service's own Fastify scope, for content type parsers and `onClose`. */
   readonly app: FastifyInstance
   readonly #callers: Callers
 
@@ -74,7 +74,7 @@ export class ServiceRoutes {
 
   /**
    * The caller is checked before and after the body is read. A `RingsetError` of the handler
-   * becomes the answer, with the status that http-errors.ts lists for its code.
+   * becomes the response, with the status that http-errors.ts lists for its code.
    */
   add<
     A extends Access,
@@ -141,13 +141,13 @@ export class ServiceRoutes {
     if (access === 'public' || access === 'custom') return {}
     const caller = await this.#callers.authenticate(request, isRecovery)
     await this.#requireAccess(caller, access)
-    // An intruder could use up the budget of the user.
+    // An intruder could use up the user's budget.
     if (isRecovery) return { caller }
     const { budgets } = this.#callers
     return { caller, work: await budgets.limited(caller.uid, () => budgets.admit(caller.uid)) }
   }
 
-  /** Charges the body, all that the handler does, and its answer if that is JSON. */
+  /** Charges for the request body, the handler's work, and any JSON response. */
   async #charged(
     { caller, work }: Required<Admitted>,
     { request, raw }: FastifyReply,

@@ -7,7 +7,7 @@ import type { SignIn } from '../sign-in/sign-in.ts'
 import type { SignInHooks } from '../sign-in/sign-in-hooks.ts'
 import type { ServiceRoutes } from './service-routes.ts'
 
-/** A call of the server API by a user whose token and role the entry point has checked. */
+/** A server API call by a user whose token and role the entry point has checked. */
 export interface EntryCall extends Caller {
   readonly asAdministrator: boolean
   readonly idempotencyKey: string | undefined
@@ -19,14 +19,14 @@ export interface EntryContext {
   readonly records: Records
   readonly callers: Callers
   readonly signIns: SignInHooks
-  /** These two are for services that are a sign-in method. */
+  /** These two are for services that implement a sign-in method. */
   readonly devices: Devices
   readonly verifier: SignIn
-  /** See `serveMethods`. The request and the answer are JSON values. */
+  /** See `serveMethods`. The request and the response are JSON values. */
   callMethod(call: EntryCall, name: MethodName, request: object): Promise<object>
-  /** Gives an upload or a download another minute. */
+  /** Extends the deadline of an upload or download by a minute. */
   extendDeadline(request: FastifyRequest): void
 }
 
-/** Adds routes below `/v1` to an entry point. Called once for each entry point, at its start. */
+/** Adds routes below `/v1` to an entry point. Called once for each entry point, at startup. */
 export type EntryService = (context: EntryContext) => void | Promise<void>

@@ -1,4 +1,4 @@
-/** The first match counts: each browser also names those that it is based on. */
+/** The first match wins, because a user agent also lists the browsers that it derives from. */
 const programs: readonly (readonly [RegExp, string])[] = [
   [/Edg(e|A|iOS)?\//, 'Edge'],
   [/OPR\//, 'Opera'],
@@ -18,7 +18,7 @@ const systems: readonly (readonly [RegExp, string])[] = [
   [/Linux/, 'Linux']
 ]
 
-/** A name such as `Firefox, Windows`, for all languages. Empty for an unknown user agent. */
+/** A language-neutral name such as `Firefox, Windows`. Empty for an unknown user agent. */
 export function deviceNameOf(userAgent = ''): string {
   return [programs, systems]
     .flatMap(names => names.find(([pattern]) => pattern.test(userAgent))?.[1] ?? [])

@@ -34,9 +34,11 @@ import {
 import type { SignInHooks } from './sign-in-hooks.ts'
 import type { VerifiedUser } from './user-verifier.ts'
 
-/** Limit of the sign-ins of one user; the one that was used longest ago is ended. */
+/** The maximum number of sign-ins per user; the least recently used one is revoked. */
 const signInsMax = 100
-/** A renewal updates the time of the last use and calls the `Recheck`, if that time is older. */
+/**
+ * A renewal updates the last-used time and calls `Recheck` only if that time is older than this.
+ */
 const useStepMs = 60_000
 /** Lifetime of a token whose renewal secret could not be compared with its record. */
 const uncheckedTokenMs = 60_000
@@ -61,11 +63,16 @@ export interface SignInClaim extends Caller {
   readonly tokenMs?: number
   /** See `UserCredential.accountId`. */
   readonly accountId?: string | undefined
-  /** Whether the user is a guest. While the set does not answer, the renewal secret says it. */
+  /**
+   * Whether the user is a guest. While the set does not answer, this comes from the renewal secret.
+   */
   readonly isGuest?: boolean | undefined
 }
 
-/** Verifies the `proof` of a sign-in again. Resolves with what has changed; undefined ends it. */
+/**
+ * Verifies the `proof` of a sign-in again. Resolves with what has changed; undefined revokes the
+ * sign-in.
+ */
 type Recheck = (
   uid: string,
   proof: string
@@ -85,9 +92,9 @@ export interface DeviceOptions extends CallerOptions {
 }
 
 /**
- * The sign-ins of users: each one is a device. The set of the user decides whether a sign-in is
- * valid. Its record describes it, tracks its renewal secret, and is the task that reports its end
- * (ADR 115).
+ * Manages user sign-ins, one per device. The set of the user decides whether a sign-in is valid.
+ * Its record describes it, tracks its renewal secret, and is the task that reports its end (ADR
+ * 115).
  */
 export class Devices {
   readonly #options: DeviceOptions
@@ -113,14 +120,14 @@ export class Devices {
   /**
    * Begins a sign-in. Rejects with BANNED, TOKEN_REVOKED, SIGN_IN_REFUSED and the errors of the
    * hooks. It continues if the set does not respond, unless the role would be lost or the
-   * credentials can change. That is safe: the tokens have the time of the credentials, and the set
+   * credentials can change. That is safe: the tokens carry the credentials' timestamp, and the set
    * checks it for each connection.
-   * @param name of the device; by default from its user agent.
+   * @param name the device's name; by default from its user agent.
    */
   async signIn(user: VerifiedUser, request: DeviceRequest, name?: string): Promise<SignInClaim> {
     const claim = await this.#begin(user, request, name)
     const { uid, signInId } = claim
-    // The cached answer of the set may be older than the account.
+    // The set's cached response may be older than the account.
     this.#onChange(uid)
     this.#options.log.info('signed_in', { uid, signInId, address: request.ip })
     return claim
@@ -137,7 +144,7 @@ export class Devices {
       if (role !== 'none' || (isStillValid ?? session) !== undefined) throw error
     }
     const access = await this.#options.accessOf(uid).catch(tolerate)
-    // One credential can begin several sign-ins, so their ends do not revoke it.
+    // One credential can start several sign-ins, so signing one out does not revoke the credential.
     requireCredential({ uid, issuedAtMs }, this.#table, access && { ...access, endedSignIns: [] })
     await this.#hooks.begin({ uid, ...user.claims })
     if (access === undefined) return unlisted
@@ -154,8 +161,8 @@ export class Devices {
   }
 
   /**
-   * Finds a sign-in for the retry of the request that has begun it. Undefined if the sign-in has
-   * ended, or if its first renewal secret has been replaced.
+   * Finds the sign-in that an earlier attempt of the same request created. Undefined if the sign-in
+   * has ended, or if its first renewal secret has been replaced.
    */
   async unusedSignIn(uid: string, signInId: number): Promise<SignInClaim | undefined> {
     const access = await this.#options.accessOf(uid)
@@ -182,7 +189,8 @@ export class Devices {
     if (access === undefined) return unchecked
     const item = await this.#list.get(uid, `${signInId}`).catch(() => null)
     if (item === null) return { ...unchecked, isGuest: isGuest ?? given.isGuest }
-    // Only the record shows that a former guest was promoted, and is not an older namesake.
+    // Only the record shows that a former guest was promoted, and is not an earlier user with the
+    // same name.
     if (given.isGuest && item === undefined) this.#requireValid(given, access, guestOrigin)
     const use = this.#useOf(request)
     const before: StoredSignIn = item?.value ?? { ...use, role: 'none' }
@@ -190,7 +198,7 @@ export class Devices {
     if (isReplaced(generation, before.used)) await this.revoke(claim, 'reuse', request)
     const nowMs = clock.wallMs()
     const isDue = item === undefined || nowMs - before.lastUsedAtMs >= useStepMs
-    // Also after a recent use: a thief must not be able to postpone it.
+    // Rotate even after recent use, so that a thief cannot postpone the rotation.
     const advances = rotates && isSettled(generation, nowMs)
     const next = advances ? newGeneration(generation.step + 1, nowMs) : generation
     const used = advances && generation.step > (before.used?.step ?? 0) ? generation : before.used
@@ -200,7 +208,7 @@ export class Devices {
     const untilMs = settings.signIn === 'accounts' ? extendedMs : claim.untilMs
     const value = { ...before, ...(isDue && use), name: before.name, used }
     const write = { version: item?.version ?? 0, dueAtMs: untilMs }
-    // Devices renew by themselves, and the next secret is valid even if this write is lost.
+    // Devices renew automatically, and the next secret is valid even if this write is lost.
     const noteUse = () => this.#list.put(uid, `${signInId}`, value, write)
     const isWritten = await asHousekeeping(noteUse).catch(() => false)
     if (!isWritten) return unchecked
@@ -219,7 +227,7 @@ export class Devices {
     }
   }
 
-  /** Ends a sign-in that may be stolen, and rejects with TOKEN_REVOKED. */
+  /** Revokes a sign-in that may be stolen, and rejects with TOKEN_REVOKED. */
   async revoke({ uid, signInId }: Caller, reason: string, { ip }: DeviceRequest): Promise<never> {
     this.#options.log.warn('sign_in_revoked', { uid, signInId, reason, address: ip })
     await this.end(uid, [signInId])
@@ -227,13 +235,13 @@ export class Devices {
   }
 
   /**
-   * For new credentials: ends all renewal secrets of the caller's sign-in. Resolves with the next
-   * one, unless the caller has no sign-in.
+   * After a credential change, invalidates all renewal secrets of the caller's sign-in. Resolves
+   * with the next one, unless the caller has no sign-in.
    */
   async replaceSecret(caller: Caller, proof: string): Promise<string | undefined> {
     const { uid, signInId, isSignedIn } = caller
     const { clock } = this.#options
-    // The time is above each step that was issued, also before a restore.
+    // The current time exceeds every step issued so far, even before a restore.
     const generation = newGeneration(Math.floor(clock.wallMs()), clock.wallMs())
     const change = { proof, used: generation }
     await this.#list.update(uid, `${signInId}`, before => before && { ...before, ...change })
@@ -243,7 +251,9 @@ export class Devices {
     return this.renewalOf({ uid, signInId, untilMs: item.dueAtMs, generation, ...account })
   }
 
-  /** Ends the sign-ins up to `untilMs`: those of one session at the identity provider, or all. */
+  /**
+   * Revokes the sign-ins up to `untilMs`: those of one session at the identity provider, or all.
+   */
   async endSession(uid: string, session: string | undefined, untilMs: number): Promise<void> {
     const known = await this.#valid(uid, await this.#options.accessOf(uid))
     const ids = [...known].flatMap(([id, one]) =>
@@ -261,14 +271,15 @@ export class Devices {
 
   /**
    * Like `claimOf`, but it reports a revocation before an expiry. A device deletes its data only
-   * after a revocation, so the answer must not depend on how long the device was off. If the set
+   * after a revocation, so the response must not depend on how long the device was off. If the set
    * does not respond, this rejects with the set's error, and the device asks again.
    */
   async #unexpiredClaimOf(renewal: string) {
     const claim = this.#readRenewal(renewal)
     if (this.#options.clock.wallMs() < claim.untilMs) return claim
     const access = await this.#options.accessOf(claim.uid)
-    // The abandoned history may have given the name to someone whom no revocation here concerns.
+    // The abandoned history may have given the name to someone whom no revocation in this history
+    // covers.
     const mayBeSuccessor =
       claim.untilMs === 0 && (claim.accountId ?? access.accountId) !== access.accountId
     if (!mayBeSuccessor) this.#requireValid(claim, access)
@@ -286,7 +297,7 @@ export class Devices {
     return { uid, signInId, untilMs, accountId, ...parseRenewalOrigin(origin) }
   }
 
-  /** The renewal secret of a sign-in. */
+  /** A sign-in's renewal secret. */
   renewalOf({ uid, signInId, untilMs, generation, isGuest, accountId }: SignInClaim): string {
     const origin = renewalOrigin(generation, isGuest)
     return signToken(this.#ofRenewals(), {
@@ -298,7 +309,10 @@ export class Devices {
     })
   }
 
-  /** For new credentials: a copy of a token of this sign-in cannot be told from the original. */
+  /**
+   * Drops the role after a credential change, since a stolen token is indistinguishable from the
+   * original.
+   */
   async withdrawRole({ uid, signInId }: Caller): Promise<void> {
     await this.#list.update(uid, `${signInId}`, now => now && { ...now, isRoleWithdrawn: true })
   }
@@ -311,8 +325,8 @@ export class Devices {
   }
 
   /**
-   * The caller's device first, then by the last use. Each connection belongs to one of them: also
-   * one with a token of a back end, or whose sign-in has expired.
+   * Lists the caller's device first, then the rest by last use. Every connection is represented,
+   * including those with a back-end token or an expired sign-in.
    */
   async list({ uid, signInId }: Caller): Promise<Device[]> {
     const access = await this.#options.accessOf(uid)
@@ -332,14 +346,14 @@ export class Devices {
     return devices.sort((a, b) => +b.isCurrent - +a.isCurrent || b.lastUsedAtMs - a.lastUsedAtMs)
   }
 
-  /** Ends the devices of `list` that `selects` accepts, and resolves with their number. */
+  /** Signs out the devices in `list` that match `selects`, and resolves with the count. */
   async signOut(caller: Caller, selects: (device: Device) => boolean): Promise<number> {
     const ids = (await this.list(caller)).filter(selects).map(({ id }) => id)
     await this.end(caller.uid, ids)
     return ids.length
   }
 
-  /** Ends the sign-in of a renewal secret. False if the secret did not count anyway. */
+  /** Ends the sign-in of a renewal secret. False if the secret was already invalid. */
   async logOut(renewal: string): Promise<boolean> {
     const { uid, signInId, accountId } = this.claimOf(renewal)
     const access = await this.#options.accessOf(uid)
@@ -352,7 +366,10 @@ export class Devices {
     return true
   }
 
-  /** When it resolves, the renewal secrets, tokens and connections of these sign-ins have ended. */
+  /**
+   * When it resolves, the renewal secrets, tokens and connections of these sign-ins are no longer
+   * valid.
+   */
   async end(uid: string, ids: readonly number[]): Promise<void> {
     const { records, clock } = this.#options
     for (let at = 0; at < ids.length; at += signInLimits.endedAtOnce) {
@@ -381,8 +398,8 @@ export class Devices {
   }
 
   /**
-   * Ends the sign-ins above the limit of a user. It counts after the write, so that the last of
-   * concurrent sign-ins sees all of them.
+   * Revokes the sign-ins that exceed the per-user limit. It counts after the write, so that the
+   * last of concurrent sign-ins sees all of them.
    */
   async #endExcess(uid: string, newId: number, access: UserAccess): Promise<void> {
     const lastUse = ([id, { lastUsedAtMs }]: [number, StoredSignIn]): number =>
@@ -415,7 +432,7 @@ export class Devices {
     return { isGuest: guest && true, accountId }
   }
 
-  /** Throws unless a renewal secret counts. A ban has also revoked it, which is final. */
+  /** Throws unless a renewal secret is valid. A ban revokes it permanently. */
   #requireValid(claim: SignInClaim, access: UserAccess | undefined, origin?: string): void {
     const credential = { ...claim, issuedAtMs: claim.signInId, origin }
     requireCredential(credential, this.#table, access && { ...access, bannedSinceMs: 0 })
@@ -426,7 +443,10 @@ export class Devices {
     return { name: deviceNameOf(headers['user-agent']), address: ip.slice(0, 45), lastUsedAtMs }
   }
 
-  /** A renewal secret ends with the sign-in method: any visitor can get one of a demo user. */
+  /**
+   * Changing the sign-in method invalidates renewal secrets, since anyone can get one for a demo
+   * user.
+   */
   #ofRenewals(): TokenCluster {
     const { tokenKeys, settings, clock, table } = this.#options
     const value = tokenKeys.value.map(key =>

@@ -25,11 +25,11 @@ const keyAlgorithms = [
   'EdDSA',
   'Ed25519'
 ]
-/** Tolerated difference between the clocks of the issuer and this machine. */
+/** The allowed clock skew between the issuer and this machine. */
 const clockToleranceSeconds = 30
 const jwksTimeoutMs = 5_000
 
-/** Accepts JWTs that expire. The uid is one of their claims. */
+/** Accepts only JWTs that have an expiry. The uid is one of their claims. */
 export function jwtVerifier(settings: JwtSettings, clock: Clock): VerifyUser {
   const verify = signatureVerifier(settings)
   const { jwksUrl, issuer, audience, uidClaim } = settings
@@ -45,7 +45,7 @@ export function jwtVerifier(settings: JwtSettings, clock: Clock): VerifyUser {
     })
     const uid = claims[uidClaim]
     checkVisibleUid(uid, `the claim "${uidClaim}" of the JWT`)
-    // A JWT without a time of issue, or with one in the future, would survive a sign-out.
+    // A JWT without an issue time, or with one in the future, would survive a sign-out.
     const issuedAtMs = Math.max(0, (claims.iat ?? 0) * 1_000)
     if (issuedAtMs > clock.wallMs() + clockToleranceSeconds * 1_000) {
       throw new RingsetError('SIGN_IN_REFUSED', undefined, {}, new Error('"iat" is in the future'))
@@ -56,7 +56,9 @@ export function jwtVerifier(settings: JwtSettings, clock: Clock): VerifyUser {
 
 type Options = NonNullable<Parameters<typeof jwtVerify>[2]>
 
-/** The permitted algorithms depend on the key: a public key must not count as a secret. */
+/**
+ * The permitted algorithms depend on the key: a public key must not be usable as a shared secret.
+ */
 function signatureVerifier({ jwksUrl, publicKeyFile, secretFile }: JwtSettings) {
   const verifyWith = (
     key: KeyObject | Uint8Array | ReturnType<typeof createRemoteJWKSet>,
@@ -85,7 +87,7 @@ function publicKeyOf(path: string): KeyObject {
   }
 }
 
-/** Errors of the provider instead of the JWT. */
+/** Errors caused by the provider rather than by the JWT. */
 const providerFaults = ['ERR_JOSE_GENERIC', 'ERR_JWKS_INVALID', 'ERR_JWKS_TIMEOUT']
 
 /** The reason for a refusal is not revealed, except that the JWT was valid and has expired. */

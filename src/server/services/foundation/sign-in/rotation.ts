@@ -3,7 +3,10 @@ import type { Generation } from '@ringset/core/protocol/records/account-records.
 
 export const firstGeneration: Generation = { step: 0, id: '', atMs: 0 }
 
-/** A younger secret replaces no other, so concurrent requests of several tabs are harmless. */
+/**
+ * A secret younger than this invalidates no other, so concurrent requests from several tabs are
+ * safe.
+ */
 const settleMs = 60_000
 
 export function newGeneration(step: number, nowMs: number): Generation {
@@ -22,7 +25,7 @@ export function isReplaced(given: Generation, used = firstGeneration): boolean {
   return given.step <= used.step && given.id !== used.id
 }
 
-/** The origin of a renewal secret. The first secret of a user who is no guest has none. */
+/** The origin of a renewal secret. The first secret of a user who is not a guest has none. */
 export function renewalOrigin({ step, id, atMs } = firstGeneration, isGuest = false) {
   if (isGuest) return `${step}-${id}-${atMs}-guest`
   return step === 0 ? undefined : `${step}-${id}-${atMs}`

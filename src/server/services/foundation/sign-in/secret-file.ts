@@ -3,7 +3,7 @@ import { readKeyFile } from '#config/secrets.ts'
 
 const minBytes = 32
 
-/** Throws CONFIG_INVALID, also for a secret that could be guessed. */
+/** Throws CONFIG_INVALID, including for a guessable secret. */
 export function readSecretFile(path: string): Buffer {
   const secret = Buffer.from(readKeyFile(path), 'utf8')
   if (secret.length >= minBytes) return secret

@@ -1,6 +1,6 @@
 import type { Caller } from '../callers/callers.ts'
 
-/** What a sign-in method knows about a user. The texts are not checked and not unique. */
+/** What a sign-in method knows about a user. The values are neither validated nor unique. */
 export interface UserClaims {
   /** The full name, for display. */
   readonly name?: string | undefined
@@ -15,7 +15,7 @@ export interface SigningIn extends UserClaims {
   readonly uid: string
 }
 
-/** Lets services take part in the begin and the end of sign-ins. */
+/** Lets services hook into the start and end of sign-ins. */
 export class SignInHooks {
   readonly #begins: ((user: SigningIn) => Promise<void>)[] = []
   readonly #ends: ((signIn: Caller) => Promise<void>)[] = []
@@ -35,7 +35,7 @@ export class SignInHooks {
     this.#ends.push(handler)
   }
 
-  /** Called when a user signs the other devices out. The handler ends unfinished sign-ins. */
+  /** Called when a user signs the other devices out. The handler cancels unfinished sign-ins. */
   onCancelPending(handler: (uid: string) => Promise<void>): void {
     this.#cancels.push(handler)
   }

@@ -25,7 +25,7 @@ const file = (name: string, text: string) => {
 }
 const refused = { status: 401, body: { code: 'SIGN_IN_REFUSED' } }
 
-/** @returns the web address of a service of the operator. */
+/** @returns the web address of an operator's service. */
 async function serve(handler: RequestListener): Promise<string> {
   const server = createServer(handler)
   servers.push(server)
@@ -59,7 +59,7 @@ describe('a JWT', () => {
     expect(test.logged).toContainEqual(
       expect.objectContaining({ event: 'sign_in_refused', reason: 'unexpected "iss" claim value' })
     )
-    // The public key must not count as a shared secret.
+    // The public key must not be usable as a shared secret.
     const pem = Buffer.from(await exportSPKI((await keys).publicKey))
     expect(await post(url, { credential: await jwt({}, pem) })).toMatchObject(refused)
   })
@@ -208,7 +208,7 @@ describe('a service of the operator', () => {
       return answer.status
     }
     expect(await from('10.0.0.1', 'right')).toBe(200)
-    // The credential of another user does not make a network familiar.
+    // Another user's credential does not make a network a known source.
     const borrowed = { ...known, credential: 'of eve' }
     expect((await post(login, borrowed, { 'x-forwarded-for': '10.0.0.3' })).status).toBe(200)
     expect(await from('10.0.0.2', 'guess')).toBe(401)

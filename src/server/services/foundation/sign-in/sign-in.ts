@@ -14,12 +14,12 @@ import { checkVisibleUid } from './visible-uid.ts'
 import { webhookVerifier } from './webhook-verifier.ts'
 
 /**
- * A refusal is sent after a multiple of this time: how long the check took could reveal whether the
+ * Rejections are delayed to a multiple of this time, so that timing does not reveal whether the
  * user exists.
  */
 const refusalStepMs = 500
 
-/** A sign-in continues without the known sources if their set takes longer. */
+/** A sign-in continues without the known sources if their set takes longer than this. */
 const sourcesTimeoutMs = 1_000
 
 /** Gauge: 1 when the last user could not be verified, because a service did not respond. */
@@ -30,7 +30,7 @@ export interface SignInOptions extends Instruments {
   readonly records: Records
 }
 
-/** Verifies credentials, and limits the refused attempts per client address and per user. */
+/** Verifies credentials, and limits the failed attempts per client address and per user. */
 export class SignIn {
   readonly #options: SignInOptions
   #verify: VerifyUser
@@ -52,16 +52,16 @@ export class SignIn {
     options.records.onErase(uid => this.#sources.forget(uid))
   }
 
-  /** Replaces the verifier with that of a service, which derives the uid from the user name. */
+  /** Replaces the verifier with one from a service, which derives the uid from the user name. */
   use(verify: VerifyUser, uidOf: (user: string) => Promise<string | undefined>): void {
     this.#verify = verify
     this.#uidOf = uidOf
   }
 
-  /** Rejects as `VerifyUser`, and with RATE_LIMITED. */
+  /** Rejects like `VerifyUser`, and with RATE_LIMITED. */
   async login(credentials: Credentials, address: string): Promise<VerifiedUser> {
     const { signIn } = this.#options.settings
-    // A JWT cannot be guessed, so the refusals of others must not keep a valid one out.
+    // A JWT cannot be guessed, so other failed attempts must not block a valid one.
     if (signIn !== 'webhook' && signIn !== 'accounts') {
       return await this.attempt(() => this.#verify(credentials, []), address)
     }
@@ -75,7 +75,7 @@ export class SignIn {
       ? this.#limits.admitKnown(key, address, known)
       : await this.#limits.admitUnknown(key, address)
     const user = await this.attempt(() => this.#verify(credentials, attempt.path), address, attempt)
-    // A credential may belong to another user than the named one.
+    // A credential may belong to a different user than the one named.
     if (credential === undefined) {
       await this.remember(user.uid, source, signIn === 'webhook' ? key : undefined)
     }
@@ -83,7 +83,7 @@ export class SignIn {
   }
 
   /**
-   * Checks the password of a user who is signed in. Rejects as `login`.
+   * Checks the password of a user who is signed in. Rejects like `login`.
    * @param signIn has a budget of its own. Callers without one share a budget per user.
    */
   async confirm<T>(
@@ -107,7 +107,10 @@ export class SignIn {
     await ifAvailable(this.#sources.add(uid, source, nameKey))
   }
 
-  /** After a new password: the other sources may belong to someone who knew the old one. */
+  /**
+   * Forgets all other sources after a password change: they may belong to someone who knew the old
+   * password.
+   */
   async rememberOnly(uid: string, source: Source): Promise<void> {
     await ifAvailable(this.#sources.forget(uid).then(() => this.remember(uid, source)))
   }
@@ -141,11 +144,11 @@ export class SignIn {
   }
 
   /**
-   * @param cause why a JWT or the answer of a provider is refused; undefined for wrong passwords.
+   * @param cause why a JWT or the response of a provider is refused; undefined for wrong passwords.
    */
   async #refused(address: string, tookMs: number, cause: unknown): Promise<void> {
     const reason = reasonOf(cause)
-    // Without the name: some users type their password there.
+    // Omit the user name, because some users type their password into that field.
     this.#options.log.info('sign_in_refused', { address, ...(reason === '' ? {} : { reason }) })
     await pause(refusalStepMs - (tookMs % refusalStepMs))
   }
@@ -166,7 +169,7 @@ export function userVerifier(settings: ClusterConfig['entry'], clock: Clock): Ve
       }
     case 'accounts':
     case 'oidc':
-      // `SignIn.use` brings the verifier of built-in accounts.
+      // `SignIn.use` installs the verifier for built-in accounts.
       return async () => {
         throw new RingsetError('SIGN_IN_REFUSED', 'sign in with the identity provider')
       }
@@ -179,8 +182,8 @@ export function userVerifier(settings: ClusterConfig['entry'], clock: Clock): Ve
 }
 
 /**
- * A service may accept a name in several forms, which must not have a budget each. The key is a
- * hash because normalisation can make a name 18 times as long. Empty without a name.
+ * A service may accept a name in several forms, which must all share one budget. The key is a hash
+ * because normalisation can make a name 18 times as long. Empty without a name.
  */
 function keyOf(user: string): string {
   const name = (userNameOf(user) || user).normalize('NFKC').trim().toLowerCase()

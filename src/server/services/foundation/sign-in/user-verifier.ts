@@ -5,7 +5,7 @@ import type { UserClaims } from './sign-in-hooks.ts'
 export interface Credentials {
   readonly user?: string | undefined
   readonly password?: string | undefined
-  /** A JWT, or anything that the service of the operator accepts. */
+  /** A JWT, or anything that the operator's service accepts. */
   readonly credential?: string | undefined
   readonly deviceName?: string | undefined
   readonly deviceKey?: string | undefined
@@ -13,25 +13,27 @@ export interface Credentials {
 
 export interface VerifiedUser {
   readonly uid: string
-  /** For the lifetime of this sign-in. */
+  /** The role, which applies for the lifetime of this sign-in. */
   readonly role?: UserRole | undefined
   readonly claims?: UserClaims | undefined
-  /** Wall clock: when another party issued the credentials. Undefined: they count as new. */
+  /**
+   * When a third party issued the credentials (wall clock). If undefined, they are treated as new.
+   */
   readonly issuedAtMs?: number | undefined
-  /** Wall clock: the user must sign in again then. Undefined: the credentials do not expire. */
+  /** When the user must sign in again (wall clock). If undefined, the credentials do not expire. */
   readonly untilMs?: number | undefined
   /** Stored with the sign-in, for the `Recheck` of its method. */
   readonly proof?: string | undefined
   /** Identifies the session at an identity provider. */
   readonly session?: string | undefined
-  /** For credentials that can change: called when the sign-in is in the list of devices. */
+  /** For credentials that can change: called when the sign-in is in the device list. */
   readonly isStillValid?: (signInId: number) => Promise<boolean>
 }
 
 /**
  * Rejects with SIGN_IN_REFUSED, TOKEN_EXPIRED (of a credential), BAD_UID, UNSUPPORTED, or
  * UNREACHABLE and OVERLOADED when the credentials could not be verified.
- * @param path the place of the request, if it has to wait.
+ * @param path the request's queue path, if it has to wait.
  */
 export type VerifyUser = (credentials: Credentials, path: QueuePath) => Promise<VerifiedUser>
 
@@ -50,5 +52,5 @@ export function userClaims(claims: Readonly<Record<string, unknown>>): UserClaim
   }
 }
 
-/** The open group of demo mode. Visitors cannot sign in as its owner. */
+/** The open demo group. Visitors cannot sign in as its owner. */
 export const demoGroup = { name: 'general', owner: 'ringset' } as const

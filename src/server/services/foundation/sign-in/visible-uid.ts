@@ -2,8 +2,8 @@ import { RingsetError } from '@ringset/core/base/errors.ts'
 import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
 
 /**
- * Control and invisible characters, those that reorder text or have no fixed shape, and other
- * spaces than U+0020. They would allow a user to look like another one.
+ * Control and invisible characters, those that reorder text or have no fixed shape, and spaces
+ * other than U+0020. They would allow a user to impersonate another.
  */
 const misleading =
   /[\p{Cc}\p{Cs}\p{Cf}\p{Co}\p{Noncharacter_Code_Point}\ufffc\p{Zl}\p{Zp}\p{Default_Ignorable_Code_Point}\u2800]|(?! )\p{Zs}/u
@@ -24,8 +24,8 @@ const visibleJoiners = new RegExp(
 )
 
 /**
- * Throws BAD_UID with the reason unless a user may sign in with this uid. One text has one
- * encoding: that of Unicode's NFC.
+ * Throws BAD_UID with the reason unless a user may sign in with this uid. The uid must be in
+ * Unicode NFC, so that it has a single encoding.
  *
  * @param source names the uid in the message.
  */

@@ -9,11 +9,12 @@ import { userClaims, type VerifyUser } from './user-verifier.ts'
 import { checkVisibleUid } from './visible-uid.ts'
 
 const answerBytesMax = 16 * 1024
-/** Limit of the requests in progress. */
+/** The maximum number of requests in progress. */
 const requestsMax = 256
 
 /**
- * Sends credentials to a service of the operator. It answers 200 and `{"uid": "…"}`, or 401 or 403.
+ * Sends credentials to an operator's service. It responds with 200 and `{"uid": "…"}`, or 401 or
+ * 403.
  */
 export function webhookVerifier(settings: ClusterConfig['entry']['webhook']): VerifyUser {
   const { url, secretFile, timeoutMs } = settings
@@ -30,7 +31,7 @@ export function webhookVerifier(settings: ClusterConfig['entry']['webhook']): Ve
       answerBytes: answerBytesMax
     })
     const { status, headers } = answer
-    // With replaced bytes, two users could get one uid.
+    // Replacing invalid bytes could map two users to the same uid.
     const text = status === 200 ? await textOfBody(answer.body, headers['content-type']) : ''
     return { status, text }
   }

@@ -13,7 +13,7 @@ import { isRetired } from './retired-uids.ts'
 import { byTenant, hasTenantBans } from './tenant-bans.ts'
 
 const informedOwner = '#deactivations'
-/** Members whose state is read at once. */
+/** The number of members whose state is read concurrently. */
 const candidatesAtOnce = 16
 
 type Group = ReturnType<ReturnType<ServiceContext['asBackend']>['group']>
@@ -24,13 +24,13 @@ type Cause = 'operator' | 'tenant' | 'expiry'
 interface Outcome {
   /** The groups that the user owned. `owner` is still the user if no other member is active. */
   readonly groups: { group: string; owner: string }[]
-  /** False while a set is down. A task does the rest. */
+  /** False while a set is down. A background task finishes the work. */
   readonly isComplete: boolean
 }
 
 /**
  * One record says whether a user is deactivated. The ban, the label of the profile, the lists of
- * the sets and the owners of groups follow from it.
+ * the sets and the owners of groups are derived from it.
  */
 export class Deactivations {
   readonly #context: ServiceContext
@@ -43,7 +43,7 @@ export class Deactivations {
     this.#tasks = context.records.collection(teamRecords.deactivationChange)
   }
 
-  /** For entry points. */
+  /** Registers the task handlers; called on entry points. */
   handleTasks(): void {
     const { records } = this.#context
     records.onDue(this.#tasks, async ({ owner }) => {
@@ -61,7 +61,7 @@ export class Deactivations {
   }
 
   /**
-   * Deactivates a user. A retry also passes on the groups that have got an active member since.
+   * Deactivates a user. A retry also transfers any groups that have since gained an active member.
    * Any other cause takes precedence over an expiry.
    */
   async deactivate(uid: string, cause: Cause): Promise<Outcome & { changed: boolean }> {
@@ -83,15 +83,16 @@ export class Deactivations {
         isWritten ? [this.#states.putting(uid, { ...before, isExpiry }, { version })] : []
       )
       if (!outcome) return conflict
-      // The ban of `#reconcile` is one that the user's tenant could lift.
+      // The ban imposed by `#reconcile` is one that the user's tenant could lift.
       if (cause === 'operator') await this.#context.asBackend().ban(uid)
       return { ...outcome, changed }
     })
   }
 
   /**
-   * Reactivates a user. Only this call ends the ban. A late task could end a later ban.
-   * Rejects with BANNED_BY_OPERATOR. The cause `expiry` ends only a deactivation with that cause.
+   * Reactivates a user. Only this call lifts the ban, because a delayed task could lift a newer
+   * one. Rejects with BANNED_BY_OPERATOR. The cause `expiry` reverses only a deactivation with that
+   * cause.
    */
   async reactivate(uid: string, cause: Cause): Promise<Outcome & { changed: boolean }> {
     const { asBackend } = this.#context
@@ -114,7 +115,7 @@ export class Deactivations {
     })
   }
 
-  /** A ban of a deactivated user must outlast the reactivation. */
+  /** A ban on a deactivated user must outlast the reactivation. */
   async keepBanned(uid: string): Promise<void> {
     await this.#states.update(uid, uid, state => state && { ...state, staysBanned: true })
   }
@@ -147,13 +148,13 @@ export class Deactivations {
       const outcome = isDeactivated
         ? await this.passGroupsOn(uid)
         : { groups: [], isComplete: true }
-      // These writes may have undone those of a later change.
+      // These writes may have overwritten a later change.
       if (isDeactivated !== (await this.has(uid))) return conflict
       return { ...outcome, isComplete: isInformed && outcome.isComplete }
     })
   }
 
-  /** Gives each group that the user owns to an active member, if it has one. */
+  /** Transfers each group that the user owns to an active member, if it has one. */
   async passGroupsOn(uid: string): Promise<Outcome> {
     const groups: Outcome['groups'] = []
     let isComplete = true
@@ -167,7 +168,7 @@ export class Deactivations {
     return { groups, isComplete }
   }
 
-  /** Resolves with the owner; with undefined if only members of a set that is down remain. */
+  /** Resolves with the owner; with undefined if only members of an unavailable set remain. */
   async #passOn(name: string, former: string): Promise<string | undefined> {
     const { asBackend, directory } = this.#context
     const group = asBackend().group(name)
@@ -217,7 +218,7 @@ export class Deactivations {
   }
 }
 
-/** The admins, and then the other members. Those of a large group come in several lists. */
+/** The admins, and then the other members. A large group yields several batches. */
 async function* candidatesOf(
   group: Group,
   admins: readonly GroupMember[]

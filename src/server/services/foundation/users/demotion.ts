@@ -14,8 +14,8 @@ import { Deactivations } from './deactivations.ts'
 import { conversationsOf } from './known-users.ts'
 
 /**
- * Makes a user an ordinary member of the groups in `keeps`, and ends the access to all others. It
- * is idempotent. While a set is down it does what it can, and rejects with SET_UNAVAILABLE.
+ * Makes a user an ordinary member of the groups in `keeps`, and revokes access to all others. It is
+ * idempotent. While a set is down it does what it can, and rejects with SET_UNAVAILABLE.
  */
 export async function confineToGroups(
   context: ServiceContext,

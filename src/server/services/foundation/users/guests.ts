@@ -25,21 +25,21 @@ export interface GuestView {
   readonly name: string
   readonly state: 'active' | 'invited' | 'expired' | 'deactivated'
   readonly sinceMs: number
-  /** When the access of the guest expires, by the wall clock; 0 for no expiry. */
+  /** When the guest's access expires, by the wall clock; 0 for no expiry. */
   readonly untilMs: number
   readonly invitedBy: string
   readonly groups: string[]
 }
 
-/** What a guest may use, and who has decided that. */
+/** A guest's access, and who granted it. */
 export interface GuestAccess extends Pick<GuestView, 'untilMs' | 'invitedBy'> {
   readonly groups: readonly string[]
 }
 
 /**
  * One record says that a user is a guest, and until when. The set of the user enforces both from
- * the entry that writes it. The label of the profile, the deactivation at the expiry and the marks
- * of groups follow from it by a task, which is also the timer of the expiry.
+ * the entry that writes it. The label of the profile, the deactivation at the expiry and the
+ * groups' guest flags are derived from it by a task, which doubles as the expiry timer.
  */
 export class Guests {
   readonly #context: ServiceContext
@@ -54,7 +54,7 @@ export class Guests {
     this.#marks = context.records.collection(teamRecords.groupGuest)
   }
 
-  /** For entry points. */
+  /** Registers the task handlers; called on entry points. */
   handleTasks(): void {
     const { records } = this.#context
     records.onDue(this.#tasks, ({ owner, version }) => this.#reconcile(owner, version))
@@ -88,7 +88,8 @@ export class Guests {
       return await this.setExpiry(uid, untilMs)
     }
     const guest = { sinceMs: Math.floor(records.wallMs()), untilMs, invitedBy }
-    // The second change is a condition: a concurrent invitation must not become that of a guest.
+    // The second change is a precondition: a concurrent invitation must not turn into a guest
+    // invitation.
     const changes = [
       this.#guests.putting(uid, guest, { version: 0 }),
       records.collection(accountRecords.account).deleting('', 0)
@@ -99,13 +100,14 @@ export class Guests {
   }
 
   /**
-   * Makes any user a guest who keeps only the memberships in `groups`, and no role. It adds the
-   * user to no group, and is idempotent. While the set of a group is down, a task does the rest.
+   * Makes any user a guest who keeps only the memberships in `groups`, and no role. It does not add
+   * the user to any group, and is idempotent. While a group's set is down, a task does the rest.
    * Resolves with whether all memberships have ended.
    */
   async demote(uid: string, { groups, ...access }: GuestAccess): Promise<boolean> {
     const { accounts, records } = this.#context
-    // The record ends the user's connections. Before that, devices still learn what to delete.
+    // Writing the record closes the user's connections, so do this first to let devices learn what
+    // to delete.
     await confineToGroups(this.#context, uid, groups).catch(ignoring('SET_UNAVAILABLE'))
     await accounts.setRole(uid, 'none').catch(ignoring('ACCOUNT_NOT_FOUND'))
     const sinceMs =
@@ -132,7 +134,7 @@ export class Guests {
   /** Gives a guest a profile with the guest label, unless there is one. */
   async ensureProfile(uid: string, name: string | undefined, userName: string): Promise<void> {
     const { directory } = this.#context
-    // Without the suffix, a number in the handle would show that another user has the same name.
+    // Without the suffix, a number in the handle would reveal that another user has the same name.
     const handle = `${(userName || uid).slice(0, 19)}.guest`
     await directory.ensure({ uid, name: name || userName || undefined, userName: handle }, true)
     await directory.label(uid, 'isGuest', true)
@@ -140,7 +142,7 @@ export class Guests {
 
   /**
    * Whether any address has an unused invitation, even an expired one. Rejects with SET_UNAVAILABLE
-   * if a set that is down may have one. @param prefix of a tenant.
+   * if an unavailable set may have one. @param prefix a tenant prefix.
    */
   async hasInvitations(prefix: string): Promise<boolean> {
     let after: string | undefined
@@ -167,7 +169,7 @@ export class Guests {
   }
 
   /**
-   * Sets the expiry of a guest. A later time also ends the deactivation by an expiry. Rejects with
+   * Sets a guest's expiry. A later time also reactivates an expired guest. Rejects with
    * ACCOUNT_NOT_FOUND.
    */
   setExpiry(uid: string, untilMs: number): Promise<void> {
@@ -206,7 +208,7 @@ export class Guests {
     }
     if (value.invitedTo) return
     for (const name of new Set(groups)) {
-      // The mark comes first, so that it is there when the members get the event.
+      // Flag the group first, so that the flag is set when members receive the event.
       if (!this.#isPast(value.untilMs)) await this.#marks.put(name, uid, 0)
       const { asBackend } = this.#context
       const add = () =>
@@ -220,7 +222,7 @@ export class Guests {
     }
   }
 
-  /** Ascending by uid. @param prefix of a tenant. */
+  /** Sorted by uid. @param prefix a tenant prefix. */
   async list(after?: string, prefix = '') {
     const range = { prefix, tenant: prefix || undefined, after, limit: pageGuests }
     const { items, next, isPartial } = await this.#guests.find(range)
@@ -239,7 +241,7 @@ export class Guests {
     return { guests: found, next, isPartial: isPartial || hasGaps }
   }
 
-  /** Those of these groups that the viewer is a member of, and that have a guest with access. */
+  /** Filters to the groups that the viewer belongs to and that have an active guest. */
   async groupsWithGuests(names: readonly string[], viewer: string) {
     const inScope = await this.#context.guestScopes.groupsInScope(viewer, [...new Set(names)])
     const { found, hasGaps } = await readAvailable(inScope, async name =>
@@ -275,7 +277,7 @@ export class Guests {
   }
 
   /**
-   * Writes changes of a guest together with a task; false after a concurrent change. While another
+   * Writes changes to a guest together with a task; false after a concurrent change. While another
    * set is down, the task does the rest.
    */
   async #change(uid: string, changes: readonly RecordChange[]): Promise<boolean> {
@@ -288,8 +290,7 @@ export class Guests {
   }
 
   /**
-   * @param version the version of the task. The timer of the expiry replaces the task if it is
-   *   unchanged.
+   * @param version the version of the task. The expiry timer replaces the task if it is unchanged.
    */
   #reconcile(uid: string, version: number): Promise<void> {
     return compareAndSet<void>(async () => {
@@ -308,7 +309,7 @@ export class Guests {
         return conflict
       }
       await this.#markGroups(uid, stored !== undefined && !hasExpired)
-      // These writes may have undone those of a later change.
+      // These writes may have overwritten a later change.
       if ((await this.#guests.get(uid, uid))?.version !== stored?.version) return conflict
       if (untilMs === 0 || hasExpired) await this.#tasks.delete(uid, '', version)
       else await this.#tasks.put(uid, '', {}, { version, dueAtMs: untilMs })

@@ -38,14 +38,15 @@ export async function isRetired(context: ServiceContext, uid: string): Promise<b
 
 /** Retires a uid and frees its handle, but keeps its messages and its name. It is idempotent. */
 export async function retire(context: ServiceContext, uid: string): Promise<void> {
-  // In this order, the ban invalidates an unban that was admitted before the tombstone existed.
+  // This order ensures that the ban invalidates an unban that was admitted before the tombstone
+  // existed.
   await context.records.collection(teamRecords.tombstone).put(uid, '', {})
   await context.asBackend().ban(uid)
   await context.directory.retire(uid)
 }
 
 /**
- * The uid of the present or the next holder of a user name. If all its uids are retired, the result
+ * The uid of the current or the next holder of a user name. If all its uids are retired, the result
  * is the name itself, which is banned.
  */
 export async function currentUid(context: ServiceContext, userName: string): Promise<string> {
@@ -55,7 +56,7 @@ export async function currentUid(context: ServiceContext, userName: string): Pro
   return userName
 }
 
-/** The uid to invite, given its user name or itself. Rejects with UID_RETIRED and BAD_UID. */
+/** The uid to invite, given a user name or a uid. Rejects with UID_RETIRED and BAD_UID. */
 export async function uidToInvite(context: ServiceContext, given: string): Promise<string> {
   const userName = userNameOf(given)
   const uid = await currentUid(context, userName)

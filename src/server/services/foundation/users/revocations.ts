@@ -38,13 +38,13 @@ import { revokeCredential } from './revoked-credentials.ts'
 type SlotKind = (typeof slotKinds)[number]
 type Executor = (change: AccessChange, context: ServiceContext) => Promise<unknown>
 
-/** With these errors, this history does not have the permission. */
+/** These errors mean that the permission does not exist in this history. */
 const ifPresent = ignoring('GROUP_NOT_FOUND', 'GROUP_DISSOLVED', 'NOT_MEMBER', 'MESSAGE_NOT_FOUND')
 
 /** Replaying these kinds would store data about a user whom this history may have erased. */
 const storesUserData = new Set(['block', 'guest', 'deactivation'])
 
-/** Applies changes of `slotKinds`, those with one name in order. Rejects if a set fails. */
+/** Applies changes of `slotKinds`, preserving their order per name. Rejects if a set fails. */
 export async function replayRevocations(
   context: ServiceContext,
   changes: readonly AccessChange[]
@@ -113,7 +113,8 @@ const executors: Record<SlotKind, Executor> = {
       standings[change.to]
     ]
     if (group === undefined) return
-    // The recorded successor may be an intruder, or unknown here, and any other one is a guess.
+    // The recorded successor may be an intruder, or unknown here, and any other choice would be a
+    // guess.
     if (group.owner === uid) await group.change({ action: 'role', role: 'owner', uids: [noOwner] })
     if (standing === 'member') {
       await group.change({ action: 'role', uids: [uid] }).catch(ignoring('TARGET_NOT_MEMBER'))
@@ -180,7 +181,7 @@ async function limitGuest({ name, from, to, guest }: AccessChange, context: Serv
     if (to < (stored.value.untilMs || guestLevels.noExpiry)) await guests.setExpiry(name, untilMs)
     return
   }
-  // A shorter stay of a guest does not concern a user whom this history has promoted.
+  // Shortening a guest's access does not apply to a user who was promoted in this history.
   if (from !== guestLevels.member) return
   const access = { untilMs, invitedBy: guest?.invitedBy ?? '', groups: [] as string[] }
   if (guest?.isAddress) return await guests.inviteAddress(name, access)

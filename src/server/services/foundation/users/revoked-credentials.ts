@@ -41,7 +41,8 @@ export async function revokeCredential(
     if (before === undefined || !holdsSecret(before)) return before
     const after = withoutSecret(before, path, isKept)
     if (after.id === before.id) return after
-    // A new id ends all sign-ins, but a push subscription names only the time of its sign-in.
+    // A new id invalidates all sign-ins, but a push subscription records only the time of its
+    // sign-in.
     const subscriptions = records.collection(pushRecords.device)
     for await (const { key } of subscriptions.all(owner)) await subscriptions.delete(owner, key)
     for (const factor of before.factors ?? []) {

@@ -6,7 +6,7 @@ import type { ServiceContext } from '../context/context.ts'
 export const hasTenantBans = ({ table }: ServiceContext): boolean =>
   hasLevel(table().table, featureLevels.tenantControl)
 
-/** The form of a change that has only the authority of the user's tenant. */
+/** Restricts a change to the authority of the user's tenant. */
 export function byTenant(context: ServiceContext, change: UserChange): AnyUserChange {
   const isOfBan = change === 'ban' || change === 'unban'
   return isOfBan && hasTenantBans(context) ? `tenant-${change}` : change

@@ -4,11 +4,13 @@ import { Secret, TOTP } from 'otpauth'
 import { hashOf } from '../../sign-in/guesses/known-sources.ts'
 
 const stepMs = 30_000
-/** Wrong codes in a row before the first pause. Each further one doubles the pause. */
+/**
+ * The number of consecutive wrong codes before a lockout. Each additional one doubles the lockout.
+ */
 const wrongCodesMax = 5
 const pauseMaxMs = 86_400_000
 const recoveryCodeCount = 10
-/** A wrong clock is recognised up to 65 minutes, which includes a missed change of summer time. */
+/** Clock skew is detected up to 65 minutes, which covers a missed daylight saving change. */
 const skewedSteps = 130
 const voidStepsMax = 32
 
@@ -18,7 +20,7 @@ export const newTotpSecret = (): string => new Secret({ size: 20 }).base32
 export const totpUri = (secret: string, issuer: string, label: string): string =>
   new TOTP({ secret, issuer, label }).toString()
 
-/** Without the separators that users copy or type. */
+/** Strips the separators that users copy or type. */
 export const plainCode = (code: string): string =>
   code.normalize('NFKC').replace(/[\s-]/g, '').toLowerCase()
 
@@ -36,13 +38,13 @@ export function totpStep(
   return delta === null ? undefined : Math.floor(wallMs / stepMs) + delta
 }
 
-/** The time step of a code that is right for the app, but not for the present time. */
+/** The time step of a code that matches the app's secret but not the current time. */
 export function skewedStep(secret: string, code: string, wallMs: number): number | undefined {
   if (totpStep(secret, code, wallMs) !== undefined) return undefined
   return totpStep(secret, code, wallMs, skewedSteps)
 }
 
-/** A code has 80 random bits, so it needs neither a slow hash nor a limit of guesses. */
+/** A code has 80 random bits, so it needs neither a slow hash nor an attempt limit. */
 export function newRecoveryCodes(): { codes: string[]; hashes: string[] } {
   const plain = Array.from({ length: recoveryCodeCount }, () =>
     new Secret({ size: 10 }).base32.toLowerCase()
@@ -50,7 +52,7 @@ export function newRecoveryCodes(): { codes: string[]; hashes: string[] } {
   return { codes: plain.map(code => code.match(/.{4}/g)!.join('-')), hashes: plain.map(hashOf) }
 }
 
-/** The secrets after a code was used up, or undefined if it is wrong. */
+/** The secrets after consuming a code, or undefined if the code is wrong. */
 export function afterCode(
   secrets: FactorSecrets,
   code: string,
@@ -65,7 +67,9 @@ export function afterCode(
   return recovery.length < secrets.recovery.length ? { ...accepted, recovery } : undefined
 }
 
-/** @param skewed the step of a code that is refused for its time. That code becomes void. */
+/**
+ * @param skewed the step of a code that is refused because of clock skew. That code is invalidated.
+ */
 export function afterWrongCode(
   secrets: FactorSecrets,
   wallMs: number,

@@ -36,7 +36,7 @@ const state = z.object({
     .describe('Present if the user has a passkey for the page.')
 })
 
-/** The calls with a ticket. Each one responds with the state after it. */
+/** The routes that take a ticket. Each responds with the resulting state. */
 export function addFactorRoutes(routes: ServiceRoutes, factors: Factors): void {
   const add = <Body extends { ticket: string }>(
     name: string,

@@ -16,7 +16,7 @@ const test = new EntryHarness(
 const { accounts } = test
 const password = 'correct horse battery'
 const linkMs = 60_000
-/** Require a factor of administrators, and of all. */
+/** Entry points that require a second factor for administrators and for all users, respectively. */
 let base = ''
 let strict = ''
 beforeAll(async () => {
@@ -187,7 +187,7 @@ it('a first factor ends other sign-ins and enrolments', async () => {
   expect(await step.remove('totp')).toMatchObject({ factors: [], recoveryCodesLeft: 0 })
 })
 
-/** The request arrives, but its answer does not. */
+/** The request arrives, but its response does not. */
 async function withLostAnswer(call: () => Promise<unknown>): Promise<void> {
   const { fetch } = globalThis
   const lossy = vi.spyOn(globalThis, 'fetch').mockImplementationOnce(async (...request) => {

@@ -29,7 +29,7 @@ const factorsMax = 8
 /** An account has one authenticator app. */
 const totpId = 'totp'
 
-/** A plain code, or the answer of `navigator.credentials`. */
+/** A plain code, or the response of `navigator.credentials`. */
 type Proof = { readonly code: string } | { readonly passkey: { readonly id: string } }
 
 /** One request with a valid ticket. */
@@ -41,7 +41,7 @@ export interface Step {
 }
 
 /**
- * The second factors of built-in accounts. While one is due, a correct password gives only a
+ * The second factors of built-in accounts. While one is required, a correct password yields only a
  * short-lived ticket. A weaker token would have to be refused by every port.
  */
 export class Factors {
@@ -49,7 +49,7 @@ export class Factors {
   readonly #context: EntryContext
   readonly #accounts: Accounts
   readonly #options: BuiltInOptions
-  /** The epoch of the factors that each sign-in has proved. */
+  /** The epoch of the factors that each sign-in has verified. */
   readonly #proofs: Collection<string>
 
   constructor(context: EntryContext, accounts: Accounts, options: BuiltInOptions) {
@@ -69,7 +69,7 @@ export class Factors {
     return account?.factorSecrets !== undefined || this.#isRequired(uid, account)
   }
 
-  /** Rejects with SECOND_FACTOR_REQUIRED, which has a ticket, if the password is not enough. */
+  /** Rejects with SECOND_FACTOR_REQUIRED, which carries a ticket, if the password is not enough. */
   async demand(
     uid: string,
     account: Account,
@@ -81,7 +81,7 @@ export class Factors {
     throw new RingsetError('SECOND_FACTOR_REQUIRED', undefined, { ticket })
   }
 
-  /** Rejects with TICKET_EXPIRED, even after a new password, a sign-out or a ban. */
+  /** Rejects with TICKET_EXPIRED, including after a new password, a sign-out or a ban. */
   async open(secret: string, request: Step['request'], attempt?: string): Promise<Step> {
     const ticket = await this.tickets.open(secret, attempt)
     const { owner: uid, value } = ticket
@@ -133,7 +133,10 @@ export class Factors {
     this.#options.log.info('second_factor_proved', facts)
   }
 
-  /** The first factor signs the other devices out, and resolves with the recovery codes. */
+  /**
+   * Adds a factor. If it is the first, signs out the other devices and resolves with the recovery
+   * codes.
+   */
   async add(step: Step, proof: Proof): Promise<string[]> {
     const { uid, ticket, account } = step
     const { epoch, signInId = 0 } = ticket.value
@@ -209,7 +212,10 @@ export class Factors {
     return { passkey, factor }
   }
 
-  /** One write uses the code or counts it, so parallel requests and entry points gain nothing. */
+  /**
+   * A single write consumes the code or counts the failure, so parallel requests give an attacker
+   * no extra guesses.
+   */
   async #useCode({ uid, ticket }: Step, code: string): Promise<void> {
     let accepted: FactorSecrets | undefined
     let skewed: number | undefined
@@ -244,7 +250,7 @@ export class Factors {
     return after
   }
 
-  /** Ends a sign-in that has no password any more, or lacks a second factor that is needed. */
+  /** Revokes a sign-in whose password was removed or that lacks a required second factor. */
   async #mayContinue({ uid, signInId }: Caller): Promise<boolean> {
     const account = await this.#accounts.get(uid)
     if (account?.passwordHash !== undefined) {

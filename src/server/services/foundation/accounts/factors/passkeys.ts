@@ -5,7 +5,7 @@ import type { AuthenticationResponseJSON, RegistrationResponseJSON } from '@simp
 
 /** EdDSA, ES256 and RS256. */
 const algorithms = [-8, -7, -257]
-/** Of the id and the public key together, so that they fit into a record. */
+/** The maximum combined length of the id and public key, so that they fit in a record. */
 const passkeyLengthMax = 3_000
 
 /** The library is large, and many clusters have no passkeys. */
@@ -19,7 +19,7 @@ function partyOf(origin: string): string | undefined {
   return isSecure && !isIP(hostname) && !hostname.startsWith('[') ? hostname : undefined
 }
 
-/** The arguments of `navigator.credentials`, in the JSON form of WebAuthn. */
+/** The arguments of `navigator.credentials`, in WebAuthn's JSON format. */
 export function passkeyOptions(
   uid: string,
   origin: string,
@@ -60,7 +60,8 @@ export async function verifyNewPasskey(
     const response = given as RegistrationResponseJSON
     const bytes = Uint8Array.from(Buffer.from(response.response.attestationObject, 'base64url'))
     const attestation = decodeAttestationObject(bytes)
-    // None was requested, and the library would fetch the revocation lists that certificates name.
+    // No attestation was requested, and the library would fetch the revocation lists that
+    // certificates name.
     if (
       !['none', 'packed'].includes(attestation.get('fmt')) ||
       attestation.get('attStmt').get('x5c')

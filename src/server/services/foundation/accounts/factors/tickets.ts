@@ -12,7 +12,7 @@ import { hashOf } from '../../sign-in/guesses/known-sources.ts'
 import { newTotpSecret } from './codes.ts'
 
 const ticketMs = 900_000
-/** The sign-in with a ticket can be retried for this time. */
+/** The sign-in with a ticket can be retried for this long. */
 const repeatMs = 120_000
 const endedAtOnce = 16
 
@@ -20,7 +20,7 @@ export type Ticket = Item<StoredTicket>
 
 const randomText = (): string => randomBytes(24).toString('base64url')
 
-/** A ticket proves that its holder has given the password. Methods reject with TICKET_EXPIRED. */
+/** A ticket proves that its holder has entered the password. Methods reject with TICKET_EXPIRED. */
 export class Tickets {
   readonly #tickets: Collection<StoredTicket>
 
@@ -41,7 +41,7 @@ export class Tickets {
     return secret
   }
 
-  /** @param attempt opens a ticket that `end` has got with the same one. */
+  /** @param attempt opens a ticket that was passed to `end` with the same value. */
   async open(secret: string, attempt = ''): Promise<Ticket> {
     const uid = readUid(secret.split('.')[0]!)
     const ticket = (uid && (await this.#tickets.get(uid, hashOf(secret)))) || expired()
@@ -59,8 +59,8 @@ export class Tickets {
   }
 
   /**
-   * Ends a ticket; false if it has already ended or changed. With `attempt`, the ticket stays for a
-   * retry.
+   * Consumes a ticket; returns false if it was already consumed or changed. With `attempt`, the
+   * ticket stays for a retry.
    */
   async end(
     { owner, key, value, version, dueAtMs }: Ticket,

@@ -9,7 +9,7 @@ afterEach(() => void vi.useRealTimers())
 
 const hashMs = 200
 
-/** The default limits and the queue of the hashes, after 20 s of 50 guesses per second. */
+/** The default limits and the hashing queue, after 20 s of 50 guesses per second. */
 async function attacked(guessOf: (i: number) => [name: string, address: string]) {
   const limits = new GuessLimits(entry.parse({}), { nowMs: () => Date.now(), metrics: noMetrics })
   const hashes = new PrefixScheduler(1)

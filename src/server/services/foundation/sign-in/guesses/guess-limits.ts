@@ -5,9 +5,12 @@ import { PrefixQueue, prefixesOf, type QueuePath, waitMaxMs } from './prefix-que
 
 const pollMs = 100
 
-/** It counts as refused until its result is known: otherwise many parallel ones would all pass. */
+/**
+ * A sign-in attempt. It counts as failed until it completes, so that parallel attempts cannot
+ * bypass the limit.
+ */
 export interface Attempt {
-  /** Its place in the queue of the verifier. */
+  /** Its path in the verifier's queue. */
   readonly path: QueuePath
   forget(): void
 }
@@ -15,7 +18,7 @@ export interface Attempt {
 /** Requests with this kind of path get every second turn of a verifier, and users share them. */
 export const reservedPath = (user: string): QueuePath => ['known', user]
 
-/** The budgets of refused sign-ins. All methods fail with RATE_LIMITED. */
+/** Rate limits on failed sign-ins. All methods fail with RATE_LIMITED. */
 export class GuessLimits {
   readonly #ofAddress: Limiter
   readonly #ofName: Limiter
@@ -33,7 +36,9 @@ export class GuessLimits {
     this.#ofAddress.of(networkOf(address)).take()
   }
 
-  /** @param source a device or network of the user. Only its own refusals limit it. */
+  /**
+   * @param source a device or network of the user. It is limited only by its own failed attempts.
+   */
   admitKnown(name: string, address: string, source: string): Attempt {
     const key = `${name} ${source}`
     const network = networkOf(address)
@@ -47,7 +52,7 @@ export class GuessLimits {
     return { path: [...reservedPath(name), source], forget }
   }
 
-  /** All other sources share the budget of the name, and take turns when it is used up. */
+  /** All other sources share the user name's budget, and take turns when it is used up. */
   async admitUnknown(name: string, address: string): Promise<Attempt> {
     const network = networkOf(address)
     const prefixes = prefixesOf(address)

@@ -6,9 +6,9 @@ import type { Collection } from '../../records/collection.ts'
 import type { Records } from '../../records/records.ts'
 import { SharedIndex } from '../../records/shared-index.ts'
 
-/** Limit of the devices, of the networks and of the names of one user; the oldest is forgotten. */
+/** The maximum number of devices, networks and names kept per user; the oldest is evicted. */
 const knownMax = 10
-/** After the last sign-in of the user. */
+/** Retention after the user's last sign-in. */
 const keepMs = 365 * 86_400_000
 
 /** Where a sign-in comes from. */
@@ -18,10 +18,10 @@ export interface Source {
   readonly deviceKey?: string | undefined
 }
 
-/** The devices and networks from which users have signed in. Methods reject as `Collection`. */
+/** The devices and networks from which users have signed in. Methods reject like `Collection`. */
 export class KnownSources {
   readonly #known: Collection<ValueOfCollection<typeof accountRecords.knownSource>>
-  /** The uid of each user name that a service of the operator has accepted. */
+  /** The uid of each user name that an operator's service has accepted. */
   readonly #uids: SharedIndex<string>
   readonly #wallMs: () => number
 
@@ -63,7 +63,7 @@ export class KnownSources {
       },
       dueAtMs
     )
-    // Last, so that an erasure finds each name. After a crash, the next sign-in writes it.
+    // Written last, so that an erasure finds each name. After a crash, the next sign-in writes it.
     if (nameKey) await this.#uids.write(uid, { owner: nameKey, value: uid, dueAtMs })
   }
 

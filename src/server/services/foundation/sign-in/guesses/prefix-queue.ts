@@ -2,13 +2,16 @@ import { RingsetError } from '@ringset/core/base/errors.ts'
 import { networkOf } from '@ringset/core/base/network-of.ts'
 import { LRUCache } from 'lru-cache'
 
-/** The groups to which a request belongs, the widest first. */
+/** The groups to which a request belongs, widest first. */
 export type QueuePath = readonly string[]
 
-/** A request waits this long. Its client then retries it, with the same priority. */
+/**
+ * The maximum time a request waits in the queue. Its client then retries it, with the same
+ * priority.
+ */
 export const waitMaxMs = 7_000
 const waitingMax = 256
-/** Groups whose last turn is remembered; the oldest turn is forgotten. */
+/** The maximum number of groups whose last turn is tracked; the oldest is evicted. */
 const turnsMax = 50_000
 
 interface Waiting {
@@ -26,9 +29,9 @@ export function prefixesOf(address: string): QueuePath {
 }
 
 /**
- * Hierarchical round robin: at each level of the paths, the group whose last turn is the oldest
- * comes next. Unlike in `FairQueue`, a group keeps its position while it has no request. A full
- * queue drops a request of the largest group.
+ * Hierarchical round robin: at each level of the paths, the least recently served group goes next.
+ * Unlike in `FairQueue`, a group keeps its position while it has no request. A full queue drops a
+ * request from the largest group.
  */
 export class PrefixQueue {
   readonly #waiting = new Set<Waiting>()
@@ -79,7 +82,7 @@ export class PrefixQueue {
     return next.groups[0]
   }
 
-  /** Follows the group with the highest rank at each level. Among equals, the first one counts. */
+  /** Follows the group with the highest rank at each level. The first one wins ties. */
   #highest(
     requests: readonly Waiting[],
     rankOf: (size: number, turn: number) => number,
@@ -109,7 +112,7 @@ export class PrefixScheduler {
     this.#free = runningMax
   }
 
-  /** Rejects as `task`, and with OVERLOADED. */
+  /** Rejects like `task`, and with OVERLOADED. */
   async run<T>(path: QueuePath, task: () => Promise<T>): Promise<T> {
     const turn = this.#queue.wait(path)
     this.#startNext()
