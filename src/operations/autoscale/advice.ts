@@ -4,26 +4,26 @@ import type { PlannedMove } from '../operators/move-sizes.ts'
 
 export type ScaleSettings = Pick<ClusterConfig, 'autoscale' | 'watermarks'>
 
-/** A figure over time. */
+/** A metric summarized over time. */
 export interface Level {
-  /** Reached for most of `growAfterMs`. */
+  /** The level sustained for most of `growAfterMs`. */
   readonly sustained: number
-  /** The highest one in `shrinkAfterMs`; infinite until it was measured for so long. */
+  /** The peak within `shrinkAfterMs`; infinite until that much history exists. */
   readonly peak: number
 }
 
 export interface SetLoad {
   readonly id: string
-  /** Stored per second. */
+  /** Messages stored per second. */
   readonly messages: Level
   readonly connections: Level
   /** The slots that may move, with their share of the messages. */
   readonly slots: readonly (readonly [slot: number, share: number])[]
-  /** Pins select it. It gets no further slots, and is not removed. */
+  /** Whether pins target the set. If so, it receives no more slots and is never removed. */
   readonly isReserved: boolean
   /** `isAlone`: its node has no other role. */
   readonly gateways: readonly { id: string; node: string; isAlone: boolean }[]
-  /** The watermark of one gateway. */
+  /** One gateway's watermark. */
   readonly connectionsEach: number
 }
 
@@ -31,7 +31,7 @@ export interface ClusterLoad {
   /** Oldest first. */
   readonly sets: readonly SetLoad[]
   readonly machines: number
-  /** Of the machine that uses most of each, from 0 to 1. */
+  /** The highest utilization of each resource on any machine, from 0 to 1. */
   readonly resources: Readonly<Record<'cpu' | 'memory' | 'disk', Level>>
 }
 
@@ -47,18 +47,18 @@ export type Step =
     }
 
 export interface Advice {
-  /** Whole sentences: the finding, and the step. */
+  /** The finding and the recommended step, as full sentences. */
   readonly text: string
   readonly step?: Step
   /** A watermark is exceeded, but no allowed step helps. */
   readonly isStuck?: true
 }
 
-/** Shares of a watermark. The distance between them prevents oscillation. */
+/** Fractions of a watermark. The gap between them prevents flapping. */
 const afterMove = 0.8
 const afterRemoval = 0.6
 
-/** The one next step. Nothing is removed while any watermark is exceeded. */
+/** Recommends the next scaling step. Nothing is removed while any watermark is exceeded. */
 export function adviceFor(load: ClusterLoad, settings: ScaleSettings): Advice {
   const hottestFirst = load.sets.toSorted((a, b) => b.messages.sustained - a.messages.sustained)
   const needs = [
@@ -104,7 +104,7 @@ function forMessages(hot: SetLoad, { sets }: ClusterLoad, settings: ScaleSetting
   return stuck
 }
 
-/** Gives the busiest slots to the quietest sets, as long as those stay below `goal`. */
+/** Assigns the busiest slots to the quietest sets, as long as those stay below `goal`. */
 function relief(hot: SetLoad, sets: readonly Pick<SetLoad, 'id' | 'messages'>[], goal: number) {
   const targets = sets.map(({ id, messages }) => ({ id, rate: messages.sustained }))
   const moves: PlannedMove[] = []

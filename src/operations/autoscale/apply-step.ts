@@ -19,11 +19,11 @@ import type { Step } from './advice.ts'
 
 const operatorTimeoutMs = 60_000
 const commandTimeoutMs = 30 * 60_000
-/** Fewer than by hand, because the cluster is busy. */
+/** Lower than for a manual move, because the cluster is busy. */
 const batchesAtOnce = 8
 
 export interface ApplyOptions extends SetWork {
-  /** A shell command that provides and removes nodes: see docs/operate/autoscale.md. */
+  /** A shell command that provisions and removes nodes: see docs/operate/autoscale.md. */
   readonly command?: string | undefined
 }
 

@@ -12,21 +12,21 @@ import { clusterChecks, healthOf } from '@ringset/server/services/health/health.
 import { connectionsWatermark } from '@ringset/server/services/health/resource-checks.ts'
 import { type Advice, adviceFor, type Level, type ScaleSettings, type SetLoad } from './advice.ts'
 
-/** This share of the points may be below a sustained level. */
+/** The fraction of data points that may fall below a sustained level. */
 const dipShare = 0.2
 
 type Figures = Pick<ClusterHistory, 'points' | 'slotSharesOf'>
 
 /**
- * The advice for a running cluster. It uses only metrics from after the last change of the routing
- * table, so it needs no state of its own.
+ * The advice for a running cluster. It uses only metrics from after the last routing table change,
+ * so it needs no state of its own.
  */
 export function advise(sample: ClusterSample, history: Figures, settings: ScaleSettings): Advice {
   const status = clusterStatus(sample)
   const obstacle = blockerOf(sample, status)
   if (obstacle !== undefined) return { text: `Waiting, because ${obstacle}.` }
   const { growAfterMs, shrinkAfterMs, coolDownMs } = settings.autoscale
-  // The first point of an epoch began before it.
+  // An epoch's first data point includes time from before the epoch.
   const points = history
     .points()
     .filter(({ values }) => values.epoch === status.epoch)

@@ -48,16 +48,16 @@ const temporary: readonly ErrorCode[] = [
   'NO_LEADER',
   'OVERLOADED'
 ]
-/** Limits of one call. */
+/** Limits per call. */
 const page = { ranges: 100, messages: 1_000, sizeBytes: 512 * 1024 }
 const pollMs = 250
-/** Longer than the pause of an exporter after failures. */
+/** Longer than an exporter's backoff after failures. */
 const obstacleMs = 40_000
 
 export const sizeOf = (ranges: readonly SessionRange[]): number =>
   ranges.reduce((sum, range) => sum + messagesIn(range), 0)
 
-/** Whether the cluster has had every message of the backup. */
+/** Whether every message in the backup is part of the cluster's history. */
 export function isInPast({ reader }: VerifiedBackup, table: RoutingTable): boolean {
   const { clusterId, atMs } = reader.manifest
   if (clusterId === table.clusterId) return true
@@ -74,7 +74,7 @@ export class ArchiveOperator {
     this.#nodes = sets.flatMap(({ router }) => router.leader ?? [])
   }
 
-  /** Retries the call for some seconds after a temporary error, on each node in turn. */
+  /** Retries the call for a few seconds after a temporary error, on each node in turn. */
   call<T>(request: (calls: ControlCalls) => Promise<T>, signal?: AbortSignal): Promise<T> {
     if (this.#nodes.length === 0) throw new RingsetError('NO_LEADER', 'no set has a leader')
     const attempt = (): Promise<T> =>
@@ -85,7 +85,10 @@ export class ArchiveOperator {
     return repeated(attempt, temporary, signal)
   }
 
-  /** With all gaps. Throws ARCHIVE_NOT_CONFIGURED, ARCHIVE_FOREIGN, ARCHIVE_UNAVAILABLE. */
+  /**
+   * Returns the archive state, including all gaps. Throws ARCHIVE_NOT_CONFIGURED, ARCHIVE_FOREIGN,
+   * ARCHIVE_UNAVAILABLE.
+   */
   async state(checksServer = false): Promise<ArchiveState> {
     const gaps: ArchiveState['gaps'][number][] = []
     for (;;) {
@@ -129,7 +132,7 @@ export class ArchiveOperator {
     return { archive: { ...counts, sizeBytes } }
   }
 
-  /** Fills the gaps with the messages that a backup has of them. @returns their number. */
+  /** Fills the gaps with messages from a backup. @returns the count. */
   async refill(backup: VerifiedBackup, gaps: readonly SessionRange[]): Promise<number> {
     const bySession = new Map<string, SessionRange[]>(gaps.map(({ session }) => [session, []]))
     for (const gap of gaps) bySession.get(gap.session)!.push(gap)

@@ -8,14 +8,14 @@ import { ChunkWriter } from '@ringset/server/storage'
 import type { BackupReader } from './backup-folder.ts'
 
 /*
- * A backup has those rows of the archive that its snapshots lack. A chunk has the form of those of
- * a snapshot: the key is a session, and the value a message.
+ * A backup includes the archive rows that its snapshots lack. Chunks use the snapshot chunk format,
+ * with a session as the key and a message as the value.
  */
 export const archiveName = 'archive.gz'
 
 export type ArchivedMessage = ResponseOf<'readArchive'>['messages'][number]
 
-/** Finds in the rows of the sets which messages have moved to the archive. */
+/** Determines from the sets' rows which messages have moved to the archive. */
 export class ArchivedRanges {
   readonly #ranges = new Map<string, SessionRange>()
 
@@ -23,7 +23,7 @@ export class ArchivedRanges {
     if (!key.startsWith(`/${baseRows.name}/`, 4)) return
     const session = slotRowName(key).id
     const { readableFrom, first } = baseFields.read(new ByteReader(rowContent(baseRows, row)))
-    // The home is ahead of the copies.
+    // The home set is ahead of the copies.
     if (first - 1 <= (this.#ranges.get(session)?.to ?? 0)) return
     this.#ranges.set(session, { session, from: readableFrom, to: first - 1 })
   }

@@ -18,9 +18,9 @@ import { syncFolder } from '@ringset/server/config/whole-file.ts'
 import type { BackupReader } from './backup-folder.ts'
 
 /*
- * The attachments are one stream of chunks. A chunk is an id and the next bytes of that file.
- * The snapshots say which files belong to the backup, so a restored folder has no file without a
- * record. A further chunk without bytes withdraws a file: it was deleted, or is known to be lost.
+ * The attachments are one stream of chunks. A chunk is an id and the next bytes of that file. The
+ * snapshots say which files belong to the backup, so a restored folder has no file without a
+ * record. A later empty chunk retracts a file: it was deleted, or is known to be lost.
  */
 export const filesName = 'files.gz'
 
@@ -30,7 +30,7 @@ export type NamedFile = Pick<FileRecord, 'session' | 'sizeBytes' | 'isLost'> & {
   readonly id: string
 }
 
-/** The complete files that the rows of the sets name, by id. */
+/** The complete files referenced by the sets' rows, by id. */
 export class NamedFiles extends Map<string, NamedFile> {
   addRow(key: string, row: Buffer): void {
     if (!key.includes(recordSeparator + keyPrefix) || key.startsWith(duePrefix)) return
@@ -62,7 +62,7 @@ export async function readFileSizes(reader: BackupReader): Promise<FileSizes> {
   return sizes
 }
 
-/** Calls `onPiece` with the pieces of each file in their order. Throws BACKUP_DAMAGED. */
+/** Calls `onPiece` with the pieces of each file in order. Throws BACKUP_DAMAGED. */
 export async function readFiles(
   reader: BackupReader,
   onPiece: (id: string, piece: Buffer) => Promise<void> | void

@@ -12,8 +12,8 @@ import { z } from 'zod'
 
 /*
  * A backup is a folder: `manifest.json`, one file for each Raft group, and `SHA256SUMS`, which is
- * written last. The file of a group is a gzip stream of snapshot chunks, each after its u32 length.
- * The attachments have a stream of the same form: see backup-files.ts.
+ * written last. A group's file is a gzip stream of snapshot chunks, each prefixed with its u32
+ * length. The attachments have a stream of the same form: see backup-files.ts.
  */
 export const backupFormat = 1
 const manifestName = 'manifest.json'
@@ -33,7 +33,7 @@ const groupSchema = z.object({
   index: count,
   term: count,
   rows: count,
-  /** Of the file. */
+  /** The file size. */
   sizeBytes: count
 })
 const filesSchema = z.object({
@@ -48,7 +48,7 @@ const filesSchema = z.object({
 })
 const manifestSchema = z.object({
   format: z.literal(backupFormat),
-  /** Of the program that wrote the backup. */
+  /** The version of the program that wrote the backup. */
   version: printable,
   cluster: printable,
   clusterId: printable,
@@ -94,23 +94,23 @@ export async function mustHaveRoom(directory: string, freeBytes: number): Promis
   throw new RingsetError('BACKUP_HAS_NO_ROOM', `the disk that holds ${directory} is nearly full`)
 }
 
-/** Writes a backup. Its files are durable before the list of checksums declares it complete. */
+/** Writes a backup. Its files are durable before the checksum list marks it complete. */
 export class BackupWriter {
   readonly #directory: string
   readonly #sums: Map<string, string>
 
-  /** @param sums of the files that the folder has already. */
+  /** @param sums checksums of the files that the folder has already. */
   constructor(directory: string, sums?: ReadonlyMap<string, string>) {
     this.#directory = directory
     this.#sums = new Map(sums)
   }
 
-  /** Returns the size of the file. */
+  /** Returns the file's size. */
   writeGroup(set: string, chunks: AsyncIterable<Buffer>): Promise<number> {
     return this.writeChunks(groupFileName(set), chunks, constants.Z_BEST_SPEED)
   }
 
-  /** @param level of the compression; by default none. */
+  /** @param level the compression level; uncompressed by default. */
   async writeChunks(name: string, chunks: AsyncIterable<Buffer>, level = 0): Promise<number> {
     const hash = createHash('sha256')
     const options = { flags: 'wx', mode: 0o600, flush: true }
@@ -182,7 +182,7 @@ export class BackupReader {
     this.#compare(name, hash.digest('hex'))
   }
 
-  /** The rows of a chunk of a file whose checksum is not verified yet. Throws BACKUP_DAMAGED. */
+  /** The rows in a chunk whose file checksum has not been verified yet. Throws BACKUP_DAMAGED. */
   rows(name: string, chunk: Buffer): [string, Buffer][] {
     try {
       return readChunk(chunk)

@@ -8,14 +8,16 @@ import type { BackupWriter, FilesEntry, Manifest } from './backup-folder.ts'
 import { type Cut, pauseOrStop, repeated, unanswered } from './cut.ts'
 
 export interface FileOptions {
-  /** Limit of the bytes read from each set, and of the files. Default: none. */
+  /** The read rate limit for each set and for attachments. Default: none. */
   readonly bytesPerSecond?: number | undefined
   /** Omits the attachments. */
   readonly withoutFiles?: boolean | undefined
-  /** Marks the files that the store lacks as lost, and does not fail. */
+  /** Marks files that are missing from the store as lost instead of failing. */
   readonly acceptsLoss?: boolean | undefined
   readonly signal?: AbortSignal | undefined
-  /** Takes each file instead of the folder. It need not read one that it has. */
+  /**
+   * Receives each file instead of writing it to the folder. It may skip files that it already has.
+   */
   readonly keepFile?: (file: NamedFile, pieces: AsyncIterable<Buffer>) => Promise<void>
 }
 
@@ -32,14 +34,14 @@ export function entryNodeOf({ nodes, entries }: ClusterStatus): NodeView | undef
   return candidates.sort((a, b) => b.knownLevel - a.knownLevel)[0]
 }
 
-/** The number of files, and the first of them. */
+/** Formats the file count and the first few files. */
 export function filesText(files: readonly NamedFile[]): string {
   const shown = files.slice(0, 3).map(({ id }) => id)
   const rest = files.length > shown.length ? ' and others' : ''
   return `${counted(files.length, 'file')} (${shown.join(', ')}${rest})`
 }
 
-/** Copies the files that the snapshots name. Throws BACKUP_LACKS_FILES, BACKUP_INTERRUPTED. */
+/** Copies the files that the snapshots reference. Throws BACKUP_LACKS_FILES, BACKUP_INTERRUPTED. */
 export async function copyFiles(
   { control, cut, writer, files }: FileCopy,
   options: FileOptions
@@ -75,7 +77,7 @@ export async function copyFiles(
   throw new RingsetError('BACKUP_LACKS_FILES', text, { missing: missing.length })
 }
 
-/** Returns false, and withdraws the file, if the store lacks it or has another size. */
+/** Returns false, and drops the file, if the store lacks it or its size differs. */
 async function* chunksOf(
   file: NamedFile,
   calls: ControlCalls,

@@ -21,9 +21,9 @@ import { allEnded, type Cut, close, download, openCut, type Snapshot } from './c
 import { hasAllSets, tableIn } from './verify-backup.ts'
 
 export interface BackupOptions extends FileOptions, ArchiveCopyOptions {
-  /** Gets the size of all rows that were read so far. */
+  /** Called with the total size of the rows read so far. */
   readonly onProgress?: (readBytes: number) => void
-  /** Fails with BACKUP_HAS_NO_ROOM before the disk has less free space. */
+  /** Fails with BACKUP_HAS_NO_ROOM before free disk space drops below this. */
   readonly freeBytes?: number
   /** The nodes learn of the backup only if this resolves. */
   readonly onWritten?: () => Promise<void>
@@ -31,7 +31,7 @@ export interface BackupOptions extends FileOptions, ArchiveCopyOptions {
 
 export interface CreatedBackup {
   readonly manifest: Manifest
-  /** Upper bound of the time for which the sets held their packets for each other. */
+  /** An upper bound on how long the sets held back cross-set packets. */
   readonly heldMs: number
   /** Nodes that do not know of the backup, because they did not respond. */
   readonly uninformed: readonly string[]

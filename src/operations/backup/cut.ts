@@ -17,7 +17,7 @@ export interface Snapshot extends ResponseOf<'openSnapshot'> {
   readonly calls: ControlCalls
 }
 
-/** The snapshots of all groups at one logical time. The one of the arbiters is the first. */
+/** The snapshots of all groups at one logical time. The arbiters' snapshot is listed first. */
 export interface Cut {
   readonly status: ClusterStatus
   readonly snapshots: readonly Snapshot[]
@@ -106,7 +106,7 @@ export async function* download(
   }
 }
 
-/** A node closes a snapshot by itself if this fails. */
+/** If this fails, the node closes the snapshot on its own. */
 export async function close(snapshots: readonly Snapshot[]): Promise<void> {
   await Promise.allSettled(
     snapshots.map(({ calls, snapshot }) => calls.closeSnapshot({ snapshot }))
@@ -122,7 +122,7 @@ export async function repeated<T>(
     retries: attemptsMax - 1,
     minTimeout: pauseMs / 2,
     factor: 1,
-    // Two backups that have interrupted each other must not meet again.
+    // Jitter keeps two backups that interrupted each other from colliding again.
     randomize: true,
     shouldRetry: ({ error }) => error instanceof RingsetError && codes.includes(error.code)
   })
@@ -133,7 +133,7 @@ export async function pauseOrStop(delayMs: number, signal: AbortSignal | undefin
   signal?.throwIfAborted()
 }
 
-/** Like `Promise.all`, but rejects only after all have ended. */
+/** Like `Promise.all`, but rejects only after all have settled. */
 export async function allEnded<T>(promises: readonly Promise<T>[]): Promise<T[]> {
   await Promise.allSettled(promises)
   return Promise.all(promises)

@@ -33,7 +33,10 @@ export interface RestoreOptions {
   readonly backupDirectory: string
   readonly configFile: string
   readonly dataDirectory: string
-  /** Has the secrets of the original. Default: those in `dataDirectory`, or new ones. */
+  /**
+   * The directory with the original cluster's secrets. Default: those in `dataDirectory`, or new
+   * ones.
+   */
   readonly secretsDirectory?: string | undefined
   /** Default: all nodes of the configuration. */
   readonly nodeIds?: readonly string[] | undefined
@@ -59,9 +62,9 @@ interface Restore {
 }
 
 /**
- * Writes the folders of the nodes of a new cluster with the data of a backup. Contacts no other
- * process. A folder appears only when all are complete. Throws FOLDER_NOT_EMPTY, NODE_UNKNOWN,
- * CONFIG_INVALID, and the errors of `verifyBackup`.
+ * Creates the node directories of a new cluster from a backup. Contacts no other process. A folder
+ * appears only when all are complete. Throws FOLDER_NOT_EMPTY, NODE_UNKNOWN, CONFIG_INVALID, and
+ * the errors of `verifyBackup`.
  */
 export async function restoreBackup(options: RestoreOptions): Promise<RestoredCluster> {
   const config = loadConfig(options.configFile)
@@ -156,7 +159,7 @@ async function writeNode(restore: Restore, node: NodeConfig, folder: DataFolder)
     }
   }
   try {
-    // After a failure of the disk, the database calls nothing back.
+    // After a disk failure, the database runs no callbacks.
     await Promise.race([failed, installAll()])
   } finally {
     await database.close()

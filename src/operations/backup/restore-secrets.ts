@@ -18,15 +18,16 @@ import type { Manifest } from './backup-folder.ts'
 export type RestoredSecrets = 'original' | 'other'
 
 interface SecretsOptions {
-  /** Has the secrets of the original. */
+  /** The directory with the original cluster's secrets. */
   readonly secretsDirectory?: string | undefined
   /** Defined if the other nodes are restored elsewhere. */
   readonly nodeIds?: readonly string[] | undefined
 }
 
 /**
- * Gives the data directory a secret and certificates: the given ones, or else its own, or else new
- * ones. Throws SECRET_MISSING where new ones would differ from those of other machines.
+ * Provisions the data directory with a secret and certificates, preferring the given ones, then
+ * existing ones, then new ones. Throws SECRET_MISSING where new ones would differ from those of
+ * other machines.
  */
 export async function restoreSecrets(
   folder: DataFolder,
@@ -47,7 +48,7 @@ export async function restoreSecrets(
   return fingerprints.includes(manifest.secretFingerprint) ? 'original' : 'other'
 }
 
-/** With its authority, the credentials of back ends and operators stay valid. */
+/** Keeping the original CA keeps back-end and operator credentials valid. */
 async function copyCertificates(source: Pki, target: Pki): Promise<void> {
   const { root, pkiFolder, credentialFile } = target.folder
   mkdirSync(pkiFolder, { recursive: true, mode: 0o700 })

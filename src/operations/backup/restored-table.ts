@@ -21,8 +21,8 @@ export function newClusterId(original: string): string {
 
 /**
  * The first table of a restored cluster: slots, rules and settings of the backup, with the nodes of
- * the configuration. It is closed, and has no address of the original. Equal arguments give equal
- * tables. Throws CONFIG_INVALID, USAGE.
+ * the configuration. It is closed, and contains none of the original's addresses. The result is
+ * deterministic. Throws CONFIG_INVALID, USAGE.
  */
 export function restoredTable(
   { table, reader, era }: VerifiedBackup,
@@ -50,15 +50,16 @@ export function restoredTable(
   mustMatch('cluster.tenants', tenantsOf(fresh), tenantsOf(table))
   const backupAtMs = reader.manifest.atMs
   const restored = withAncestorsReplaced(withNodesOf(fresh, table, { era, backupAtMs }), backupAtMs)
-  // A backup of closed data also lacks what that data lacked.
+  // A backup of a closed cluster is missing the same revocations as that cluster.
   const sinceMs = table.closure === undefined ? backupAtMs : table.closure.sinceMs
-  // Only this program runs the new cluster, and the replay of revocations needs that level.
+  // Only this program runs the new cluster, and revocation replay needs that level.
   const level = Math.max(table.level, featureLevels.revocationLog)
   return { ...restored, level, closure: { sinceMs, epoch: restored.epoch } }
 }
 
 /**
- * The table of a backup as the next member of its lineage, with the id and the nodes of a new one.
+ * The table of a backup as the next member of its lineage, with the id and the nodes of a new
+ * cluster.
  * @param backup `era`: the highest one of its slots.
  */
 export function withNodesOf(
@@ -83,7 +84,7 @@ export function withNodesOf(
   }
 }
 
-/** Every replica gets the data, also one that was added to the original after its first start. */
+/** Every replica gets the data, even one that was added to the original after its first start. */
 function withAllFounders(config: ClusterConfig): ClusterConfig {
   const nodes = config.nodes.map(node => {
     const roles = node.roles.map(role => ('join' in role ? { ...role, join: false } : role))

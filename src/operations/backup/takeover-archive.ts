@@ -4,7 +4,7 @@ import { ArchiveOperator, type ArchiveState, isInPast } from './archive-operator
 import { archivedMessages } from './backup-archive.ts'
 import type { PlanStore, TakeoverContext } from './takeover-store.ts'
 
-/** Fences the former owner of the archive, and takes out what it has done since the backup. */
+/** Fences the former owner of the archive, and undoes its writes since the backup. */
 export const planArchive: PlanStore = async context => {
   const { control, status, backup, table } = context
   if (status.archive === undefined) return undefined

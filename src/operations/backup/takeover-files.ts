@@ -11,12 +11,12 @@ import { allEnded, close, download, openCut, repeated, unanswered } from './cut.
 import type { StorePlan, TakeoverContext } from './takeover-store.ts'
 import type { VerifiedBackup } from './verify-backup.ts'
 
-/** Below the limit of a request to a control port. */
+/** Below the control port's request size limit. */
 const pieceBytes = 192 * 1024
-/** For the deletions that the former owner has begun before it was fenced. */
+/** How long to wait for deletions that the former owner started before it was fenced. */
 const settleMs = 3_000
 
-/** The part of the file store in a takeover. */
+/** Plans the takeover of the file store. */
 export async function planFiles(context: TakeoverContext): Promise<StorePlan> {
   const { control, status, backup } = context
   const node = entryNodeOf(status)?.id ?? status.nodes.find(({ pid }) => pid !== 0)!.id
@@ -60,7 +60,9 @@ function planWithoutStore(files: NamedFile[], { acceptsLoss }: TakeoverContext):
   return { steps: [], warnings: files.length > 0 ? [text] : [], take: async () => {} }
 }
 
-/** The cluster decides, not the backup: a file that it has deleted since must not return. */
+/**
+ * The cluster, not the backup, is authoritative: a file deleted since the backup must not reappear.
+ */
 export async function filesOfCluster(control: ClusterControl): Promise<NamedFile[]> {
   const files = new NamedFiles()
   const { snapshots } = await openCut(control)

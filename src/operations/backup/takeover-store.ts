@@ -8,20 +8,20 @@ export interface TakeoverContext {
   readonly control: ClusterControl
   readonly table: RoutingTable
   readonly status: ClusterStatus
-  /** Of this cluster or of a related one. */
+  /** A backup of this cluster or a related one. */
   readonly backup: VerifiedBackup | undefined
-  /** The operator accepts that data is missing. Otherwise a plan throws TAKEOVER_REFUSED then. */
+  /** The operator accepts that data is missing. Otherwise a plan throws TAKEOVER_REFUSED. */
   readonly acceptsLoss: boolean
 }
 
-/** What a takeover does with one store. Both functions can be repeated. */
+/** What a takeover does with one store. Both functions are idempotent. */
 export interface StorePlan {
-  /** For the operator, in the imperative. */
+  /** Step descriptions for the operator, in the imperative mood. */
   readonly steps: readonly string[]
   readonly warnings: readonly string[]
   /** Makes the cluster the owner, which fences the former one. */
   take(): Promise<void>
-  /** Puts back what the store lacks. Runs when all stores are taken. */
+  /** Restores the store's missing data. Runs after all stores have been taken over. */
   refill?(): Promise<void>
 }
 

@@ -14,15 +14,15 @@ import { verifyBackup } from './verify-backup.ts'
 const stores: readonly PlanStore[] = [planArchive, planFiles]
 
 export interface TakeoverOptions {
-  /** Has the data that the stores may lack. */
+  /** The backup from which missing data is restored. */
   readonly backupDirectory?: string | undefined
-  /** Takes over although data is missing. */
+  /** Takes over even if data is missing. */
   readonly acceptsLoss?: boolean | undefined
 }
 
 export interface Takeover {
   readonly clusterId: string
-  /** Before the takeover. */
+  /** The cluster mode before the takeover. */
   readonly mode: ClusterMode
   readonly steps: readonly string[]
   readonly warnings: readonly string[]
@@ -31,7 +31,7 @@ export interface Takeover {
 }
 
 /**
- * Checks how a cluster can be put into production, and changes nothing. Throws TAKEOVER_REFUSED,
+ * Plans how to put a cluster into production, without making any changes. Throws TAKEOVER_REFUSED,
  * NO_LEADER, and the errors of `verifyBackup` and of the stores.
  */
 export async function planTakeover(

@@ -4,7 +4,7 @@ import type { Command } from 'commander'
 import { exitCodes } from './failure.ts'
 import { clean, noteText } from './terminal.ts'
 
-/** Whether a person can answer a question, so that a command need not require `--yes`. */
+/** Whether the command can prompt the user instead of requiring `--yes`. */
 export const isInteractive = ({ json }: { readonly json?: boolean | undefined }): boolean =>
   !json && process.stdin.isTTY && process.stderr.isTTY
 
@@ -32,7 +32,7 @@ export function withYes(command: Command): Command {
   return command.option('--yes', 'do not ask for confirmation')
 }
 
-/** For a command whose plan is worth reading by itself. */
+/** Adds the options for a command whose plan is useful on its own. */
 export function withPlanOptions(command: Command): Command {
   return withYes(command).option('--dry-run', 'print the plan and change nothing')
 }
@@ -48,7 +48,7 @@ export async function isConfirmed(options: ConfirmOptions): Promise<boolean> {
   return false
 }
 
-/** Shows a short plan and asks. Throws PLAN_UNCONFIRMED. */
+/** Shows a short plan and prompts for confirmation. Throws PLAN_UNCONFIRMED. */
 export async function mustConfirm(options: ConfirmOptions, plan: string): Promise<void> {
   if (options.yes) return
   if (!isInteractive(options)) throw new RingsetError('PLAN_UNCONFIRMED', plan)
@@ -57,14 +57,14 @@ export async function mustConfirm(options: ConfirmOptions, plan: string): Promis
     throw new RingsetError('PLAN_UNCONFIRMED', 'not confirmed', { remedy: 'Nothing was changed.' })
 }
 
-/** Makes a command ask before it acts. @param planOf gets the command's arguments. */
+/** Makes a command prompt for confirmation. @param planOf receives the command's arguments. */
 export function destructive(command: Command, planOf: (...args: string[]) => string): Command {
   return withYes(command).hook('preAction', () =>
     mustConfirm(command.opts(), planOf(...command.args))
   )
 }
 
-/** For a change of which only the cluster knows whether it deletes data: asks if it does. */
+/** Prompts for confirmation if the cluster reports that a change would delete data. */
 export function confirmingDeletion<T>(
   options: ConfirmOptions,
   work: (isConfirmed: boolean) => Promise<T>

@@ -1,8 +1,8 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
 
 /**
- * Node puts U+FFFD in the place of bytes that are not UTF-8, in arguments and in lines of input.
- * Throws USAGE for a text with that character, unless the user has allowed it.
+ * Node replaces invalid UTF-8 in arguments and input with U+FFFD. Throws USAGE for a text with that
+ * character, unless the user has allowed it.
  */
 export function requireDecoded(text: string): void {
   if (!text.includes('\ufffd') || process.env.RINGSET_ALLOW_FFFD === '1') return

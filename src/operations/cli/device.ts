@@ -4,7 +4,7 @@ import { RingsetError } from '@ringset/core/base/errors.ts'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import { tryLock } from '#launch/launch-lock.ts'
 
-/** A device of the command line. Its state is in one file, which is locked while it is in use. */
+/** A CLI device. Its state is in one file, which is locked while it is in use. */
 export interface Device {
   readonly storeFile: string
   release(): void
@@ -12,7 +12,7 @@ export interface Device {
 
 const maxDevices = 1000
 
-/** A command run with `sudo` must not leave root's files among those of the folder's owner. */
+/** A command run with `sudo` must not leave root-owned files in another user's directory. */
 function ownClientsFolder(dataDirectory: string): string {
   const { clientsFolder, root } = dataFolder(dataDirectory)
   const existing = [clientsFolder, root].find(existsSync)
@@ -32,7 +32,7 @@ export function claimDevice(dataDirectory: string, uid: string, verb: string): D
   mkdirSync(folder, { recursive: true, mode: 0o700 })
   for (let number = 1; number <= maxDevices; number++) {
     const lock = join(folder, `${number}.lock`)
-    // The first try may only remove the lock of a dead process.
+    // The first try may only remove a dead process's lock.
     if (!tryLock(lock) && !tryLock(lock)) continue
     return {
       storeFile: join(folder, `${number}.json`),

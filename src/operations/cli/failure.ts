@@ -14,7 +14,7 @@ export const exitCodes = {
   /** Also used for interrupted commands. */
   unreachable: 3,
   inconclusive: 4,
-  /** Of `status`: the cluster responds, but has problems. */
+  /** For `status`: the cluster responds, but has problems. */
   degraded: 5
 } as const
 
@@ -47,7 +47,7 @@ export function reportFailure(error: unknown, json: boolean): number {
   if (error instanceof CommanderError && error.exitCode === 0) return exitCodes.done
   const failure = toRingsetError(error)
   const { code, message, outcome, facts } = failure
-  // The code that has failed may know a better remedy than the general one of its error code.
+  // The code that threw may supply a more specific remedy than the error code's default.
   const remedy = typeof facts.remedy === 'string' ? clean(facts.remedy) : failure.remedy
   if (json) noteJson({ error: { code, text: message, remedy, outcome, facts } })
   else {
@@ -86,14 +86,14 @@ function toRingsetError(error: unknown): RingsetError {
 function codeOfFileError(error: unknown): ErrorCode {
   const { code = '', path, syscall } = (error ?? {}) as Partial<NodeJS.ErrnoException>
   if (path === undefined) return 'INTERNAL'
-  // A recursive `mkdir` of Node.js reports ENOENT on a read-only file system.
+  // Node's recursive `mkdir` reports ENOENT on a read-only file system.
   if (code === 'EROFS' || (syscall === 'mkdir' && isReadOnly(path))) return 'FOLDER_READ_ONLY'
   if (['EACCES', 'EPERM'].includes(code)) return 'DATA_INACCESSIBLE'
   if (['ENOSPC', 'EDQUOT', 'EIO'].includes(code)) return 'DISK_FAILED'
   return ['EEXIST', 'ENOTDIR', 'EISDIR', 'ENOENT'].includes(code) ? 'USAGE' : 'INTERNAL'
 }
 
-/** Judges by the nearest folder that exists. `access` would report a lack of permission first. */
+/** Checks the nearest existing ancestor. `access` would report a permission error first. */
 function isReadOnly(path: string): boolean {
   if (!existsSync(path) && dirname(path) !== path) return isReadOnly(dirname(path))
   try {

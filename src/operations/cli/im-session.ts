@@ -17,19 +17,19 @@ const connectTimeoutMs = 10_000
 interface Conversation {
   /** Receives the messages that this device does not have yet. */
   readonly listener?: (message: Delivery) => unknown
-  /** Receives the edits, reactions and changes of groups between these messages. */
+  /** Receives the edits, reactions and group changes between these messages. */
   readonly onChange?: (change: MessageUpdate | GroupEvent) => void
-  /** Ends the listeners. The next run receives the further messages. */
+  /** Stops the listeners. The next run receives the remaining messages. */
   readonly enough?: AbortSignal
   /** Whether `work` calls `client.request`. */
   readonly usesEntry?: boolean | undefined
-  /** Called when connected. `lost` is aborted when the server ends the connection permanently. */
+  /** Called when connected. `lost` is aborted when the server closes the connection permanently. */
   work(client: BasicClient, lost: AbortSignal): Promise<void>
 }
 
 /**
  * Connects as `uid` to a gateway of its set, runs `work`, and always closes the connection. Throws
- * KICKED or the error that ended the connection permanently.
+ * KICKED or the error that closed the connection permanently.
  */
 export async function asUser(
   uid: string,
@@ -48,7 +48,7 @@ export async function asUser(
       entry: usesEntry ? await entryPointsOf(control) : undefined,
       class: 'bot',
       addresses,
-      // A command that receives nothing must not fetch the messages of the user.
+      // A command that receives nothing must not fetch the user's messages.
       ...(listener === undefined ? { startAt: 'newest' } : { store: device.storeFile })
     })
     const lost = new AbortController()
@@ -105,7 +105,7 @@ async function tokenOf(control: ClusterControl, uid: string): Promise<string> {
   return (await control.api.issueToken(request)).token
 }
 
-/** URLs of the entry points that run; undefined if there is none. */
+/** URLs of the running entry points; undefined if there is none. */
 export async function entryPointsOf(control: ClusterControl): Promise<string[] | undefined> {
   const { nodes } = await control.sample()
   const urls = nodes.flatMap(({ status }) => status?.entries.map(({ url }) => url) ?? [])

@@ -5,13 +5,13 @@ export function registerCommandNames(names: readonly string[]): void {
   call = new RegExp(`(?<![\\w./-]|npx )ringset(?= (${names.join('|')})\\b)`, 'g')
 }
 
-/** How to call this program again. Neither npm nor an unpacked archive is on the PATH. */
+/** The command that invokes this program. Neither npm nor an unpacked archive is on the PATH. */
 export function program(): string {
   const { npm_command: npm, RINGSET_PROGRAM: path } = process.env
   return path ?? (npm === undefined ? 'ringset' : 'npx ringset')
 }
 
-/** Changes the commands in a text, such as `ringset up`, so that the reader can copy them. */
+/** Rewrites the commands in a string, such as `ringset up`, so that the reader can copy them. */
 export function withProgram(text: string): string {
   return call === undefined ? text : text.replaceAll(call, program)
 }

@@ -7,7 +7,7 @@ interface ListPage {
   readonly isPartial: boolean
 }
 
-/** Like `pagesOf`. A partial list gets a note, and an exit code that scripts notice. */
+/** Like `pagesOf`. A partial list prints a note and sets an exit code that scripts can check. */
 export async function* listPages<Page extends ListPage>(
   read: Parameters<typeof pagesOf<Page>>[0]
 ): AsyncGenerator<Page> {

@@ -25,7 +25,9 @@ export class LiveView {
   }
 }
 
-/** Shortens a line to `columns` columns. Colour codes do not count and are closed. */
+/**
+ * Shortens a line to `columns` columns. Colour codes take no width, and any open colour is reset.
+ */
 export function cutLine(line: string, columns: number): string {
   let shown = 0
   let cut = ''

@@ -143,7 +143,7 @@ function eventText({ action, from, uids, settings, role, untilMs }: GroupEvent):
   return texts[action]
 }
 
-/** The end of a mute or of an invitation. */
+/** Formats the expiry of a mute or invitation. */
 export function untilText(untilMs: number): string {
   const end = new Date(untilMs)
   return end.getUTCFullYear() <= 9_999 ? `until ${end.toISOString()}` : 'permanently'
@@ -163,7 +163,7 @@ export function roomMessageLine({ from, type, body, text, atMs }: RoomMessage): 
   return `${paint(time, 'dim')} ${paint(clean(from), 'cyan')}: ${shown}`
 }
 
-/** The messages and events of a page in their order. */
+/** The messages and events of a page in order. */
 export function inOrder<T>(
   { messages, events }: History,
   ofMessage: (message: Message) => T,

@@ -26,10 +26,10 @@ export interface JsonOptions {
   readonly json?: true
 }
 
-/** Of commands that talk to nodes; see `withCluster`. */
+/** Options for commands that talk to nodes; see `withCluster`. */
 export interface ClusterOptions extends TargetOptions, JsonOptions {}
 
-/** `--data`: for commands that work on the processes of this machine. */
+/** `--data`: for commands that work on this machine's processes. */
 export function withData(command: Command): Command {
   return command.addOption(
     new Option('--data <dir>', 'data directory of the cluster')
@@ -38,7 +38,7 @@ export function withData(command: Command): Command {
   )
 }
 
-/** `--data` for commands that also work on a deployment, which they find without it. */
+/** `--data` for commands that also work on a deployment, which they locate automatically. */
 export function withFoundData(command: Command): Command {
   return withData(command).hook('preAction', (_, acting) => findData(acting))
 }
@@ -86,7 +86,7 @@ export function withTarget(command: Command): Command {
     )
 }
 
-/** The target of a command of `withTarget`, also before its hooks have run. */
+/** The target of a `withTarget` command, available even before its hooks have run. */
 export function targetOf(command: Command): TargetOptions {
   findData(command)
   oneTarget(command)
@@ -111,7 +111,7 @@ export function withJson(command: Command): Command {
   return command.option('--json', 'print machine-readable JSON')
 }
 
-/** An example under the help text. */
+/** Adds an example to the help text. */
 export function withExample(command: Command, ...examples: readonly string[]): Command {
   const title = examples.length === 1 ? 'Example' : 'Examples'
   const lines = examples.map(example => continued(`  $ ${withProgram(example)}`))
@@ -152,7 +152,7 @@ export function wholeNumber(min: number, max: number): (text: string) => number 
   }
 }
 
-/** Accepts a text that matches the pattern. @param what completes "It must be". */
+/** Accepts a string that matches the pattern. @param what completes "It must be". */
 export function matching(pattern: RegExp, what: string): (text: string) => string {
   return text => {
     if (pattern.test(text)) return text
@@ -162,7 +162,10 @@ export function matching(pattern: RegExp, what: string): (text: string) => strin
 
 type TimeUnit = keyof typeof timeUnits
 
-/** A time in `unit`, which is also that of a plain number. NaN if the text is neither. */
+/**
+ * Parses a duration into `unit`, which is also the unit of a bare number. NaN if the text is
+ * neither.
+ */
 function timeIn(unit: TimeUnit, text: string): number {
   if (/^\d{1,9}(\.\d{1,3})?$/.test(text)) return Number(text)
   return (parseQuantity(text, timeUnits) ?? Number.NaN) / timeUnits[unit]
@@ -180,7 +183,7 @@ export function wholeTime(unit: TimeUnit, min: number, max: number): (text: stri
   }
 }
 
-/** Parses a time above 0 that must have a unit, into milliseconds. */
+/** Parses a positive duration with a mandatory unit into milliseconds. */
 export function durationMs(text: string): number {
   const value = parseQuantity(text, timeUnits) ?? 0
   if (value >= 1 && value <= 1_000 * timeUnits.y) return value
@@ -204,7 +207,7 @@ export function minutes(text: string): number {
   throw new InvalidArgumentError('It must be a number of minutes above 0.')
 }
 
-/** Parses a list with commas. The option may also be repeated. */
+/** Parses a comma-separated list. The option may also be repeated. */
 function addresses(text: string, before: string | undefined): string {
   const all = text.split(',').map(one => one.trim())
   const ports = all.map(one => Number(/^[^\s/]+:(\d{1,5})$/.exec(one)?.[1]))
@@ -225,7 +228,7 @@ function perSecond(text: string): number {
 
 /**
  * `--at-once` and `--per-second`, for commands that move slots.
- * @param initial text of the default of `--at-once`.
+ * @param initial the displayed default for `--at-once`.
  */
 export function withPace(
   command: Command,

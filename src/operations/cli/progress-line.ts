@@ -32,7 +32,7 @@ export class ProgressLine {
 }
 
 /**
- * Runs work that may take long. The first Ctrl-C raises `stop`, the second one ends the process.
+ * Runs long-running work. The first Ctrl-C raises `stop`, the second one terminates the process.
  * @param hint as above.
  */
 export async function withProgress<T>(

@@ -23,14 +23,14 @@ export function paint(text: string, colour: Colour, on = coloured()): string {
 }
 
 /**
- * The line may contain text of users, so hidden characters are replaced by spaces. It is wrapped
- * only for a terminal: in a file or a pipe, one record stays one line.
+ * The line may contain user-supplied text, so hidden characters are replaced by spaces. It is
+ * wrapped only for a terminal: in a file or a pipe, one record stays one line.
  */
 export function print(line = ''): void {
   write(process.stdout, line)
 }
 
-/** Like `print`, but wraps in any case: for explanations that are not records. */
+/** Like `print`, but always wraps: for explanations that are not records. */
 export function printText(text: string): void {
   print(wrapLines(text).join('\n'))
 }
@@ -40,12 +40,12 @@ export function note(line: string): void {
   write(process.stderr, withProgram(line))
 }
 
-/** Like `note`, but wraps in any case. */
+/** Like `note`, but always wraps. */
 export function noteText(text: string): void {
   write(process.stderr, withProgram(text), true)
 }
 
-/** One object on stderr, in one line. */
+/** Prints an object to stderr as one line of JSON. */
 export function noteJson(value: unknown): void {
   write(process.stderr, withProgram(JSON.stringify(value)), false)
 }
@@ -61,8 +61,8 @@ const brokenPipeExitCode = 141
 let hasOutputFailed = false
 
 /**
- * A closed terminal must not interrupt the cleanup of a command. When the reader of a pipe ends, as
- * `head` does, commands with a graceful stop are asked to stop, and all others end.
+ * A closed terminal must not interrupt a command's cleanup. When the reader of a pipe exits, as
+ * `head` does, commands with a graceful stop are asked to stop, and all others exit.
  */
 export function outliveTerminal(): void {
   process.stderr.on('error', () => {})
@@ -87,12 +87,12 @@ export function writeOut(text = ''): Promise<boolean> {
   return new Promise(resolve => stdout.write(text, error => resolve(!error && !hasOutputFailed)))
 }
 
-/** One indented document. */
+/** Prints an indented JSON document. */
 export function printJson(value: unknown): void {
   write(process.stdout, visibleJson(value, 2), false)
 }
 
-/** One object of a stream, in one line. */
+/** Prints one line of a JSON stream. */
 export function printJsonLine(value: unknown): void {
   write(process.stdout, visibleJson(value), false)
 }
@@ -106,7 +106,7 @@ export function tableLines(head: readonly string[], rows: readonly Cells[]): str
 }
 
 const gap = '  '
-/** With less room, a long text in the last column is shown below its row. */
+/** With fewer columns than this, a long text in the last column is shown below its row. */
 const textColumnsMin = 30
 
 /** Like `tableLines`, with the lines of the header and of each row in separate lists. */

@@ -1,6 +1,6 @@
 /*
  * What a feature declares to the command line and the console. It is separate from `NodeFeature`,
- * so that a node loads no code of commands. Each hook imports its code on demand.
+ * so that a node loads no command code. Each hook imports its code on demand.
  */
 
 import type { Command } from 'commander'
@@ -16,7 +16,7 @@ export interface CommandEntry {
   load?(): Promise<(command: Command) => void>
 }
 
-/** Something that `ringset status` can show instead of the state of the cluster. */
+/** Something that `ringset status` can show instead of the cluster's state. */
 export interface StatusView {
   readonly examples: readonly string[]
   addOptions(command: Command): void
@@ -24,7 +24,7 @@ export interface StatusView {
   show(command: Command): Promise<boolean>
 }
 
-/** The declaration of a feature. Each part is optional. */
+/** A feature's declaration. Each part is optional. */
 export interface ToolFeature {
   /** Each is a subcommand of a core command. */
   readonly commands?: readonly CommandEntry[]

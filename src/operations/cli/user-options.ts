@@ -24,7 +24,7 @@ export interface ContentOptions {
 
 export const msgidArgument = wholeNumber(1, Number.MAX_SAFE_INTEGER)
 
-/** Parses a list with commas. The option may also be repeated. */
+/** Parses a comma-separated list. The option may also be repeated. */
 export function uidList(text: string, before: readonly string[] = []): string[] {
   const uids = text.split(',')
   if (uids.includes(''))

@@ -7,7 +7,7 @@ const require = createRequire(import.meta.url)
 const usualColumns = 80
 const fewestColumns = 40
 
-/** The terminal breaks longer lines. Only the texts of users are that long. */
+/** Longer lines are left for the terminal to wrap. Only user content gets that long. */
 const wrappedLengthMax = 8_192
 
 /** The width that output should fit: that of the terminal, or `COLUMNS`, or 80. */
@@ -16,18 +16,21 @@ export function columnsOf(stream: NodeJS.WriteStream = process.stdout): number {
   return Math.max(fewestColumns, columns)
 }
 
-/** Columns in a terminal. Colour codes take none; Chinese characters and emoji take two. */
+/**
+ * The display width in terminal columns. Colour codes take none; Chinese characters and emoji take
+ * two.
+ */
 export function widthOf(text: string): number {
   // biome-ignore lint/suspicious/noControlCharactersInRegex: the escape of a colour.
   const plain = text.replaceAll(/\u001b\[\d+m/g, '')
   if (/^[ -~·×–…→─-◻✓✗]*$/.test(plain)) return plain.length
-  // Loading the library would add a tenth to the start of each command and node.
+  // Loading the library would add 10% to the startup time of each command and node.
   return (require('string-width') as typeof import('string-width')).default(plain)
 }
 
 /**
- * A word with the blanks before it. A command counts as one word, so that it can be copied: text in
- * backticks, or a call at the end of a line that follows a colon or nothing.
+ * A word with the spaces before it. A command counts as one word, so that it can be copied: text in
+ * backticks, or a call at the end of a line that follows a colon or stands alone.
  */
 const words = /(?<=^|:) *(?:npx )?ringset [^,;`]{0,1000}$|(?<! ) *(?:`[^`]{1,76}`|[^ ])+/g
 
@@ -59,7 +62,7 @@ export function wrap(text: string, columns: number, indent = ''): string[] {
   return [...lines, line]
 }
 
-/** Wraps each line of a text. Continuations are indented by two more blanks than their line. */
+/** Wraps each line of a text. Continuations are indented by two more spaces than their line. */
 export function wrapLines(text: string, columns = columnsOf()): string[] {
   return text.split('\n').flatMap(line => wrap(line, columns, `${/^ {0,40}/.exec(line)![0]}  `))
 }

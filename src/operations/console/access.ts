@@ -15,7 +15,7 @@ import { LRUCache } from 'lru-cache'
 import type { Action, Issue } from './api/actions.ts'
 import { consoleHeader, type Operator } from './api/console-api.ts'
 
-/** More would only lengthen the header with the policy. */
+/** More would only bloat the Content-Security-Policy header. */
 const originsMax = 8
 
 /** The entry points to which the page may fail over. Behind a proxy, the proxy does that. */
@@ -46,7 +46,7 @@ export function pagePolicy(config: ClusterConfig): string {
 
 /**
  * Accepts calls only from pages that an entry point has served. That excludes `cluster.origins`
- * and, unlike the API of demo users, all other ports of loopback.
+ * and, unlike the API of demo users, all other loopback ports.
  */
 export async function refuseOtherPages(app: FastifyInstance, config: ClusterConfig): Promise<void> {
   const isOwnPage = ({ headers, host }: FastifyRequest): boolean => {
@@ -70,10 +70,10 @@ export async function refuseOtherPages(app: FastifyInstance, config: ClusterConf
   })
 }
 
-/** A read does not wait longer for the set of an operator who is already known. */
+/** How long a read waits to recheck an already known operator with their set. */
 const recheckMs = 300
 const knownMax = 256
-/** Destructive actions need a sign-in of at most this age. */
+/** Destructive actions require a sign-in no older than this. */
 const recentSignInMs = 900_000
 /** All other actions count as destructive. */
 const harmless: readonly (Action | Issue)['do'][] = [
@@ -90,7 +90,7 @@ export class Operators {
   readonly #parts: NodeParts
   readonly #callers: Callers
   readonly #directory: Directory
-  /** Token → the result of its last check, if that has succeeded. */
+  /** Caches each token's last successful check. */
   readonly #known = new LRUCache<string, Operator>({ max: knownMax })
 
   constructor(parts: NodeParts, callers: Callers, directory: Directory) {
@@ -127,7 +127,7 @@ export class Operators {
 
   /** A proxy that adds no header makes any visitor look like a user of this machine. */
   #requireSecret(request: FastifyRequest): void {
-    // The time to compare hashes reveals nothing about the secret.
+    // Comparing hashes avoids leaking the secret through timing.
     const accepted = this.#parts.secrets.tokenKeys.value.map(consoleSecret).map(hashOfApiKey)
     if (accepted.includes(hashOfApiKey(bearerOf(request)))) return
     this.#callers.limitAddress(request)

@@ -35,8 +35,8 @@ const longTimeoutMs = 60_000
 const backupBytesPerSecond = 16 * 1024 * 1024
 
 /**
- * Checks an action and describes it, without a change. The result runs it with the same operators
- * as the command line.
+ * Checks an action and describes it, without making changes. The returned object runs it with the
+ * same operators as the command line.
  */
 export async function prepare(scene: Scene, action: Action): Promise<Plan & Prepared> {
   return { action, ...(await prepareOne(scene, action)) }
@@ -75,7 +75,10 @@ function prepareOne(scene: Scene, action: Action): Preparation {
   }
 }
 
-/** On a local cluster, `work` excludes `ringset set`, `roll` and drills if it `changes` sets. */
+/**
+ * On a local cluster, `work` is mutually exclusive with `ringset set`, `roll` and drills if it
+ * `changes` sets.
+ */
 async function withSetTarget<T>(
   place: ConsoleHost,
   changes: boolean,

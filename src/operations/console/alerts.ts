@@ -11,7 +11,7 @@ import type { Health } from '@ringset/server/services/health/health.ts'
 import { withoutSecrets } from './without-secrets.ts'
 
 const pastListed = 100
-/** A condition that was last seen longer ago may have ended in between. */
+/** A condition not seen for longer than this may have cleared in the meantime. */
 const gapMs = 90_000
 
 /**
@@ -75,7 +75,7 @@ export class Alerts {
           this.#current.set(key, { ...current, beganAtMs: value.beganAtMs, firing: true })
           continue
         }
-        // The version makes sure that only one entry point ends it.
+        // The version check ensures that only one entry point resolves the alert.
         const ended = { ...value, endedAtMs: nowMs }
         await this.#records.write(operatorsOwner, [
           this.#open.deleting(key, version),
@@ -89,7 +89,7 @@ export class Alerts {
       }
       this.#storedStates = states
     } catch {
-      // The next evaluation tries again.
+      // The next evaluation retries.
     }
     this.#storing = undefined
   }

@@ -26,7 +26,7 @@ export interface PlaceOptions {
   readonly isLocal: boolean
 }
 
-/** The node that serves the console, and its way to the others. */
+/** The node that serves the console, and its connections to the others. */
 export class ConsoleHost {
   readonly parts: NodeParts
   readonly routes: RouteHandler
@@ -72,7 +72,7 @@ export class ConsoleHost {
     return await dispatcher.plan({ name, uid, via: 'console', isPerson: true }, method, request)
   }
 
-  /** For a change that is neither an action nor a call of the server API. */
+  /** For a change that is neither an action nor a server API call. */
   audited<T>(actor: string, title: string, work: () => Promise<T>): Promise<T> {
     return this.#administration.audit.record(
       { actor, via: 'console', node: this.parts.node.id, title },
@@ -80,7 +80,9 @@ export class ConsoleHost {
     )
   }
 
-  /** The file may have got sets and nodes since this node started. An invalid file is ignored. */
+  /**
+   * The file may have gained sets and nodes since this node started. An invalid file is ignored.
+   */
   fileConfig(): ClusterConfig {
     const text = textOf(this.configFile)
     if (text !== undefined && text !== this.#read?.text) {
@@ -91,7 +93,7 @@ export class ConsoleHost {
     return this.#read?.config ?? this.parts.config
   }
 
-  /** Connects with the present certificate of this node. The caller closes the result. */
+  /** Connects with this node's current certificate. The caller closes the result. */
   connect(options: { timeoutMs?: number; staleAfterMs?: number } = {}): ClusterControl {
     const credential = readCredential(this.parts.secrets.credentialFile)
     const nodes = placesOf(this.fileConfig())

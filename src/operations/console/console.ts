@@ -35,16 +35,14 @@ import { addConsoleRoutes, type ConsoleCalls } from './routes.ts'
 import { Tasks } from './tasks.ts'
 import { withoutSecrets } from './without-secrets.ts'
 
-/** Without an open page, alerts and history are brought up to date at this interval. */
+/** The interval for refreshing alerts and history while no page is open. */
 const watchEveryMs = 30_000
-/** Only the first nodes with an entry point do that, because each asks all nodes. */
+/** Only the first few entry point nodes refresh, because each one queries all nodes. */
 const watchersMax = 3
-/** All pages share the findings of the doctor for this time. */
+/** How long doctor findings are cached and shared between pages. */
 const doctorMs = 10_000
 
-/**
- * Starts the server of the web console in a node with an entry point: see docs/operate/console.md.
- */
+/** Starts the web console server on a node with an entry point: see docs/operate/console.md. */
 export async function startConsole(options: PlaceOptions): ReturnType<StartConsole> {
   const host = new ConsoleHost(options)
   const server = new ConsoleService(host)
@@ -95,7 +93,7 @@ class ConsoleService {
       const uid = place.parts.config.entry.signIn === 'demo' ? undefined : operator.uid
       return { place, observer, actor: actorOf(operator), uid }
     }
-    // The code of the actions is loaded with the first one.
+    // The action code is loaded on first use.
     const prepare = async (action: Action, operator: Operator) =>
       (await import('./actions.ts')).prepare(sceneOf(operator), action)
     return {
@@ -194,7 +192,7 @@ class ConsoleService {
       dataDirectory: folder.root,
       configFile,
       credentialFile: parts.secrets.credentialFile,
-      // The checks of a machine would be those of the entry point that happens to respond.
+      // Machine checks would cover only whichever entry point happened to respond.
       connect: isLocal ? undefined : nodes.find(({ id }) => id === parts.node.id)?.controlAddress
     })
     return findings.map(finding => ({ ...finding, text: withoutSecrets(finding.text) }))

@@ -20,15 +20,15 @@ import type { Observer } from './observer.ts'
 import { titleOfSetting } from './setting-titles.ts'
 import { withoutSecrets } from './without-secrets.ts'
 
-// These functions copy named fields only. The answers of the cluster also have message bodies,
-// invitation codes and the hashes of keys.
+// These functions copy named fields only. Cluster responses also contain message bodies, invitation
+// codes and key hashes.
 
 const listedConversations = 50
 const listedMembers = 100
-/** A list does not wait longer for names, because the sets of some users may be down. */
+/** How long a list waits for display names, since some users' sets may be down. */
 const nameWaitMs = 1_000
 
-/** @param isFresh bypasses the cache of profiles. */
+/** @param isFresh bypasses the profile cache. */
 export async function personOf(
   directory: Directory,
   uid: string,
@@ -119,7 +119,7 @@ export async function userFacts(
   }
 }
 
-/** The first page begins with the admins. A search finds the beginning of a uid, handle or name. */
+/** The first page begins with the admins. A search matches a prefix of a uid, handle or name. */
 export async function listMembers(
   host: ConsoleHost,
   query: string

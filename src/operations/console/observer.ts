@@ -11,7 +11,7 @@ import { ClusterHistory } from '@ringset/server/services/control/history.ts'
 import { checksOf, type Health, healthOf } from '@ringset/server/services/health/health.ts'
 import type { ConsoleHost } from './console-host.ts'
 
-/** The cluster at one time. */
+/** A point-in-time view of the cluster. */
 export interface Observation {
   readonly sample: ClusterSample
   readonly status: ClusterStatus
@@ -21,7 +21,9 @@ export interface Observation {
   readonly rates: ReadonlyMap<string, number>
 }
 
-/** All open pages share one sample of this age; in a large cluster, `freshPerNodeMs` per node. */
+/**
+ * All open pages share one sample up to this age; in a large cluster, `freshPerNodeMs` per node.
+ */
 const freshMs = 300
 const freshPerNodeMs = 20
 const staleAfterMs = 250
@@ -71,7 +73,7 @@ export class Observer {
   async #look(): Promise<Observation> {
     const { control, history } = this
     const ageMs = performance.now() - (this.#newest?.sample.atMs ?? Number.NEGATIVE_INFINITY)
-    // After a pause, the previous result of a slow node would be old.
+    // After a pause, the previous result of a slow node would be stale.
     const isCold = ageMs > rateWindowMs
     const sample = await control.sample({ isFresh: isCold })
     if (sample.atMs - this.#historyAtMs > historyEveryMs) {

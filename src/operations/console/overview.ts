@@ -159,7 +159,7 @@ function dataVerdictOf(status: ClusterStatus, health: Health): Omit<Verdict, 'se
   return verdict('safe', 'No data is at risk', detail.join(' '))
 }
 
-/** `sound`: the voters that count for a majority now. */
+/** `sound`: the voters that count towards the quorum. */
 function redundancyOf({ replicas }: RaftGroupView, { nodes }: ClusterStatus) {
   const voters = replicas.filter(({ voter }) => voter)
   const sound = voters.filter(({ node, role, isBehind, isolated }) => {
@@ -202,7 +202,7 @@ function membersOf(
   const ids = new Set([...replicas, ...transfers, ...logics].map(({ node }) => node))
   return [...ids].map(node => {
     const replica = replicas.find(replica => replica.node === node)
-    // A leader that was cut off does not know yet that it has a successor.
+    // A partitioned leader may not know yet that it has been replaced.
     const isDeposed = replica?.role === 'leader' && leader !== node
     return {
       node,

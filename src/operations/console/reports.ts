@@ -13,8 +13,8 @@ const pageBytesMax = 16 * 1024 * 1024
 const linkMs = 10 * 60_000
 
 /**
- * The reports of drills in the data directory. A link has a signature instead of a path: it names
- * only a file that the server has found itself, and a new tab can open it without the page's token.
+ * The drill reports in the data directory. A link has a signature instead of a path: it names only
+ * a file that the server has found itself, and a new tab can open it without the page's token.
  */
 export class Reports {
   readonly #place: ConsoleHost
@@ -39,7 +39,7 @@ export class Reports {
     return reports.sort((a, b) => b.atMs - a.atMs)
   }
 
-  /** Undefined for a link that is wrong or has expired. */
+  /** Undefined for a link that is invalid or has expired. */
   async page(link: string): Promise<Buffer | undefined> {
     const [, time, signature] = /^(\d{1,15})-([\w-]{43})$/.exec(link) ?? []
     const untilMs = Number(time)
@@ -48,7 +48,7 @@ export class Reports {
     return name === undefined ? undefined : this.#withPage(name, file => file.readFile())
   }
 
-  /** The folders with a report, relative to the folder of reports. Links are not followed. */
+  /** The folders with a report, relative to the reports folder. Links are not followed. */
   async #names(): Promise<string[]> {
     if (!this.#place.isLocal) return []
     const names: string[] = []

@@ -48,7 +48,7 @@ interface RouteOptions {
   readonly calls: ConsoleCalls
 }
 
-/** A report has styles, and nothing else that is active. */
+/** A report may use styles but no other active content. */
 const reportPolicy =
   "sandbox; default-src 'none'; style-src 'unsafe-inline'; frame-ancestors 'none'"
 
@@ -95,7 +95,7 @@ async function addCalls(api: FastifyInstance, options: RouteOptions) {
   api.addHook('onSend', async (_, reply) => {
     reply.header('cache-control', 'no-store')
   })
-  // Operators get the errors of the cluster as they are. The entry point handles all others.
+  // Operators see cluster errors unmodified. The entry point handles all others.
   api.setErrorHandler((error, _, reply) => {
     if (!(error instanceof RingsetError) || error.code === 'INTERNAL') throw error
     const { status } = codedError(error)
@@ -120,7 +120,7 @@ async function addCalls(api: FastifyInstance, options: RouteOptions) {
   }
   for (const [name, write] of Object.entries(calls.writes)) {
     const body: z.ZodType<unknown> = bodies[name as keyof Writes]
-    // Also after the body, which a client can hold back until it has lost its role.
+    // Check again after reading the body, which a client could delay until after it loses its role.
     api.post(`/${name}`, { schema, onRequest, preHandler: onRequest }, async request => {
       const given = parsed(body, request.body)
       if (name === 'run' || name === 'issue') {

@@ -1,6 +1,6 @@
 import { fromFeatureSettings } from '@ringset/server/config/feature-settings.ts'
 
-/** What the console calls the fields that `ringset config set` can change, by section. */
+/** The console's labels for the fields that `ringset config set` can change, by section. */
 const titles: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   cluster: {
     isolateTenants: 'Isolate tenants',

@@ -25,14 +25,17 @@ export type Prepared =
   | {
       /** Resolves with a sentence about the result. */
       run(progress: Progress): Promise<string>
-      /** It obeys the signal and may be repeated. Only one such action runs at a time. */
+      /**
+       * Whether the action is long-running. If so, it honours the abort signal and is safe to
+       * retry. Only one such action runs at a time.
+       */
       readonly isLong?: boolean
     }
-  /** Passes a command on. The command may kill this node, so its entry is stored first. */
+  /** Forwards a command. The command may kill this node, so its entry is stored first. */
   | { send(): void }
 
 const heartbeatMs = 1_000
-/** A running action without a sign of life for this long counts as interrupted. */
+/** A running action without a heartbeat for this long counts as interrupted. */
 const silenceMs = 10_000
 const storeWaitMs = 500
 const recentCount = 8
@@ -41,14 +44,14 @@ const runningMax = 16
 
 /**
  * Runs the actions of the console in this process, and shows those of all nodes. If a node stops,
- * its actions end like a command after Ctrl-C: the cluster is consistent, and they can be repeated.
+ * its actions end like a command after Ctrl-C: the cluster is consistent, and they can be retried.
  */
 export class Tasks {
   readonly #place: ConsoleHost
   readonly #audit: AuditLog
   /** The key is the id of an action that another entry point asks to stop. */
   readonly #stops: Collection<boolean>
-  /** The newest actions of this process. It shows them also while the audit log is unavailable. */
+  /** This process's newest actions. It shows them even while the audit log is unavailable. */
   readonly #own = new Map<string, { entry: AuditEntry; readonly stop: AbortController }>()
   #stored: { readonly version: number; readonly entries: readonly AuditEntry[] } | undefined
   #refreshing: Promise<void> | undefined
@@ -96,7 +99,7 @@ export class Tasks {
     return taskOf(own.entry)
   }
 
-  /** Stops a long action, also one of another node. */
+  /** Stops a long-running action, even one on another node. */
   async stop(id: string, actor: string): Promise<void> {
     const task = (await this.recent()).find(task => task.id === id)
     if (task?.again === undefined || !isRunning(task)) return
@@ -115,7 +118,7 @@ export class Tasks {
       if (ageMs > silenceMs / 2) await within(storeWaitMs, this.#refreshing)
     }
     const tasks = this.#withOwn(this.#stored?.entries ?? [])
-    // Other entries must not displace an action that can be continued.
+    // Other entries must not displace an action that can be resumed.
     return tasks.filter((task, i) => i < recentCount || isRunning(task) || task.again !== undefined)
   }
 

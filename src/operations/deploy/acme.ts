@@ -30,8 +30,8 @@ function newKey(): string {
 }
 
 /**
- * The account that all machines share. The answer to an HTTP challenge depends only on its token
- * and the account, so any machine's proxy can give it. Creates its key at the first call.
+ * The ACME account that all machines share. The response to an HTTP challenge depends only on its
+ * token and the account, so any machine's proxy can serve it. Creates its key on the first call.
  */
 export async function acmeAccount(directory: string, { acme, formerUrl }: Setup, name: string) {
   const path = pathsOf(directory).acmeKey
@@ -58,7 +58,7 @@ export function isDue(pem: string | undefined, name: string, nowMs: number): boo
   return untilMs - nowMs < (untilMs - fromMs) / 3
 }
 
-/** Runs on a machine. After a failure the old certificate stays. Throws ACME_FAILED and USAGE. */
+/** Runs on a machine. On failure, the old certificate is kept. Throws ACME_FAILED and USAGE. */
 export async function renewCertificate(
   force: boolean
 ): Promise<{ renewed: boolean; expires: string }> {
@@ -72,7 +72,7 @@ export async function renewCertificate(
   const renewed = force || isDue(textOf(installed.issued), account.name, Date.now())
   if (renewed) {
     const { name, formerName = name } = account
-    // The former name may no longer lead here.
+    // The former name may no longer resolve to this machine.
     const ordered = order(account, [name, formerName]).catch(error => {
       if (formerName === name) throw error
       return order(account, [name])
@@ -93,7 +93,7 @@ async function order(
   { server, email, name, key: accountKey }: Account,
   names: string[]
 ): Promise<string> {
-  // The library hides the reason of a request without an answer.
+  // The library hides the cause when a request gets no response.
   await outboundFetch(server, {}).catch(cause => {
     throw new Error(`this machine cannot reach the ACME server: ${reasonOf(cause)}`)
   })
@@ -113,7 +113,7 @@ async function order(
     challengeRemoveFn: nothing,
     skipChallengeVerification: true
   })
-  // Two machines that order at the same time may get the same order.
+  // Two machines that order a certificate at the same time may get the same ACME order.
   const isOwn = new X509Certificate(chain).checkPrivateKey(createPrivateKey(key))
   if (!isOwn || isDue(chain, name, Date.now()))
     throw new Error('the issued certificate is not usable')

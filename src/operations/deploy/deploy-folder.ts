@@ -37,21 +37,24 @@ export const webServers = ['nginx', 'caddy'] as const
 
 const setupSchema = z.strictObject({
   acme: z.strictObject({ email: z.string().min(3), server: z.url() }).optional(),
-  /** The machines with SeaweedFS. The newest one is last. */
+  /** The SeaweedFS machines. The newest one is last. */
   seaweedfs: z.array(z.string().refine(isHost)).length(3).optional(),
-  /** The cores of each machine, for which the sets and processes were chosen. */
+  /** The cores per machine that the set and process layout was planned for. */
   cores: z.int().min(1).optional(),
   /** Each machine runs coturn. */
   coturn: z.boolean().optional(),
   /** The operator's web server, which has the public port and the certificate. */
   behind: z.enum(webServers).optional(),
-  /** The public address before the last change of domain. It works while its name leads here. */
+  /**
+   * The public address before the last change of domain. It works while its name resolves to the
+   * deployment.
+   */
   formerUrl: z.url().optional(),
-  /** The highest number that a machine or a replica has had. */
+  /** The highest number ever assigned to a machine or replica. */
   lastNumber: z.int().min(0).optional()
 })
 
-/** What a deployment has besides its nodes. */
+/** The deployment's settings beyond its nodes. */
 export type Setup = z.infer<typeof setupSchema>
 
 /** Throws CONFIG_INVALID. */
@@ -69,7 +72,7 @@ export function changeSetup(directory: string, change: Setup): void {
   write(pathsOf(directory).setup, stringify({ ...readSetup(directory), ...change }))
 }
 
-/** In the order of the configuration. While a cluster grows, a machine may have only the store. */
+/** In configuration order. While a cluster grows, a machine may have only the store. */
 export function hostsOf({ nodes }: ClusterConfig, { seaweedfs = [] }: Setup = {}): string[] {
   return [...new Set([...nodes.map(({ host }) => host), ...seaweedfs])]
 }

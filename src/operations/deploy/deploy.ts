@@ -46,7 +46,10 @@ export interface InitOptions extends Omit<Layout, 'proxies'> {
   readonly directory: string
   /** Default: the addresses of the hosts. */
   readonly proxies?: readonly string[] | undefined
-  /** For the public address. Default: a temporary certificate, which browsers do not trust. */
+  /**
+   * The certificate for the public address. Default: a temporary certificate, which browsers do not
+   * trust.
+   */
   readonly certificate?: CertificateFiles | undefined
   readonly acme?: Setup['acme']
   readonly behind?: Setup['behind']
@@ -114,8 +117,8 @@ export async function initDeployment(options: InitOptions): Promise<Deployment> 
 }
 
 /**
- * Writes the folders of the machines again, from the configuration, the secrets and the public
- * certificate. New nodes get a certificate. Throws CONFIG_INVALID and SECRET_MISSING.
+ * Regenerates the machine folders from the configuration, the secrets and the public certificate.
+ * New nodes get a certificate. Throws CONFIG_INVALID and SECRET_MISSING.
  */
 export async function updateDeployment(directory: string): Promise<Deployment> {
   const paths = pathsOf(directory)
@@ -194,7 +197,7 @@ export function readDeployment(directory: string): {
   return { config, text, setup: readSetup(directory) }
 }
 
-/** By their paths in the folder of a machine. The services do not get the key of the authority. */
+/** The shared files, by path within a machine's folder. Services do not get the CA key. */
 function sharedFiles(directory: string, config: ClusterConfig): Files {
   const paths = pathsOf(directory)
   const { secretFile, credentialFile, trustFile } = new Pki(directory).folder
@@ -227,7 +230,7 @@ async function nodeCredentials(pki: Pki, nodes: readonly NodeConfig[]): Promise<
   return files
 }
 
-/** The public name will lead to further machines, so a node needs the address behind it. */
+/** The public name will resolve to additional machines, so a node needs the address behind it. */
 export async function publicHostOf({
   hosts,
   publicUrl,
@@ -244,7 +247,7 @@ export async function publicHostOf({
   return all.find(address => isIP(address) === 4) ?? all[0]
 }
 
-/** Empty if the name is unknown. Debian maps the name of this machine to loopback. */
+/** Empty if the name does not resolve. Debian maps the name of this machine to loopback. */
 export async function addressesOf(host: string): Promise<string[]> {
   if (isIP(host) !== 0) return [host]
   const found = (await lookup(host, { all: true }).catch(() => [])).map(({ address }) => address)

@@ -6,7 +6,7 @@ import { type Document, isMap, isSeq, parseDocument, type YAMLMap, type YAMLSeq 
 import { bucket, storePorts } from './seaweedfs.ts'
 import { publicAddresses } from './templates.ts'
 
-/** A change of the configuration. Applying it twice has the same result as once. */
+/** An idempotent configuration edit. */
 export interface ConfigEdit {
   /** Replaces the store. */
   readonly files?: Pick<NonNullable<ClusterConfigInput['files']>, 'folder' | 's3'> | undefined
@@ -17,7 +17,7 @@ export interface ConfigEdit {
   /** The nodes to add, as a YAML list. A node that exists gets the roles that it lacks. */
   readonly addNodes?: string
   readonly addSet?: NonNullable<ClusterConfigInput['sets']>[number]
-  /** The id of a set to remove. The roles of the set are removed too. */
+  /** The id of a set to remove. The set's roles are removed too. */
   readonly removeSet?: string
   /** The replicas to remove. `group` is a set, or empty for the arbiters. */
   readonly removeReplicas?: readonly { readonly node: string; readonly group: string }[]
@@ -113,7 +113,7 @@ function moveHosts(
     const host = moves.get(String(node.get('host')))
     if (host === undefined) continue
     node.set('host', host)
-    // A name may resolve to loopback on its own machine, and a public address may be translated.
+    // A name may resolve to loopback on its own machine, and a public address may be behind NAT.
     if (isIP(host) === 0 || host === publicHost || node.has('listenHost'))
       node.set('listenHost', isIP(host) === 6 ? '::' : '0.0.0.0')
   }
@@ -134,7 +134,10 @@ function moveDomain(document: Document, { url, origins }: NonNullable<ConfigEdit
   }
 }
 
-/** Gives the address of the proxies to each gateway without one: clients cannot reach its ports. */
+/**
+ * Assigns the proxy address to each gateway without a public one, since clients cannot reach its
+ * ports.
+ */
 export function withPublicAddresses(text: string): string {
   const document = parseDocument(text)
   const publicUrl = String(document.getIn(['entry', 'publicUrl']))

@@ -11,14 +11,14 @@ import { listenLines, monitorUrl } from './nginx.ts'
 import { render } from './templates.ts'
 
 /*
- * The nodes and node_exporter listen on loopback. The nginx of each machine passes their metrics to
+ * The nodes and node_exporter listen on loopback. On each machine, nginx forwards their metrics to
  * a Prometheus that has a client certificate. These certificates have their own authority, so a
  * stolen one gives no access to the cluster.
  */
 
 /**
- * The ports for monitoring. `proxy` is the port of nginx, on all addresses. `exporter` is the port
- * of node_exporter.
+ * The monitoring ports. `proxy` is nginx's port, on all addresses. `exporter` is node_exporter's
+ * port.
  */
 export const monitoringPorts = { proxy: 7050, exporter: 7051 }
 
@@ -29,7 +29,7 @@ const nodePath = ({ id }: NodeConfig): string => `/nodes/${id}`
 type Files = Record<string, string>
 
 export interface Monitoring {
-  /** The folder `monitoring`, with which Prometheus needs no other file. */
+  /** The self-contained `monitoring` folder for Prometheus. */
   readonly scraperFiles: Files
   /**
    * The monitoring files of a machine, by their paths in its folder. They include `scraperFiles`.
@@ -37,7 +37,7 @@ export interface Monitoring {
   filesOf(host: string): Files
 }
 
-/** Creates the certificates at the first call for a deployment. Throws CONFIG_INVALID. */
+/** Creates the certificates on the first call for a deployment. Throws CONFIG_INVALID. */
 export async function planMonitoring(
   directory: string,
   config: ClusterConfig,

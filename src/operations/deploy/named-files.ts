@@ -7,7 +7,7 @@ import { pathsOf } from './deploy-folder.ts'
 
 export interface NamedPath {
   readonly field: string
-  /** On the machines. */
+  /** The path on the machines. */
   readonly path: string
 }
 
@@ -42,7 +42,7 @@ export function writtenFolders(config: ClusterConfig): NamedPath[] {
 }
 
 /**
- * All files in `secrets`, by their paths in the folder of a machine. Throws CONFIG_INVALID if the
+ * All files in `secrets`, by their paths in a machine's folder. Throws CONFIG_INVALID if the
  * configuration names a file that the nodes could not read.
  */
 export function operatorFiles(directory: string, config: ClusterConfig): Record<string, Buffer> {

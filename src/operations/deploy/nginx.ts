@@ -10,22 +10,22 @@ import { bucket, storePorts } from './seaweedfs.ts'
 import { gatewayPath, render } from './templates.ts'
 
 export interface ProxyOptions extends Setup {
-  /** The machine of this proxy. */
+  /** This proxy's machine. */
   readonly host: string
-  /** Of the ACME account, if there is one. */
+  /** The ACME account's thumbprint, if there is an account. */
   readonly thumbprint: string | undefined
 }
 
 /** The highest value that nginx accepts. */
 const connectionsPerAddressMax = 65_535
 
-/** The share of the requests of an address whose bodies nginx may hold in memory. */
+/** The fraction of an address's requests whose bodies nginx may buffer in memory. */
 const bufferedShare = 1 / 5
-/** A low limit of connections is not divided further. */
+/** A low connection limit is not divided further. */
 const bufferedMin = 1_000
 
 /**
- * With several machines, nginx must soon give up on one that has failed, and must keep no idle
+ * With several machines, nginx must give up quickly on one that has failed, and must keep no idle
  * connection to it. With one, a short timeout would only turn a busy moment into errors.
  */
 const upstreamTimeouts = {
@@ -36,7 +36,7 @@ const upstreamTimeouts = {
 /** A proxy asks this many nodes of its machine for the drained zones. */
 const monitorsMax = 2
 
-/** An upstream needs a server. */
+/** An nginx upstream must have at least one server. */
 const noServer = '    server 127.0.0.1:7090 down;'
 
 /** On loopback, for the operator's web server. */
@@ -57,9 +57,9 @@ export function upstreamPorts(nginx: string): number[] {
   return [...new Set(nginx.match(/(?<=^ +server \S+:)\d+(?=[ ;])/gm)!.map(Number))]
 }
 
-/** The files of one machine. Throws CONFIG_INVALID if a gateway has another public address. */
+/** One machine's files. Throws CONFIG_INVALID if a gateway has another public address. */
 export function proxyFiles(config: ClusterConfig, options: ProxyOptions) {
-  // A machine may not reach its own public address.
+  // A machine may be unable to reach its own public address.
   const nodes = config.nodes.map(node =>
     node.host === options.host && node.listenHost === '0.0.0.0'
       ? { ...node, host: '127.0.0.1' }
@@ -79,14 +79,14 @@ export function listenLines(port: string | number, rest = ''): string {
   return `    listen ${port}${rest};\n    listen [::]:${port}${rest};`
 }
 
-/** drains.sh finds the servers of a node by the comment. */
+/** drains.sh uses the trailing comment to find a node's servers. */
 function serverLine({ id, host }: NodeConfig, port: number, flags = ''): string {
   return `    server ${hostPort(host, port)}${flags}; # node ${id}`
 }
 
 /**
- * nginx avoids a server for 10 s after a failure. If that has hit all, it uses the second lines.
- * A server that is not preferred has only that line.
+ * nginx avoids a server for 10 s after a failure. If all servers have failed, it falls back to each
+ * server's second line. A server that is not preferred has only that line.
  */
 function serverLines(node: NodeConfig, port: number, isFar: boolean): string {
   const second = serverLine(node, port, ' backup max_fails=0')
@@ -109,8 +109,9 @@ function monitorUrls(nodes: readonly NodeConfig[]): string[] {
 }
 
 /**
- * The nodes with a role that a proxy tries first: those of its machine, or else of its site. nginx
- * cannot take a detour, so a request to another machine would hang while their link is broken.
+ * The nodes with a role that a proxy tries first: those on its machine, or else in its site. nginx
+ * cannot route around a failure, so a request to another machine would hang while their link is
+ * broken.
  */
 function preferredNodes(
   nodes: readonly NodeConfig[],
@@ -144,7 +145,7 @@ function nginxFile(
       if (role.role === 'entry') entries.push(serverLines(node, role.httpPort, isFar))
       if (role.role === 'api') {
         apis.push(serverLines(node, role.httpPort, isFar))
-        // The set of one user that is down must not exclude a server for all.
+        // An outage of one user's set must not take the server out of rotation for everyone.
         syncs.push(serverLine(node, role.httpPort, ' max_fails=0'))
       }
       if (role.role !== 'transfer' || role.wsPort === undefined) continue
@@ -206,7 +207,7 @@ function nginxLimits(limits: ClusterConfig['limits'], exemptNetworks: readonly s
   }
 }
 
-/** Leads to the gateways whose `mqttAddress` has the public name. Empty if there are none. */
+/** Routes to the gateways whose `mqttAddress` has the public name. Empty if there are none. */
 function nginxMqtt(nodes: readonly NodeConfig[], publicName: string, common: object): string {
   const prefix = `mqtts://${publicName}:`
   const gateways: string[] = []
@@ -215,7 +216,7 @@ function nginxMqtt(nodes: readonly NodeConfig[], publicName: string, common: obj
     for (const role of node.roles) {
       if (role.role !== 'transfer' || role.mqttPort === undefined) continue
       if (!role.mqttAddress?.startsWith(prefix)) continue
-      // nginx takes the refusal of a client for a failure of the gateway.
+      // nginx treats a rejected client as a gateway failure.
       gateways.push(serverLines(node, role.mqttPort, false))
       listen.add(listenLines(role.mqttAddress.slice(prefix.length), ' ssl so_keepalive=on'))
     }
@@ -243,7 +244,7 @@ function nginxStore(
   const preferred = seaweedfs.includes(own) ? own : (seaweedfs.find(isNear) ?? seaweedfs[0])
   const servers = seaweedfs.map(host => {
     const address = hostPort(host === own ? '127.0.0.1' : host, storePorts.s3)
-    // One failed request must not exclude the last machine that works.
+    // One failed request must not take the last healthy machine out of rotation.
     return `    server ${address}${host === preferred ? '' : ' backup'} max_fails=0;`
   })
   const values = { servers: servers.join('\n'), port: storePorts.proxy, nodeServerName }

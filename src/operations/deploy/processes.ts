@@ -1,23 +1,23 @@
 import { counted } from '@ringset/core/base/counted.ts'
 
 /**
- * How a machine divides its roles: one process, a further one for each set, or one for the router
- * and one for the gateway of each set. One event loop uses one core, but on few cores more
+ * How a machine divides its roles: one process, an additional one for each set, or one for the
+ * router and one for the gateway of each set. One event loop uses one core, but on few cores more
  * processes only add packets and syncs.
  */
 export const processLayouts = ['machine', 'set', 'gateway'] as const
 export type ProcessLayout = (typeof processLayouts)[number]
 
 export interface ProcessOptions {
-  /** Of each target machine. Those of this computer say nothing about them. */
+  /** The cores of each target machine, which are unrelated to this computer's. */
   readonly cores?: number | undefined
   readonly processes?: ProcessLayout | undefined
   readonly sets?: number | undefined
 }
 
-/** The ranges of ports have room for this number. */
+/** The port ranges have room for this many sets. */
 export const setsMax = 50
-/** Of each group. Further machines have no replica of it. */
+/** The maximum replicas per Raft group. Additional machines host no replica of the group. */
 export const replicasMax = { arbiter: 5, router: 3 }
 /** A cluster with one process per machine does not use these ports. */
 export const furtherPortsNote =
@@ -58,7 +58,7 @@ function layoutFor(cores: number): ProcessLayout {
  */
 function setsPerMachine(machines: number, cores: number, processes: ProcessLayout): number {
   if (processes === 'machine') return 1
-  // The first process of a machine has its arbiter, entry point and API.
+  // A machine's first process has its arbiter, entry point and API.
   const replicas = Math.floor((cores - 1) / (processes === 'gateway' ? 2 : 1))
   return Math.max(1, Math.round(replicas / Math.min(machines, replicasMax.router)))
 }
@@ -72,7 +72,10 @@ interface MachineSize {
   readonly isNew: boolean
 }
 
-/** Says how the cores of a machine differ from the plan, and what to do. Undefined if they fit. */
+/**
+ * Explains how a machine's core count differs from the plan, and what to do. Undefined if it
+ * matches.
+ */
 export function coresWarning(machine: MachineSize): string | undefined {
   const { cores, plannedCores, processCount, isNew } = machine
   const layout = layoutFor(cores)

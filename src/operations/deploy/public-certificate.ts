@@ -43,7 +43,7 @@ export function certificateWarnings(directory: string, { entry }: ClusterConfig)
   return warnings
 }
 
-/** The key of its authority is discarded, so trusting that authority allows nothing else. */
+/** The CA key is discarded, so trusting the CA trusts only this certificate. */
 export async function writeTemporaryCertificate(
   directory: string,
   publicUrl: string

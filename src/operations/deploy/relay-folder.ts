@@ -20,13 +20,13 @@ export interface RelayFolderOptions {
   /** The folder with the certificate authority. */
   readonly data: string
   readonly folder: string
-  /** For the client ports. Default: the one that the folder has. */
+  /** The certificate for the client ports. Default: the one that the folder has. */
   readonly certificate?: CertificateFiles | undefined
 }
 
 /**
- * Writes or updates all files that the machine of a relay needs. None of them is a secret of the
- * cluster. Returns warnings. Throws USAGE, CONFIG_INVALID and SECRET_MISSING.
+ * Writes or updates all files that a relay's machine needs. None of them is a cluster secret.
+ * Returns warnings. Throws USAGE, CONFIG_INVALID and SECRET_MISSING.
  */
 export async function writeRelayFolder(options: RelayFolderOptions): Promise<string[]> {
   const { config, id, folder } = options

@@ -8,9 +8,9 @@ import { pathsOf, write } from './deploy-folder.ts'
 
 /*
  * The file `revisions` has a line for each state that the folder has had: a hash of its sources.
- * Each machine keeps that file and the sources. A folder may change a machine only if the
- * machine's revisions are the first ones of its own. This stops an outdated copy of the folder,
- * which a counter would accept after enough edits.
+ * Each machine keeps that file and the sources. A folder may change a machine only if the machine's
+ * revisions are a prefix of its own. This stops an outdated copy of the folder, which a counter
+ * would accept after enough edits.
  */
 
 /** All other files of a folder are derived from these, or are only of use on this computer. */
@@ -23,7 +23,7 @@ const isSource = (path: string): boolean =>
 
 export const sourcesSchema = z.record(z.string().refine(isSource), z.base64())
 
-/** By path, the content of each file in base64. */
+/** Each file's base64 content, by path. */
 export type Sources = z.infer<typeof sourcesSchema>
 
 export function readSources(directory: string, names = sourceNames): Sources {
@@ -43,7 +43,7 @@ export function parseSources(text: string): Sources | undefined {
   return sourcesSchema.safeParse(parseJson(text)).data
 }
 
-/** The sources from which the folders of the machines were last written. */
+/** The sources from which the machine folders were last written. */
 export function generatedSources(directory: string): Sources | undefined {
   const { machines } = pathsOf(directory)
   const [host] = existsSync(machines) ? readdirSync(machines) : []
@@ -55,7 +55,7 @@ export function generatedSources(directory: string): Sources | undefined {
 /** The changed files that the machines get, except the configuration. */
 function changedFiles(before: Sources, after: Sources): string[] {
   const isForMachines = (name: string): boolean =>
-    // A certificate of a node comes and goes with a change of the configuration.
+    // Node certificates are added and removed along with configuration changes.
     name.startsWith('pki/node-')
       ? name in before && name in after
       : /^(secret|credential|setup\.yaml|secrets\/.*|(pki\/ca|public\/(certificate|key))\.pem)$/.test(
@@ -73,15 +73,15 @@ function readChangedAt(directory: string): Record<string, number> {
   return changedAtSchema.safeParse(parseJson(textOf(pathsOf(directory).changedAt))).data ?? {}
 }
 
-/** The files that have changed since the folders of the machines were written. */
+/** The files that have changed since the machine folders were written. */
 function editedNames(directory: string): string[] {
   const generated = generatedSources(directory)
   return generated ? changedFiles(generated, readSources(directory)) : []
 }
 
 /**
- * The keys, certificates and secrets whose present content a machine is known to lack.
- * @param installedRevision the lowest one of the machines.
+ * The keys, certificates and secrets whose current content a machine is known to lack.
+ * @param installedRevision the lowest revision on any machine.
  */
 export function uninstalledNames(directory: string, installedRevision: number): string[] {
   const later = Object.entries(readChangedAt(directory))

@@ -11,17 +11,17 @@ import { keptAuthority } from './kept-authority.ts'
 import { quoted, render } from './templates.ts'
 
 /**
- * As in cluster-configs/deploy/store. `proxy` is that of nginx, on loopback. Each part has gRPC at
- * its port plus 10,000: with other numbers, the S3 server of 4.18 does not find its filer.
+ * As in cluster-configs/deploy/store. `proxy` is nginx's port, on loopback. Each component serves
+ * gRPC on its port plus 10,000: with other numbers, the S3 server of 4.18 does not find its filer.
  */
 export const storePorts = { proxy: 7060, master: 7061, volume: 7062, filer: 7063, s3: 7064 }
-/** Separate processes: `weed server` 4.18 takes the same port of another machine for its own. */
+/** Separate processes: `weed server` 4.18 mistakes the same port on another machine for its own. */
 export const storeParts = ['master', 'volume', 'filer']
 export const bucket = 'ringset-files'
 /** In `secrets`. */
 export const storeKeyName = basename(installed.storeKey)
 
-/** The command of the unit of a part. */
+/** The command line for a component's systemd unit. */
 export function storeCommand(part: string): string {
   const { store } = installed
   return part === 'filer'
@@ -30,8 +30,8 @@ export function storeCommand(part: string): string {
 }
 
 /**
- * The files of one machine. The store has its own authority, because it accepts every certificate
- * of that authority, and relays have one from the authority of the cluster.
+ * One machine's files. The store has its own authority, because it accepts every certificate of
+ * that authority, and relays have one from the cluster's authority.
  */
 export async function storeFiles(
   directory: string,
@@ -92,7 +92,7 @@ export async function storeFiles(
   }
 }
 
-/** Mutual TLS on all ports except that of S3, which checks signatures. */
+/** Mutual TLS on all ports except the S3 port, which checks signatures. */
 function securityFile(): string {
   const own = `"${installed.store}/own.pem"`
   const ca = `ca = "${installed.store}/ca.pem"`

@@ -4,7 +4,7 @@ export interface DataCentre {
   readonly hosts: readonly string[]
 }
 
-/** One host of each site, then the second of each, and so on. */
+/** Orders the hosts round-robin across sites. */
 export function interleaved(sites: readonly DataCentre[]): string[] {
   const most = Math.max(...sites.map(({ hosts }) => hosts.length))
   return Array.from({ length: most }, (_, i) => sites.flatMap(({ hosts }) => hosts[i] ?? [])).flat()
@@ -17,9 +17,9 @@ export function homeOf(zones: readonly string[], setIndex: number): string {
 }
 
 /**
- * The indexes of the machines with the replicas of a group: one in each site, beginning at its
- * home, before any site gets a second one. Groups of one home take turns on the machines.
- * @param zones the site of each machine.
+ * The indexes of the machines with a group's replicas: one in each site, beginning at its home,
+ * before any site gets a second one. Groups with the same home rotate through the machines.
+ * @param zones each machine's site.
  */
 export function spreadOverSites(zones: readonly string[], groupIndex: number, count: number) {
   const names = [...new Set(zones)]

@@ -22,7 +22,7 @@ export type StoreChoice =
 const s3KeyName = 's3-key'
 const storeMachines = 3
 
-/** The fields of the section `files`. Changes nothing. Throws USAGE and CONFIG_INVALID. */
+/** The fields of the `files` section. Makes no changes. Throws USAGE and CONFIG_INVALID. */
 export function storeFields(
   choice: StoreChoice,
   publicUrl: string,
@@ -50,7 +50,7 @@ export function storeFields(
 }
 
 /**
- * Puts the key of the store into the deployment. May be repeated.
+ * Adds the store's key to the deployment. Safe to retry.
  * @param hosts SeaweedFS gets the first three.
  */
 export function addStore(directory: string, choice: StoreChoice, hosts: readonly string[]): void {

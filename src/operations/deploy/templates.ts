@@ -19,14 +19,14 @@ export interface Layout {
   readonly proxies: readonly string[]
   /** Whether the public name accepts MQTT, at port 8883. Default: true. */
   readonly mqtt?: boolean
-  /** A host that is a public address, which a provider may translate to another one. */
+  /** A host that is a public address, which the provider may implement with NAT. */
   readonly publicHost?: string | undefined
 }
 
 /** The place of one machine in a cluster. */
 export interface Machine extends Pick<Layout, 'publicUrl' | 'mqtt'> {
   readonly host: string
-  /** Part of its names, and the number of its replicas. */
+  /** Used in the machine's names and as its replica id. */
   readonly number: number
   readonly zone?: string | undefined
   readonly hasArbiter: boolean
@@ -41,7 +41,7 @@ interface MachineSet {
   readonly id: string
   readonly hasRouter: boolean
   readonly processes: ProcessLayout
-  /** Decides the ports of the set. Default: its index. */
+  /** Determines the set's ports. Default: its index. */
   readonly offset?: number
 }
 
@@ -63,7 +63,7 @@ export function render(file: string, values: Readonly<Record<string, unknown>> =
   })
 }
 
-/** The first configuration of a deployment. */
+/** A deployment's first configuration. */
 export function clusterFile(layout: Layout): string {
   const { zones } = layout
   const sets = Array.from({ length: layout.sets }, (_, i) =>
@@ -83,9 +83,9 @@ function machineOf(layout: Layout, index: number): Machine {
   const count = layout.hosts.length
   const host = layout.hosts[index]!
   const { zones } = layout
-  // An even number of arbiters tolerates no more failures than one less.
+  // An even number of arbiters tolerates no more failures than the odd number below it.
   const arbiters = Math.min(replicasMax.arbiter, count - 1 + (count % 2))
-  // Of five arbiters in fewer sites, one site could have the majority.
+  // With five arbiters in fewer than five sites, one site could hold a majority.
   const inSites = new Set(zones).size < arbiters ? Math.min(arbiters, 3) : arbiters
   return {
     ...layout,
@@ -93,7 +93,7 @@ function machineOf(layout: Layout, index: number): Machine {
     number: index + 1,
     zone: zones?.[index],
     hasArbiter: zones ? spreadOverSites(zones, 0, inSites).includes(index) : index < arbiters,
-    // Each set begins at another machine.
+    // Each set starts on a different machine.
     sets: Array.from({ length: layout.sets }, (_, i) => ({
       id: `s${i + 1}`,
       processes: layout.processes ?? 'machine',
@@ -114,12 +114,12 @@ export function publicAddresses(publicUrl: string, gateway: string) {
   }
 }
 
-/** The ports of the further processes of a machine. @param offset below twice `setsMax`. */
+/** The ports of a machine's additional processes. @param offset below twice `setsMax`. */
 export function processPorts(offset: number): PlannedNode['ports'] {
   return { peer: 7401 + offset, control: 7501 + offset, monitor: 7601 + offset }
 }
 
-/** The nodes of one machine. The first one has the same name and ports in each layout. */
+/** One machine's nodes. The first one has the same name and ports in each layout. */
 function planNodes(machine: Machine): PlannedNode[] {
   const { number, sets, publicUrl, mqtt = true } = machine
   const replica = `replica: ${number}${machine.joins ? ', join: true' : ''}`
@@ -136,7 +136,8 @@ function planNodes(machine: Machine): PlannedNode[] {
   }
   for (const [index, { id: set, hasRouter, processes, offset: i = index }] of sets.entries()) {
     const gateway = `${set}-t${number}`
-    // Only sets with a replica here get processes, so more machines do not mean more on each.
+    // Only sets with a replica here get processes, so adding machines does not add processes per
+    // machine.
     let target = roles
     if (hasRouter) {
       if (processes !== 'machine') target = addNode(set, i)
@@ -159,7 +160,7 @@ export function nodeLines(machine: Machine): string[] {
   return planNodes(machine).flatMap(({ id, ports, roles }) => [
     `  - id: ${id}`,
     `    host: ${JSON.stringify(host)}`,
-    // On its own machine, a name often means loopback.
+    // On its own machine, a name often resolves to loopback.
     ...(isIP(host) === 0 || listensEverywhere ? [`    listenHost: ${all}`] : []),
     `    zone: ${zone}`,
     `    peerPort: ${ports.peer}`,
@@ -170,7 +171,7 @@ export function nodeLines(machine: Machine): string[] {
   ])
 }
 
-/** One word for a POSIX shell. */
+/** Quotes a string as a single POSIX shell word. */
 export function quoted(text: string): string {
   return `'${text.replaceAll("'", `'\\''`)}'`
 }

@@ -11,7 +11,7 @@ import { listenPorts, monitorUrl, upstreamPorts } from './nginx.ts'
 import { storeCommand, storeParts, storePorts } from './seaweedfs.ts'
 import { quoted, render } from './templates.ts'
 
-/** @param index of the node among those of its machine. */
+/** @param index the index of the node among those of its machine. */
 export const unitOf = ({ id }: NodeConfig, index: number): string =>
   index === 0 ? 'ringset.service' : `ringset-node-${id}.service`
 
@@ -25,7 +25,7 @@ export function serviceFiles(
   const nodes = config.nodes.filter(node => node.host === host)
   const folders = writtenFolders(config)
   const hardening = render('hardening.conf').trim()
-  // With the hyphen, a node also starts while the folder is not mounted.
+  // The leading hyphen lets a node start even if the directory is not mounted.
   const writable = folders.map(
     ({ path }) => `ReadWritePaths=${JSON.stringify(`-${path}`).replaceAll('%', '%%')}\n`
   )

@@ -11,11 +11,13 @@ import { publicWarningDays } from '@ringset/server/services/health/security-chec
 import { fail, ok, orOk, warn } from './finding.ts'
 import { isHere } from './port-checks.ts'
 
-/** Fewer clients by long polling may all be in networks that block WebSocket. */
+/**
+ * With fewer long-polling clients than this, they may all just be on networks that block WebSocket.
+ */
 const pollingClientsMin = 5
 
 const connectMs = 2_000
-/** Addresses in one finding. */
+/** The maximum number of addresses listed per finding. */
 const shownMax = 3
 
 /** Checks of the gateways and entry points, from the data that nodes report. */
@@ -68,13 +70,13 @@ export function encryptedAddresses({ nodes }: ClusterSample): string[] {
 
 export interface CertificateCheckOptions {
   readonly nowMs?: number
-  /** PEM certificates of the trusted authorities. Default: those of Node.js. */
+  /** PEM certificates of the trusted authorities. Default: Node's built-in CAs. */
   readonly ca?: readonly string[]
 }
 
 /**
- * Connects to each address as a client does, and checks the certificate that it presents. It may be
- * that of a proxy.
+ * Connects to each address as a client does, and checks the certificate that it presents. It may
+ * belong to a proxy.
  */
 export async function certificates(
   addresses: readonly string[],

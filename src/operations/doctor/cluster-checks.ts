@@ -15,20 +15,20 @@ import { fail, ok, warn } from './finding.ts'
 import { limitChecks } from './limit-checks.ts'
 
 const loopLateMs = 50
-/** The delays of a younger process include those of loading its code. */
+/** In a process younger than this, lag includes the time spent loading code. */
 const startMs = 60_000
 
 /** What `doctor` knows beyond one sample. */
 export interface Surroundings {
-  /** Default: the health checks of the core. */
+  /** Default: the core health checks. */
   readonly checks?: readonly Check[] | undefined
   readonly config: ClusterConfig | undefined
   /**
    * The epoch of the routing table that all nodes must have. While slots move, the newest one is
-   * always on its way.
+   * always still propagating.
    */
   readonly dueEpoch?: number | undefined
-  /** Undefined when no leader of the arbiters responds. */
+  /** Undefined when no arbiter leader responds. */
   readonly issued: IssuedTable | undefined
 }
 
@@ -51,7 +51,9 @@ export function examineCluster(sample: ClusterSample, around: Surroundings): Fin
   return [...found, ...passed.filter(({ check }) => found.every(other => other.check !== check))]
 }
 
-/** By topic. A falsy value means that the cluster has no such part. */
+/**
+ * The healthy-state message for each topic. A falsy value means that the cluster has no such part.
+ */
 function healthyTexts(facts: Facts, { dueEpoch = facts.status.epoch }: Surroundings) {
   const { nodes, reports, status } = facts
   const { sinks, handlers, relays, mode } = status
@@ -114,7 +116,7 @@ export function movedTo(
   return actual && actual !== hostPort(host, peerPort) ? actual : undefined
 }
 
-/** Empty unless the configuration has a node at an address that it has left. */
+/** Reports nodes that have moved away from their configured address. */
 function outdatedAddresses(sample: ClusterSample, config: ClusterConfig | undefined): Finding[] {
   return (config?.nodes ?? []).flatMap(node => {
     const actual = movedTo(node, sample)

@@ -5,7 +5,7 @@ import type { ClusterSample } from '@ringset/server/services/control/cluster-con
 import type { Finding } from '@ringset/server/services/health/finding.ts'
 import { fail, ok, warn } from './finding.ts'
 
-/** Empty unless folders of nodes on this machine were copied or moved. */
+/** Reports node directories on this machine that were copied or moved. */
 export function copiedFolders(folder: DataFolder, { nodes }: ClusterConfig): Finding[] {
   return nodes.flatMap(({ id }) => {
     const path = folder.placementFile(id)
@@ -20,7 +20,7 @@ export function copiedFolders(folder: DataFolder, { nodes }: ClusterConfig): Fin
   })
 }
 
-/** Empty unless the cluster was restored. */
+/** Reports that the cluster was restored, if it was. */
 export function restoredCluster({ table }: ClusterSample): Finding[] {
   if (table?.origin === undefined) return []
   const { clusterId, backupAtMs } = table.origin
@@ -28,7 +28,7 @@ export function restoredCluster({ table }: ClusterSample): Finding[] {
   return [ok('origin', `restored from the backup of cluster ${clusterId} at ${time}`)]
 }
 
-/** Empty unless a copy of a node has tried to join the cluster. */
+/** Reports cloned nodes that tried to join the cluster. */
 export function refusedCopies({ nodes }: ClusterSample): Finding[] {
   const ids = nodes
     .filter(({ status }) => (status?.metrics.link_duplicate_nodes_total ?? 0) > 0)

@@ -10,7 +10,7 @@ import type { Finding } from '@ringset/server/services/health/finding.ts'
 import { orOk, warn } from './finding.ts'
 
 const recentMinutes = 5
-/** Shorter bursts, such as the reconnects after a restart, need no more processes. */
+/** Shorter bursts, such as the reconnects after a restart, do not call for more processes. */
 const saturatedMsMin = 30_000
 
 /**
@@ -25,7 +25,7 @@ export async function coreChecks(
     nodes.map(async ({ id, status }) => {
       if (status === undefined) return []
       const afterMs = Math.max(0, status.wallMs - recentMinutes * 60_000)
-      // Other checks report a node that does not respond.
+      // Other checks report an unresponsive node.
       const history = await control
         .node(id)
         .calls.readHistory({ afterMs })
@@ -41,7 +41,7 @@ export function saturation(
   status: NodeStatus,
   points: readonly ClusterPoint[]
 ): Finding | undefined {
-  // An event loop that is busy without using a core waits for the disk or for its CPU quota.
+  // An event loop that is busy without using a core is waiting for the disk or for its CPU quota.
   const saturated = points.filter(
     ({ values: { loopShare = 0, cores = 0, idleCores = 0 } }) =>
       loopShare >= 0.9 && cores >= 0.8 && idleCores >= 1

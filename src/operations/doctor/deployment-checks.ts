@@ -13,9 +13,7 @@ import { uninstalledNames } from '../deploy/revisions.ts'
 import { holderLives } from '../launch/launch-lock.ts'
 import { fail, warn } from './finding.ts'
 
-/**
- * Empty unless the folder is that of a deployment, or the data directory of one of its machines.
- */
+/** Applies only to a deployment folder, or to the data directory of a deployed machine. */
 export function deploymentChecks(folder: DataFolder, sample: ClusterSample): Finding[] {
   if (folder.changeFile === installed.change) return unfinishedChange(folder)
   if (!existsSync(folder.connectFile)) return []
@@ -35,7 +33,7 @@ function missingKey({ root }: DataFolder): Finding[] {
   return [warn('backups', missingKeyAdvice.text, missingKeyAdvice.remedy)]
 }
 
-/** The nodes do not report their keys, certificates and secrets, but the revision that has them. */
+/** Nodes report the revision of their keys, certificates and secrets, not the contents. */
 function uninstalledFiles({ root }: DataFolder, sample: ClusterSample): Finding[] {
   const revisions = sample.nodes.flatMap(({ status }) => status?.installedRevision || [])
   const changed = uninstalledNames(root, Math.min(...revisions))
@@ -44,7 +42,7 @@ function uninstalledFiles({ root }: DataFolder, sample: ClusterSample): Finding[
   return [fail('configuration', text, adviceFor(sample).install)]
 }
 
-/** Only this computer knows the file of the operator. */
+/** The operator's file exists only on this computer. */
 function uninstalledEdits({ root }: DataFolder, sample: ClusterSample): Finding[] {
   const path = pathsOf(root).config
   const text = textOf(path)

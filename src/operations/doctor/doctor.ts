@@ -40,7 +40,7 @@ import { publicReach } from './public-checks.ts'
 import { secretFiles } from './security-checks.ts'
 import { storageChecks } from './storage-checks.ts'
 
-/** The checks of a feature that make requests. They are skipped while the cluster fails. */
+/** A feature's active probes. They are skipped while the cluster is failing. */
 export type FeatureProbe = (control: ClusterControl) => Promise<Finding[]>
 
 export interface DoctorOptions extends Pick<Surroundings, 'checks'> {
@@ -58,7 +58,7 @@ export interface DoctorOptions extends Pick<Surroundings, 'checks'> {
 }
 
 /**
- * The timeout for the answer of a node. It is that of `status`, so that both commands describe a
+ * The timeout for a node's response. It matches that of `status`, so that both commands describe a
  * slow node in the same way.
  */
 const answerMs = defaultTimeoutMs
@@ -87,7 +87,7 @@ async function runChecks(options: DoctorOptions): Promise<Finding[]> {
     return withCluster(control, async sample => {
       const found = await clusterFindings(control, sample, around, probes)
       const own = deploymentChecks(folder, sample)
-      // The nodes do not know of edits in the folder of the deployment.
+      // The nodes do not know of edits in the deployment's folder.
       const stands = ({ check, level }: Finding) =>
         level !== 'ok' || own.every(other => other.check !== check)
       return [...found.filter(stands), ...drills(folder), ...own]
@@ -140,7 +140,7 @@ async function withCluster(
   }
 }
 
-/** Undefined without a credential: no node accepts a request then. */
+/** Undefined without a credential, because no node would accept a request. */
 function controlOf(config: ClusterConfig, credentialFile: string): ClusterControl | undefined {
   try {
     const nodes = config.nodes.map(({ id, host, controlPort }) => ({
@@ -217,11 +217,11 @@ async function clusterFindings(
     level !== 'ok' &&
     ['tables', 'addresses', 'leaders', 'replicas', 'processes', 'service'].includes(check)
   if (findings.some(settles)) {
-    // Temporary problems are gone in the second sample.
+    // Transient problems will have cleared by the second sample.
     await sleep(convergeMs)
     findings = await look(await control.sample())
   }
-  // An upload to a cluster that fails would only wait for its timeout.
+  // An upload to a failing cluster would only time out.
   const fails = findings.filter(({ level }) => level === 'fail')
   if (fails.some(({ check }) => !['archive', 'backups', 'configuration'].includes(check)))
     return findings

@@ -12,7 +12,7 @@ import type { Finding } from '@ringset/server/services/health/finding.ts'
 import { fail, ok, orOk, warn } from './finding.ts'
 
 const check = 'files'
-/** The file never gets a message, so the cluster stores nothing about this user. */
+/** The file is never attached to a message, so the cluster stores nothing about this user. */
 const uid = 'ringset-doctor'
 const session = p2pSession(uid, uid)
 /** More than nginx accepts by default. */
@@ -40,7 +40,7 @@ export async function fileChecks(
   let file: Attachment | undefined
   try {
     const { maxBytes, types } = await files.limits()
-    // The content of a picture passes each list of types.
+    // Content that looks like a picture passes the file type check, whatever types are allowed.
     const content = randomBytes(Math.min(probeBytes, maxBytes)).fill('GIF89a', 0, 6)
     const type = types[0]?.replace('*', 'x-probe')
     file = await files.upload(session, new Blob([content]), { type, timeoutMs })
@@ -119,9 +119,9 @@ async function downloadProblem(
 }
 
 function uploadFindings(url: string, { code, message, facts }: RingsetError): Finding[] {
-  // The operator has switched files off.
+  // The operator has disabled file uploads.
   if (code === 'FILE_UPLOADS_OFF') return []
-  // The check `mode` reports it.
+  // The `mode` check reports it.
   if (code === 'NOT_IN_PRODUCTION') return []
   if (code === 'FILE_STORE_MISSING') return [warn(check, message, 'see docs/operate/files.md')]
   const text = `an upload through ${url} failed: ${message}`

@@ -26,7 +26,7 @@ export function orOk(findings: readonly Finding[], check: string, text: string):
   return findings.length > 0 ? [...findings] : [ok(check, text)]
 }
 
-/** Groups of checks that judge one subject by different metrics. */
+/** Groups of checks that assess the same subject by different metrics. */
 const relatedChecks: readonly (readonly string[])[] = [
   ['resources', 'event-loops', 'cores'],
   ['disk-space', 'node-disks', 'disk-forecast'],

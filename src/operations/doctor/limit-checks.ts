@@ -5,8 +5,8 @@ import type { Finding } from '@ringset/server/services/health/finding.ts'
 import { ok, orOk, warn } from './finding.ts'
 
 /**
- * One finding for each limit that has acted at a node. A delay is the normal work of a limit, so
- * only refusals are a warning.
+ * One finding for each limit that was hit on a node. Throttling is normal, so only refusals are a
+ * warning.
  */
 export function limitChecks({ nodes }: Pick<ClusterSample, 'nodes'>): Finding[] {
   const findings = nodes.flatMap(({ id, status }) =>

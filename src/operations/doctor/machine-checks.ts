@@ -16,7 +16,7 @@ import { fail, ok, orOk, warn } from './finding.ts'
 
 const leastNode = [20, 19] as const
 const problemsShown = 5
-/** Characters of a reason. */
+/** The maximum length of a reason. */
 const reasonMax = 300
 
 export function nodeVersion(version = process.versions.node): Finding {
@@ -27,7 +27,7 @@ export function nodeVersion(version = process.versions.node): Finding {
   return fail('node-version', `Node.js ${version} is too old`, `install ${least} or newer`)
 }
 
-/** @param limit of this process; the nodes that it starts inherit it. */
+/** @param limit the limit of this process; the nodes that it starts inherit it. */
 export function fileLimit(config: ClusterConfig | undefined, limit = descriptorLimit()): Finding {
   const nodes = config?.nodes ?? []
   const transfers = nodes.map(({ roles }) => roles.filter(({ role }) => role === 'transfer').length)
@@ -65,7 +65,7 @@ function spaceFinding(
   return fail(check, `${text}, but ${reserve}`, remedy)
 }
 
-/** A node of `up` whose process has exited. The last line of its log may be the reason. */
+/** A node of `up` whose process has exited. The last line of its log may give the reason. */
 export function ended(id: string, folder: DataFolder): Finding {
   const remedy = `ringset node start ${id}`
   const last = logTail(id, folder).at(-1) ?? ''
@@ -98,7 +98,7 @@ export function locks(folder: DataFolder): Finding[] {
   return orOk(found, 'locks', 'no stale locks')
 }
 
-/** Empty unless a drill has changes to undo. */
+/** Reports drill changes that still need to be undone. */
 export function drills(folder: DataFolder): Finding[] {
   let left: DrillRecord | undefined
   try {
@@ -140,7 +140,7 @@ export function configuration(path: string): {
     ...problems.slice(0, problemsShown).map(problem => {
       return fail('config', describeProblem(path, problem), remedy)
     }),
-    // The check of the files reports that one.
+    // The file check reports that warning.
     ...warnings
       .filter(({ rule }) => rule !== 'shared-file-store')
       .map(warning =>

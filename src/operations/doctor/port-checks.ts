@@ -18,7 +18,7 @@ interface Port extends NodePort {
  * Checks that the ports of responding nodes accept connections, and that the ports of stopped nodes
  * on this machine are free.
  *
- * @param answering ids of the nodes that respond.
+ * @param answering ids of the responsive nodes.
  * @param living ids of other nodes with a running process; their ports are in use.
  */
 export async function ports(

@@ -22,8 +22,9 @@ const upgrade = {
 }
 
 /**
- * Does what a client does first, at each address of the public name: it asks the entry point, and
- * opens a WebSocket to a gateway of each set. It signs no user in. Empty without a public address.
+ * Mimics a client's first steps against each address of the public hostname: calls the entry point,
+ * and opens a WebSocket to a gateway of each set. It does not sign in. Empty without a public
+ * address.
  */
 export async function publicReach(sample: ClusterSample): Promise<Finding[]> {
   const status = clusterStatus(sample)
@@ -49,7 +50,7 @@ export async function publicReach(sample: ClusterSample): Promise<Finding[]> {
   return faults.map(fault => ({ ...fail(check, fault, remedy), impact }))
 }
 
-/** Undefined stands for the usual way: through an HTTP proxy, or to the error of the DNS. */
+/** Undefined means connecting normally, which uses an HTTP proxy or surfaces the DNS error. */
 async function addressesOf(url: URL): Promise<(string | undefined)[]> {
   if (proxyFor(url) !== undefined || url.hostname === 'localhost') return [undefined]
   const found = await lookup(url.hostname, { all: true }).catch(() => [])

@@ -10,7 +10,7 @@ import { fail, orOk, warn } from './finding.ts'
 const copyRemedy =
   'copy it from another machine of the cluster, or from where `deploy pki init` ran'
 
-/** The presence, permissions, content and expiry of the secret and the credentials of a folder. */
+/** Checks the presence, permissions, content and expiry of a directory's secret and credentials. */
 export function secretFiles(folder: DataFolder): Finding[] {
   const { secretFile, authorityFile, nodesFolder, root } = folder
   const isUsed = existsSync(nodesFolder) || existsSync(secretFile)

@@ -6,21 +6,25 @@ import { mebibytes } from '@ringset/server/services/health/resource-checks.ts'
 import { orOk, warn } from './finding.ts'
 
 /**
- * A ratio is taken over at least this many reads or messages. Fewer events since the start of a
+ * A ratio is computed over at least this many reads or messages. Fewer events since the start of a
  * node say nothing about its caches.
  */
 const eventsMin = 20_000
 /**
- * The limit of evicted indexes per read. Loading the index of a table costs as much as ten reads.
+ * The maximum number of evicted indexes per read. Loading the index of a table costs as much as ten
+ * reads.
  */
 const evictionsPerReadMax = 0.1
 const uncachedShareMax = 0.5
 /** The part of `storage.cacheBytes` that an active conversation needs with all its rows. */
 const conversationBytes = 3_500
-/** Indexes have 2 % of the size of their tables, and get a quarter of the memory of a node. */
+/** Indexes take 2% of their tables' size, and may use a quarter of a node's memory. */
 const memoryPerTableByte = 0.02 * 4
 
-/** Whether the caches of the nodes suit their databases, and what their compactions cost. */
+/**
+ * Checks whether the nodes' caches are large enough for their databases, and what their compactions
+ * cost.
+ */
 export function storageChecks({ nodes }: ClusterSample): Finding[] {
   const total = (name: string): number =>
     nodes.reduce((sum, { status }) => sum + (status?.metrics[`storage_${name}_total`] ?? 0), 0)
@@ -50,10 +54,10 @@ function cacheChecks(id: string, { metrics, routers }: NodeStatus): Finding[] {
   const share = uncached / Math.max(messages, eventsMin)
   const sessions = routers.reduce((sum, router) => sum + router.sessions, 0)
   const held = cacheBytes / conversationBytes
-  // After a start, also a cache that is large enough lacks the rows of each conversation once.
+  // After startup, even a large enough cache misses once per conversation.
   if (share <= uncachedShareMax || sessions <= held || uncached <= 2 * held) return []
   const text = `${Math.round(100 * share)} % of the messages on ${id} waited for rows that were not in its cache; ${compacted}`
-  // Most stored conversations may be idle, so the advice goes in steps.
+  // Most stored conversations may be idle, so the recommended size grows gradually.
   const wantedBytes = Math.min(conversationBytes * sessions, 4 * cacheBytes)
   return [warn('storage', text, remedyFor(cacheBytes, wantedBytes))]
 }

@@ -39,7 +39,7 @@ describe('free ports', () => {
     await new Promise<void>(resolve => server.listen(first! + 1, '127.0.0.1', resolve))
     try {
       expect(await isFree(first! + 1)).toBe(false)
-      // More than half of the range, so that it starts again.
+      // More than half of the range, so that it wraps around.
       expect(await freePorts(2)).toEqual([first, first! + 2])
     } finally {
       await new Promise(resolve => server.close(resolve))
@@ -50,7 +50,7 @@ describe('free ports', () => {
   it('come from the operating system when the range is used up', async () => {
     const ports = await freePorts(300)
     expect(new Set(ports).size).toBe(300)
-    // Programs of others may use some ports of the range.
+    // Other programs may be using some ports in the range.
     const own = ports.filter(port => blockOf(port) === blockOf(ports[0]!))
     expect(own.length).toBeLessThan(256)
     expect(own.length).toBeGreaterThan(100)

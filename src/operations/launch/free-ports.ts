@@ -1,6 +1,6 @@
 import { createServer, type Server } from 'node:net'
 
-/** Operating systems use ports from here on for outgoing connections. */
+/** The start of the operating system's ephemeral port range. */
 export const dynamicPortsFrom = 32_768
 
 const loopback = '127.0.0.1'
@@ -10,7 +10,7 @@ const blockCount = (dynamicPortsFrom - blocksFrom) / portsPerBlock
 
 /**
  * A range of ports that this process has reserved. It listens on the first port of the range as
- * long as it runs; other processes detect the reservation by that.
+ * long as it runs; that is how other processes detect the reservation.
  */
 interface Block {
   readonly first: number
@@ -20,9 +20,9 @@ interface Block {
 let own: Promise<Block | undefined> | undefined
 
 /**
- * Free ports of loopback that stay free while their node restarts: they are outside the range for
- * outgoing connections, and other processes that call this function do not get them while this
- * process runs. They come from a reserved range of 256 ports, which is reused after half of it. If
+ * Free loopback ports that stay free while their node restarts: they are outside the ephemeral
+ * range, and other processes that call this function do not get them while this process runs. They
+ * come from a reserved range of 256 ports, which is reused once half of it has been handed out. If
  * more ports are needed, or all ranges are reserved, the operating system chooses them without this
  * guarantee.
  */
@@ -40,7 +40,7 @@ export async function freePorts(count: number): Promise<number[]> {
   return [...found, ...(await anyPorts(count - found.length))]
 }
 
-/** Whether the port of loopback is free. */
+/** Whether the loopback port is free. */
 export async function isFree(port: number): Promise<boolean> {
   const server = await listen(port)
   if (server === undefined) return false

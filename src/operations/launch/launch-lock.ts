@@ -9,8 +9,8 @@ const waitMs = 30_000
 const pollMs = 50
 
 /**
- * Runs `work` while no other process starts or stops nodes of the folder. Takes over the lock of a
- * dead process. Throws ALREADY_RUNNING when the lock is not free within 30 s.
+ * Runs `work` while no other process starts or stops nodes of the folder. Takes over a dead
+ * process's lock. Throws ALREADY_RUNNING when the lock is not free within 30 s.
  */
 export async function withLaunchLock<T>(folder: DataFolder, work: () => Promise<T>): Promise<T> {
   if (
@@ -28,11 +28,11 @@ export async function withLaunchLock<T>(folder: DataFolder, work: () => Promise<
 
 /**
  * Runs `work` while no other command changes the folder's files or restarts its processes. Commands
- * in other folders are excluded by the maintenance lease. Throws ALREADY_RUNNING at once.
+ * in other folders are excluded by the maintenance lease. Throws ALREADY_RUNNING immediately.
  */
 export async function withFolderLock<T>(folder: DataFolder, work: () => Promise<T>): Promise<T> {
   const { rollLockFile } = folder
-  // The first try only removes the lock of a dead process.
+  // The first try only removes a dead process's lock.
   if (!tryLock(rollLockFile) && !tryLock(rollLockFile)) {
     const text = `another \`ringset node restart\`, \`ringset set\` or drill is working on ${folder.root}`
     throw new RingsetError('ALREADY_RUNNING', text)

@@ -77,7 +77,7 @@ export async function startCluster(options: StartOptions): Promise<RunningCluste
 
 /**
  * The cluster that was started from a data directory. Throws NOT_RUNNING when there is none or all
- * its processes have ended, SUPERVISED when a supervisor runs the nodes.
+ * its processes have exited, SUPERVISED when a supervisor runs the nodes.
  */
 export function openCluster(dataDirectory = defaultDataDirectory): RunningCluster {
   const folder = dataFolder(dataDirectory)
@@ -88,18 +88,18 @@ export function openCluster(dataDirectory = defaultDataDirectory): RunningCluste
   throw new RingsetError('SUPERVISED', text, { folder: folder.root })
 }
 
-/** Whether processes that `up` has started run from a data directory. */
+/** Whether any processes started by `up` are running from a data directory. */
 export function isLaunched(dataDirectory: string): boolean {
   return livingNodes(dataFolder(dataDirectory)).length > 0
 }
 
-/** The nodes that a data directory knows, from `up` or from a supervisor. Throws NOT_RUNNING. */
+/** The nodes recorded in a data directory, from `up` or from a supervisor. Throws NOT_RUNNING. */
 export function localNodes(dataDirectory: string): NodePlace[] {
   const folder = dataFolder(dataDirectory)
   if (isLaunched(folder.root)) return placesOf(loadConfig(folder.configFile))
   const supervised = supervisedNodes(folder)
   if (supervised.length === 0) throw notRunning(folder)
-  // The other nodes are needed if those of this machine are down.
+  // The other nodes are needed if those on this machine are down.
   const configured = supervised.flatMap(({ configFile }) => {
     const config = readableConfig(configFile)
     return config === undefined ? [] : placesOf(config)

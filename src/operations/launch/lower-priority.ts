@@ -2,14 +2,14 @@ import { writeFile } from 'node:fs/promises'
 import { getPriority, setPriority } from 'node:os'
 import pRetry from 'p-retry'
 
-/** Linux accepts one change of a user per 100 ms. */
+/** Linux accepts one unprivileged change per 100 ms. */
 const againMs = 110
 const attemptsMax = 30
 const nicenessMax = 19
 
 /**
- * Lowers the priority of a process. Needs no privileges. Has no effect where the system does not
- * allow it.
+ * Lowers a process's priority. Needs no privileges. Has no effect where the system does not allow
+ * it.
  * @param niceness added to the niceness of this process, and used for the session of the process.
  *   Each step reduces the share of a contended CPU by about a fifth.
  */

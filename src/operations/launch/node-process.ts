@@ -22,18 +22,18 @@ export interface ExitStatus {
 
 const pollMs = 20
 /**
- * The flag `PF_KTHREAD` of Linux. A kernel thread has no command line, and may get the id of an
- * ended node.
+ * The Linux `PF_KTHREAD` flag. A kernel thread has no command line, and may reuse the pid of an
+ * exited node.
  */
 const kernelThreadFlag = 0x20_0000
 
 /**
- * Starts one node in a separate session, so that it survives Ctrl-C and the end of this process.
+ * Starts one node in a separate session, so that it survives Ctrl-C and the exit of this process.
  * Its output goes to its log file.
  * @param program the executable, and its arguments before the command.
  * @param onEnd called when the node exits while this process is running.
- * @param enter a command prefix that must replace itself by the node (exec), so that the process id
- * stays the same.
+ * @param enter a command prefix that must replace itself with the node (exec), so that the process
+ * id stays the same.
  */
 export function spawnNode(
   id: string,
@@ -76,7 +76,7 @@ export function isRunning({ id, pid, folder: atStart }: NodeProcess, folder: Dat
   if (!joined.includes(` node run ${id} `)) return false
   if (joined.includes(` --data ${folder.root} `)) return true
   if (atStart?.id === folderIdOf(folder) && joined.includes(` --data ${atStart.path} `)) return true
-  // The node may have been started with another path of the same folder.
+  // The node may have been started with another path to the same folder.
   const data = words[words.indexOf('--data') + 1]
   return data !== undefined && words.includes('--data') && dataFolder(data).root === folder.root
 }
@@ -176,8 +176,8 @@ function commandLine(pid: number): string[] | undefined {
 }
 
 /**
- * Whether a process with an empty command line still has its ports and the lock of its database: it
- * is in the middle of exec, or some of its threads have not ended yet. See proc_pid_stat(5).
+ * Whether a process with an empty command line still holds its ports and the lock of its database:
+ * it is in the middle of exec, or some of its threads have not exited yet. See proc_pid_stat(5).
  */
 function hasResources(pid: number): boolean {
   const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ').at(-1)!.split(' ')

@@ -36,13 +36,15 @@ export class OpenChanges {
   readonly #file: string | undefined
   readonly #drill: DrillIdentity
 
-  /** @param folder undefined if the cluster ends with the drill; then nothing is written. */
+  /**
+   * @param folder undefined if the cluster is torn down after the drill; then nothing is written.
+   */
   constructor(folder?: DataFolder, drill: DrillIdentity = { scenario: '' }) {
     this.#file = folder?.drillFile
     this.#drill = drill
   }
 
-  /** Call it before the change. If a slot moves again, its first home is kept. */
+  /** Call it before the change. If a slot moves again, its original set is kept. */
   begin(changes: readonly OpenChange[]): void {
     const before = this.#changes.size
     for (const change of changes) {

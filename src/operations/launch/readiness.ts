@@ -8,17 +8,17 @@ import type { NodeStatus } from '@ringset/server/services/control/control-source
 
 export interface Readiness {
   readonly ready: boolean
-  /** Fulfilled conditions, of `total`. */
+  /** The number of conditions met, out of `total`. */
   readonly done: number
   readonly total: number
-  /** The conditions that are not fulfilled. */
+  /** The unmet conditions. */
   readonly waitingFor: readonly string[]
   readonly status: ClusterStatus
 }
 
 /**
  * A cluster is ready when every node is running, every group except those of lost sets has a
- * leader, the table lists every process with its present boot id, and the entry points and server
+ * leader, the table lists every process with its current boot id, and the entry points and server
  * APIs, which it does not list, have a table.
  */
 export function readiness(config: ClusterConfig, sample: ClusterSample): Readiness {
@@ -48,8 +48,8 @@ export function readiness(config: ClusterConfig, sample: ClusterSample): Readine
 }
 
 /**
- * Whether all nodes run, and a group has stopped without a working leader. `ringset recover` needs
- * these nodes running.
+ * Whether all nodes are running, and a group has stopped without a working leader.
+ * `ringset recover` needs these nodes running.
  */
 export function needsOperator({ arbiter, sets, nodes }: ClusterStatus): boolean {
   const groups = [arbiter, ...sets.map(({ router }) => router)]

@@ -6,7 +6,7 @@ import type { ClusterSample, NodeSample } from '@ringset/server/services/control
 
 /**
  * The nodes and roles of a cluster as its nodes report them, with the defaults of all settings. It
- * is not checked against the rules of a file. Throws NO_TABLE, and UNREACHABLE if a node does not
+ * is not checked against a file's rules. Throws NO_TABLE, and UNREACHABLE if a node does not
  * respond.
  */
 export function reportedConfig({ nodes, table }: ClusterSample): ClusterConfig {

@@ -37,7 +37,7 @@ import {
 } from './node-process.ts'
 import { needsOperator, nodeRuns, type Readiness, readiness, unlistedSets } from './readiness.ts'
 
-/** How a node ended. */
+/** How a node exited. */
 export interface StopReport {
   readonly id: string
   readonly pid: number
@@ -50,17 +50,17 @@ export interface StopReport {
 }
 
 export interface WaitOptions {
-  /** Timeout of the whole wait. */
+  /** The overall timeout. */
   readonly timeoutMs?: number
   readonly onProgress?: (progress: Readiness) => void
   readonly signal?: AbortSignal
 }
 
 export interface StopOptions {
-  /** Timeout of each phase, after which its processes are killed. */
+  /** Timeout for each phase, after which its processes are killed. */
   readonly timeoutMs?: number
   readonly onStopped?: (report: StopReport) => void
-  /** Aborted: kill the remaining processes immediately. */
+  /** Abort to kill the remaining processes immediately. */
   readonly hurry?: AbortSignal
   /** Stops nothing if the cluster was started by another instance. */
   readonly onlyOwn?: boolean
@@ -69,21 +69,21 @@ export interface StopOptions {
 /** How the processes of nodes are started. */
 export interface SpawnOptions {
   /**
-   * Arguments of `process.execPath` before `node run ID …`. Default: those of the present program.
+   * Arguments of `process.execPath` before `node run ID …`. Default: those of the current program.
    */
   readonly program?: readonly string[]
   /** A `ringset` command that runs the nodes instead of `process.execPath` with `program`. */
   readonly executable?: string
   /**
-   * Command prefix of a node, such as `ip netns exec NAME`. It must replace itself by the node
+   * Command prefix of a node, such as `ip netns exec NAME`. It must replace itself with the node
    * (exec).
    */
   readonly enter?: (id: string) => readonly string[]
   /** Lowers the priority of the nodes, see `lowerPriority`. Default: unchanged. */
   readonly niceness?: number
-  /** Further variables for the environment of the nodes. */
+  /** Additional environment variables for the nodes. */
   readonly variables?: Readonly<Record<string, string>>
-  /** For the control ports. Default: the credential of the data directory. */
+  /** The credential for the control ports. Default: the credential of the data directory. */
   readonly credentialFile?: string
 }
 
@@ -146,7 +146,7 @@ export class RunningCluster {
     return this.#folder.root
   }
 
-  /** The control client of one node. Throws NODE_UNKNOWN. */
+  /** One node's control client. Throws NODE_UNKNOWN. */
   node(id: string): ControlClient {
     return this.control.node(id)
   }
@@ -156,14 +156,14 @@ export class RunningCluster {
     return this.#record().nodes
   }
 
-  /** Processes that have ended, but were not stopped by this instance. */
+  /** Processes that have exited, but were not stopped by this instance. */
   exitedUnexpectedly(): NodeProcess[] {
     return this.processes().filter(node => {
       return !this.#stoppedHere.has(node.pid) && !isRunning(node, this.#folder)
     })
   }
 
-  /** How a process ended: `SIGKILL`, `exit code 1`. Undefined unless this instance started it. */
+  /** How a process exited: `SIGKILL`, `exit code 1`. Undefined unless this instance started it. */
   async exitStatusOf({ pid }: NodeProcess): Promise<string | undefined> {
     // The process can disappear shortly before its exit event arrives.
     const exit = await within(exitWaitMs, this.#exitStatuses.get(pid))
@@ -175,7 +175,7 @@ export class RunningCluster {
     return known !== undefined && isRunning(known, this.#folder)
   }
 
-  /** Whether another instance has started the present cluster of the folder. */
+  /** Whether another instance has started the current cluster of the folder. */
   isStartedElsewhere(): boolean {
     return this.#record().startId !== this.#startId
   }
@@ -186,8 +186,8 @@ export class RunningCluster {
 
   /**
    * Waits until every node is running, every group has a leader and every process is in the table,
-   * except for sets that the table does not list. It also ends if only `ringset recover` can help.
-   * Throws TIMEOUT, NODE_FAILED or EPOCH_CONFLICT.
+   * except for sets that the table does not list. It also returns if only `ringset recover` can
+   * help. Throws TIMEOUT, NODE_FAILED or EPOCH_CONFLICT.
    */
   async waitReady(options: WaitOptions = {}): Promise<Readiness> {
     const { timeoutMs = this.#readyTimeoutMs, onProgress, signal } = options
@@ -420,7 +420,7 @@ export class RunningCluster {
     const exit = known && (await this.exitStatusOf(known))
     const how = exit === undefined ? '' : ` (${exit})`
     const last = logTail(id, this.#folder).at(-1)?.slice(0, 300) ?? 'its log is empty'
-    // SIGKILL comes from outside the process, so its log does not have the cause.
+    // SIGKILL comes from outside the process, so its log does not record the cause.
     const cause = exit === 'SIGKILL' ? '' : `: ${last}`
     throw new RingsetError('NODE_FAILED', `node ${id} exited${how}${cause}`, { id })
   }

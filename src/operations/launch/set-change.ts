@@ -24,7 +24,7 @@ import { freeSetId, newSetLayout, type SetLayout } from './set-layout.ts'
 export interface ServeOptions {
   readonly timeoutMs?: number
   readonly signal?: AbortSignal | undefined
-  /** Called with a description of the condition that is waited for. */
+  /** Called with a description of the condition being awaited. */
   readonly onWait?: ((text: string) => void) | undefined
 }
 
@@ -46,12 +46,14 @@ export interface SetPlan {
 }
 
 const serveTimeoutMs = 60_000
-/** Each poll asks all nodes for their status, and so takes CPU time from those that start. */
+/**
+ * Each poll asks all nodes for their status, and so takes CPU time from nodes that are starting.
+ */
 const pollMs = 500
 
 /**
- * A set of a configuration, in the form for the routing table. Replicas with `join` are added later
- * by an operator. Throws SET_UNKNOWN.
+ * Converts a configured set to its routing table form. Replicas with `join` are added later by an
+ * operator. Throws SET_UNKNOWN.
  */
 export function newSetOf(config: ClusterConfig, setId: string): NewSet {
   const set = config.sets.find(({ id }) => id === setId)
@@ -68,12 +70,12 @@ export function newSetOf(config: ClusterConfig, setId: string): NewSet {
   return { id: setId, zone: set.zone, weight: set.weight, routers }
 }
 
-/** The nodes that have a role of a set. */
+/** The nodes that have a role in a set. */
 export function nodesOf({ nodes }: ClusterConfig, setId: string): NodeConfig[] {
   return nodes.filter(({ roles }) => roles.some(role => setOfRole(role) === setId))
 }
 
-/** Plans the addition of a set, and changes nothing. Throws SET_UNKNOWN, SET_USED, USAGE. */
+/** Plans the addition of a set without making changes. Throws SET_UNKNOWN, SET_USED, USAGE. */
 export async function planSet(
   target: SetTarget,
   operator: SetOperator,
@@ -98,7 +100,7 @@ export async function planSet(
 
 /**
  * Starts the nodes of a planned set if they are local, puts it into service, and moves its share of
- * the slots to it. May be repeated after an interruption.
+ * the slots to it. Safe to retry after an interruption.
  */
 export async function bringSet(
   target: SetTarget,
@@ -125,7 +127,7 @@ export async function bringSet(
 
 interface EnlistOptions extends ServeOptions {
   readonly operator: Pick<SetOperator, 'table' | 'add'>
-  /** The caller has seen all nodes of the set run. */
+  /** Whether the caller has already confirmed that all the set's nodes are running. */
   readonly isStarted?: boolean
 }
 
@@ -146,8 +148,8 @@ export async function enlistSet(
 }
 
 /**
- * Waits until the nodes of a set are running and, if the table lists the set, until it is in
- * service. Throws TIMEOUT, CANCELLED.
+ * Waits until a set's nodes are running and, if the table lists the set, until it is in service.
+ * Throws TIMEOUT, CANCELLED.
  */
 async function waitServing(
   control: ClusterControl,
@@ -211,7 +213,7 @@ export async function retireNode(cluster: RunningCluster, id: string): Promise<v
 
 /**
  * Starts the stopped nodes of a set. While users are connected, it starts one at a time, because
- * each start takes a CPU for a second. Throws NODE_FAILED, TIMEOUT.
+ * each start occupies a CPU for a second. Throws NODE_FAILED, TIMEOUT.
  */
 export async function startSet(cluster: RunningCluster, setId: string): Promise<void> {
   const stopped = nodesOf(cluster.config, setId).filter(({ id }) => !cluster.isRunning(id))
@@ -233,7 +235,7 @@ export interface RetiredSet {
 
 /**
  * Stops the nodes that have only roles of this set, and removes the set from the configuration in
- * the data directory. Their folders stay.
+ * the data directory. Their directories are kept.
  */
 export async function retireSet(cluster: RunningCluster, setId: string): Promise<RetiredSet> {
   const folder = dataFolder(cluster.dataDirectory)
@@ -255,7 +257,7 @@ export function chooseSetId(folder: DataFolder, setId: string): void {
   replaceFile(folder.setAddFile, `${setId}\n`)
 }
 
-/** Call it when the set is complete. The stored name of another set stays. */
+/** Call it when the set is complete. A stored name for a different set is kept. */
 export function forgetSetId(folder: DataFolder, setId: string): void {
   if (chosenSetId(folder) === setId) rmSync(folder.setAddFile, { force: true })
 }

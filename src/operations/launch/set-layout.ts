@@ -40,7 +40,7 @@ export function freeSetId(
 
 /**
  * A set with three routers, two gateways and two logic services in three processes on this machine.
- * Its ports are free and its names unused. The processes are spread over the zones of the cluster.
+ * Its ports are free and its names unused. The processes are spread over the cluster's zones.
  * Throws USAGE if the cluster uses other machines or a proxy, whose addresses only the user knows.
  */
 export async function newSetLayout(
@@ -102,8 +102,8 @@ export async function newSetLayout(
 }
 
 /**
- * The zones of the cluster, those with the fewest routers first. With at least three zones, no zone
- * has a majority then.
+ * The zones of the cluster, those with the fewest routers first. With at least three zones, this
+ * keeps any zone from holding a majority.
  */
 function zonesByUse(config: ClusterConfig): string[] {
   const routersIn = (zone: string): number =>
@@ -121,8 +121,8 @@ function freeName(name: string, taken: (name: string) => boolean): string {
 }
 
 /**
- * The ports after the highest one of the cluster, so that its ports form a group. Random free ports
- * if the cluster uses only ports of the dynamic range.
+ * The ports after the highest one of the cluster, so that its ports stay contiguous. Random free
+ * ports if the cluster uses only ports of the dynamic range.
  */
 async function portsFor({ nodes }: ClusterConfig, count: number): Promise<number[]> {
   const used = nodes.flatMap(node => portsOf(node).map(({ port }) => port))

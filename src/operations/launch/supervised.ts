@@ -9,7 +9,7 @@ import { replaceFile } from '@ringset/server/config/whole-file.ts'
 /** Set for the nodes that `up` starts. All other nodes have a supervisor. */
 export const launchedVariable = 'RINGSET_LAUNCHED'
 
-/** Exit code of a node that is to be started again: EX_TEMPFAIL of sysexits.h. */
+/** The exit code with which a node requests a restart: EX_TEMPFAIL from sysexits.h. */
 export const restartExitCode = 75
 
 /** A node that a supervisor runs from a data directory, or has run last. */
@@ -62,7 +62,10 @@ export function supervisedNodes(folder: DataFolder): SupervisedNode[] {
   })
 }
 
-/** The folder with the secrets of the nodes of a data directory: itself, or that of `--secrets`. */
+/**
+ * The secrets folder for a data directory's nodes: the directory itself, or the one given by
+ * `--secrets`.
+ */
 export function secretsFolder(dataDirectory: string): DataFolder {
   const [node] = supervisedNodes(dataFolder(dataDirectory))
   return dataFolder(node?.secretsDirectory ?? dataDirectory)

@@ -44,7 +44,7 @@ export async function refuseUsedPorts({ nodes }: ClusterConfig, file: string): P
   throw new RingsetError('ALREADY_RUNNING', text, { port: used[0]!.port })
 }
 
-/** By how much all these ports can be raised; 0 if no offset was found. */
+/** An offset that shifts all these ports to free ones; 0 if none was found. */
 async function freeOffset(used: readonly Port[], taken: ReadonlySet<number>): Promise<number> {
   for (const offset of offsets) {
     const raised = used.map(port => ({ ...port, port: port.port + offset }))
@@ -55,7 +55,7 @@ async function freeOffset(used: readonly Port[], taken: ReadonlySet<number>): Pr
   return 0
 }
 
-/** Other errors, such as those of a foreign host, are reported by the node. */
+/** Other errors, such as for a non-local host, are reported by the node. */
 export function isUsed({ host, port }: Pick<Port, 'host' | 'port'>): Promise<boolean> {
   return new Promise(resolve => {
     const server = createServer()

@@ -9,7 +9,7 @@ import { z } from 'zod'
 import { removeAtExit } from '#launch/at-exit.ts'
 import { type Shell, send } from './shell.ts'
 
-/** The file `archive.json`, which `npm run pack:archive` writes (ADR 216). */
+/** The `archive.json` file, which `npm run pack:archive` writes (ADR 216). */
 const manifestSchema = z.object({
   version: z.string(),
   /** As `uname -sm` prints it. */
@@ -57,8 +57,8 @@ function unpack(file: string, folder: string): Archive {
 export const commandOf = ({ id }: Archive): string => `${installed.programs}/${id}/ringset`
 
 /**
- * Makes the archive the program of a machine. Running nodes load files from their own archive, so
- * only those that no process uses are deleted, and never the previous one.
+ * Installs the archive as a machine's active version. Running nodes load files from their own
+ * archive, so only those that no process uses are deleted, and never the previous one.
  */
 export function installArchive(shell: Shell, host: string, archive: Archive): Promise<void> {
   const { programs, command } = installed

@@ -28,10 +28,10 @@ import type { Survey } from './survey.ts'
 
 type Consenting = Pick<Site, 'directory' | 'acceptsRisk' | 'onWarning'>
 
-/** The state of the deployment before the edits of the operator. */
+/** The state of the deployment before the operator's edits. */
 export interface Former {
   readonly sources: Sources
-  /** Whether a cluster has certainly started with it. */
+  /** Whether a cluster is known to have started with it. */
   readonly hasData: boolean
 }
 
@@ -50,7 +50,7 @@ export function installedSources(surveys: readonly Survey[]): Former | undefined
 
 /**
  * Examines the edits in the folder. Throws CHANGE_WITHOUT_EFFECT, CONFIG_INVALID, and like
- * `mustConsent`. The edits of an unfinished change have had their consent.
+ * `mustConsent`. The edits of an unfinished change were already approved.
  */
 export async function mustKeepGuarantees(
   site: Consenting,
@@ -93,7 +93,10 @@ export async function mustKeepGuarantees(
 const storeOf = ({ files }: ClusterConfig): string =>
   (files.s3.url ?? files.folder ?? `${installed.data}/files`).replace(/\/+$/, '')
 
-/** An edit moves no files. The operator may have copied them, so consent is enough. */
+/**
+ * Editing the configuration does not move files. The operator may have copied them, so consent is
+ * enough.
+ */
 function abandonedFiles(before: ClusterConfig, after: ClusterConfig): string[] {
   if (missingFileStore(before) !== undefined || storeOf(before) === storeOf(after)) return []
   return [
@@ -101,7 +104,7 @@ function abandonedFiles(before: ClusterConfig, after: ClusterConfig): string[] {
   ]
 }
 
-/** The data and the vote of a replica belong to its number. One with `join` is meant to be new. */
+/** A replica's data and vote are tied to its id. One with `join` is meant to be new. */
 function renumbered(before: ClusterConfig, after: ClusterConfig): string[] {
   const replicasOf = ({ nodes }: ClusterConfig) =>
     nodes.flatMap(({ id, roles }) =>
@@ -131,7 +134,7 @@ export function mustConsent(
 }
 
 /**
- * A sentence for each edit that would not take effect.
+ * Returns a message for each edit that would have no effect.
  * @param foundation undefined before the first start.
  */
 function idleEdits(

@@ -9,7 +9,7 @@ import { layoutOf, type SetRequest } from './placement.ts'
 import type { Request } from './plan.ts'
 import type { Site } from './site.ts'
 
-/** Installs and removes the nodes of sets on the machines of a deployment. */
+/** Installs and removes the nodes of sets on a deployment's machines. */
 export class DeployedSets {
   readonly #site: Site
 
@@ -17,7 +17,9 @@ export class DeployedSets {
     this.#site = site
   }
 
-  /** The default name of `set add`: that of an interrupted addition, or the next free one. */
+  /**
+   * The default name for `set add`: the name from an interrupted addition, or the next free one.
+   */
   async nextId(operator: SetOperator): Promise<string> {
     const { directory } = this.#site
     const { config } = readDeployment(directory)
@@ -47,7 +49,7 @@ export class DeployedSets {
   }
 
   /**
-   * Plans the addition of a set; undefined if the machines have the set already. Changes nothing.
+   * Plans the addition of a set; undefined if the machines have the set already. Makes no changes.
    * Throws USAGE if the set exists, or is being added, with another layout.
    */
   async planAddition(set: SetRequest): Promise<Change | undefined> {
@@ -65,7 +67,9 @@ export class DeployedSets {
     return change
   }
 
-  /** Plans the removal of a set; undefined if the folder does not know the set. Changes nothing. */
+  /**
+   * Plans the removal of a set; undefined if the folder does not know the set. Makes no changes.
+   */
   async planRemoval(id: string): Promise<Change | undefined> {
     return this.has(id) ? await this.#plan({ removeSet: id }, `set remove ${id}`) : undefined
   }

@@ -17,7 +17,7 @@ type Domain = NonNullable<Request['domain']>
 
 const certificateAt = (path: string) => new X509Certificate(readCredential(path))
 
-/** Reads only the folder of the deployment and the DNS. Throws USAGE and CONFIG_INVALID. */
+/** Reads only the deployment folder and the DNS. Throws USAGE and CONFIG_INVALID. */
 export async function planDomain(directory: string, request: Request): Promise<Plan> {
   const { config, text, setup } = readDeployment(directory)
   const { url, certificate: files } = request.domain!
@@ -73,7 +73,7 @@ export async function planDomain(directory: string, request: Request): Promise<P
   return { request, hosts, storeHosts: setup.seaweedfs ?? [], steps, notes }
 }
 
-/** Puts the certificate for the new name into the folder. May be repeated. */
+/** Puts the certificate for the new name into the folder. Safe to retry. */
 export async function applyCertificate(
   directory: string,
   { url, certificate }: Domain

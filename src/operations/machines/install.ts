@@ -23,14 +23,14 @@ import {
 
 const renew = `systemctl start ringset-certificate.service ||
   { journalctl --no-pager --output=cat --lines=15 --unit=ringset-certificate.service >&2; exit 1; }`
-/** Takes a certificate from its input, unless the machine has got one from the authority. */
+/** Installs the certificate from stdin, unless the machine already has one from the CA. */
 const adopt = `cat ${installed.proxy}/certificate.pem ${installed.proxy}/key.pem | cmp -s - ${installed.issued} || exit 0
   setpriv --reuid ringset-proxy --regid ringset-proxy --clear-groups sh -ec \
     'umask 077; cat >$0.new; grep -q "END PRIVATE KEY" $0.new; : >\${0%/*}/changed; mv $0.new $0' ${installed.issued}`
 
 /**
- * Reads the machines, updates their folders, and shows the difference. Changes no machine. Throws
- * DEPLOYMENT_DIFFERS, MACHINE_UNFIT and MACHINE_FAILED.
+ * Inspects the machines, updates their folders, and shows the difference. Does not modify any
+ * machine. Throws DEPLOYMENT_DIFFERS, MACHINE_UNFIT and MACHINE_FAILED.
  */
 export async function prepareInstall(
   site: Site,
@@ -58,7 +58,7 @@ export async function prepareInstall(
   return { surveys, deployment }
 }
 
-/** Checks that installing the edits of the operator keeps the data and the guarantees. */
+/** Checks that installing the edits of the operator preserves the data and the guarantees. */
 export async function mustBeSafe(site: Site, surveys: readonly Survey[]): Promise<void> {
   warnAboutSizes(site, surveys)
   mustKeepData(site, surveys)
@@ -84,7 +84,7 @@ export async function installAll(
   const forget = existsSync(pathsOf(site.directory).change) ? '' : `rm -f ${installed.change}`
   const surveyOf = (name: string) => surveys.find(({ host }) => host === name)
   const machines = deployment.machines.filter(({ host }) => surveyOf(host))
-  // A new member of the store copies the names of the files from those that run.
+  // A new store member copies the file names from the running members.
   const rank = (host: string) =>
     seaweedfs.includes(host) ? seaweedfs.indexOf(host) : seaweedfs.length
   for (const { host, folder } of machines.toSorted((a, b) => rank(a.host) - rank(b.host))) {
@@ -102,9 +102,7 @@ export async function installAll(
   return { ...deployment, machines }
 }
 
-/**
- * Authorities limit the certificates for one name, so new machines begin with that of the first.
- */
+/** CAs limit the certificates issued per name, so new machines start with the first machine's. */
 async function certify(site: Site, hosts: readonly string[], isNeeded: boolean): Promise<void> {
   let issued: string | undefined
   for (const host of hosts) {
@@ -118,7 +116,7 @@ async function certify(site: Site, hosts: readonly string[], isNeeded: boolean):
   }
 }
 
-/** Waits until the nodes run and their groups have leaders. Throws TIMEOUT. */
+/** Waits until the nodes are running and their groups have leaders. Throws TIMEOUT. */
 export function awaitNodes(site: Site, without: readonly string[]): Promise<void> {
   return withNodes(site, without, (control, config) =>
     persist(site, async () => {
@@ -156,7 +154,7 @@ export const leftovers = {
   data: ['/etc/ringset', installed.data, '/var/lib/ringset-store', '/var/lib/ringset-proxy']
 }
 
-/** Stops and removes the units of a machine, and deletes these paths. May be repeated. */
+/** Stops and removes the units of a machine, and deletes these paths. Safe to retry. */
 export async function uninstall(site: Site, host: string, paths: readonly string[]): Promise<void> {
   const script = `cd /etc/systemd/system
     for unit in $(cat /etc/ringset/units 2>/dev/null); do

@@ -27,11 +27,11 @@ import { eraseStore, replicate } from './store.ts'
 import { mustBeFit, mustKeepDomain, surveyOwn, warnAboutSizes } from './survey.ts'
 
 /**
- * A plan and its progress. It is in change.json from the first step to the last. It cannot be
- * computed again, because its steps change the configuration from which it follows.
+ * A plan and its progress. It is stored in change.json from the first step to the last. It cannot
+ * be recomputed, because its steps change the configuration from which it was derived.
  */
 export interface Change extends Plan {
-  /** The command that continues it. */
+  /** The command that resumes it. */
   readonly command: string
   /** The number of completed steps. */
   readonly done: number
@@ -39,8 +39,8 @@ export interface Change extends Plan {
 }
 
 /**
- * The unfinished change of the same request, or a new one. Changes nothing. Throws USAGE.
- * @param abandons plan from the present configuration, although a change is unfinished.
+ * The unfinished change of the same request, or a new one. Makes no changes. Throws USAGE.
+ * @param abandons plan from the current configuration, even if a change is unfinished.
  * @param absent from `removedReplicas`.
  */
 export async function openChange(
@@ -92,7 +92,7 @@ export function openRequest(directory: string): Request | undefined {
   return text === undefined ? undefined : (JSON.parse(text) as Change).request
 }
 
-/** Does the remaining steps. After an error or a crash, `openChange` finds the progress. */
+/** Runs the remaining steps. After an error or a crash, `openChange` finds the progress. */
 export async function runChange(
   site: Site,
   change: Change,
@@ -102,7 +102,7 @@ export async function runChange(
   if (!change.hasBegun) mustConsent(site, change.weakened ?? [])
   const lost = await lostMachines(site, change)
   if (!change.hasBegun) await checkMachines(site, change)
-  // With these copies, `status` on a machine and `deploy pull` know of the change.
+  // These copies make the change visible to `deploy pull` and to `status` on a machine.
   const share = async (script: string, text?: string): Promise<void> => {
     for (const host of change.hosts)
       await site.shell(host, `[ ! -d /etc/ringset ] || { ${script}; }`, text)
@@ -123,7 +123,7 @@ export async function runChange(
 
 /**
  * Throws DEPLOYMENT_DIFFERS unless the folder is as new as the machines that stay. A change also
- * installs the edits of the operator, so this throws like `mustKeepGuarantees` too.
+ * installs the operator's edits, so this throws like `mustKeepGuarantees` too.
  * @param abandons as for `openChange`.
  */
 export async function mustBeCurrent(site: Site, request: Request, abandons = false): Promise<void> {
@@ -166,7 +166,9 @@ async function checkMachines(site: Site, { hosts, storeHosts }: Change): Promise
   )
 }
 
-/** The leaving machines that do not respond. A change begins only while all others work. */
+/**
+ * The departing machines that are not responding. A change starts only if all others are healthy.
+ */
 function lostMachines(
   site: Site,
   { request: { remove, store }, hasBegun }: Change
@@ -182,7 +184,7 @@ function lostMachines(
       config.nodes.every(node => node.host !== host || silent.includes(node))
     )
     if (hasBegun) return lost
-    // A move of the files restarts all nodes.
+    // Moving the files restarts all nodes.
     const needed = silent.find(({ host }) => store !== undefined || !remove.includes(host))
     if (needed !== undefined) {
       const text = `node ${needed.id} on ${needed.host} is not responding: first start it, or replace that machine`
@@ -248,7 +250,7 @@ async function runStep(run: Run, step: Step): Promise<void> {
   }
 }
 
-/** All learners come first: a group with two voters needs both. */
+/** Add all learners first, because a group with two voters needs both for a quorum. */
 function join(run: Run): Promise<void> {
   return withNodes(run, run.lost, async (control, { nodes }) => {
     const operator = new ReplicaOperator(control)
@@ -258,7 +260,7 @@ function join(run: Run): Promise<void> {
         const { arbiter, sets } = clusterStatus(await control.sample())
         const view = sets.find(({ id }) => id === group)?.router ?? arbiter
         if (view.replicas.some(({ id, voter }) => id === replica && voter)) return
-        // The plan has spread the replicas. The check of the zones would refuse a second voter.
+        // The plan has spread the replicas. The zone check would refuse a second voter.
         await operator.add(group, node, true)
       })
     }
@@ -295,8 +297,8 @@ function erase(run: Run, { replicas }: Extract<Step, { do: 'erase' }>): Promise<
 const storeUnits = storeParts.map(part => `ringset-store-${part}.service`).join(' ')
 
 /**
- * Whether the volume server of SeaweedFS runs on a machine. It does not when the step that stops it
- * is retried.
+ * Whether the SeaweedFS volume server is running on a machine. It does not when the step that stops
+ * it is retried.
  */
 async function hasWholeStore({ shell }: Run, host: string): Promise<boolean> {
   return (
@@ -318,7 +320,7 @@ function stop(run: Run): Promise<void> {
     const operator = new TransferOperator(control)
     for (const host of run.request.remove) {
       if (run.lost.includes(host)) {
-        // Its name may lead to a machine of another deployment by now.
+        // The hostname may resolve to a machine of another deployment by now.
         await surveyOwn(run, [host])
           .then(() => uninstall(run, host, leftovers.keys))
           .catch(() =>

@@ -23,12 +23,12 @@ const backoff = { retries: 5, minTimeout: 500, factor: 3, maxTimeout: 20_000 } a
 
 /**
  * Moves the files from a folder to the store of a configuration: `copy` while the nodes use the
- * folder, and `finish` when they all use the store. Both may be repeated.
+ * folder, and `finish` when they all use the store. Both are safe to retry.
  */
 export class FileMove {
   readonly #folder: string
   readonly #target: RawStore
-  /** Has `ID` before each copy, and `ID SIZE` after it. */
+  /** The journal file, which records `ID` before each copy and `ID SIZE` after it. */
   readonly #journal: string
 
   /** Throws USAGE. */
@@ -47,14 +47,14 @@ export class FileMove {
     } else
       throw new RingsetError('USAGE', 'the configuration has neither `files.s3` nor `files.folder`')
     if (directory === undefined || !existsSync(folder)) return
-    // Paths do not show that two mounts are one folder.
+    // Comparing paths cannot detect two mounts of the same directory.
     writeFileSync(this.#journal, '', { flag: 'a' })
     if (existsSync(join(directory, basename(this.#journal)))) {
       throw new RingsetError('USAGE', `${folder} is already the configured store`)
     }
   }
 
-  /** Returns the number of files that it has copied. Throws the errors of the store. */
+  /** Returns the number of files that it has copied. Throws the store's errors. */
   async copy(): Promise<number> {
     const own = textOf(join(this.#folder, markerName))
     const other = await retried(() => this.#target.readMarker())
@@ -74,7 +74,7 @@ export class FileMove {
     return count
   }
 
-  /** Empties the folder if the store has all files of the cluster. Returns as `copy`. */
+  /** Empties the folder if the store has all files of the cluster. Returns the same as `copy`. */
   async finish(control: ClusterControl): Promise<number> {
     for (const node of await entryNodes(control)) {
       const { location } = await control.node(node).calls.getFileStore({})
@@ -88,7 +88,7 @@ export class FileMove {
     const named = new Map((await filesOfCluster(control)).map(file => [file.id, file.sizeBytes]))
     const known = new Set(this.#lines().filter(isFileId))
     const copy = async (id: string): Promise<void> => {
-      // The cluster has deleted this file since its copy, or its upload has failed.
+      // The file was deleted after it was copied, or its upload failed.
       if (!named.has(id)) return this.#target.remove(id)
       if ((await this.#target.sizeOf(id)) === named.get(id)) return
       if (await retried(() => this.#copyOne(id, new Set()))) count++
@@ -106,7 +106,7 @@ export class FileMove {
     })
     if (handle === undefined) return false
     try {
-      // An upload may be in progress. The next pass then finds another size.
+      // An upload may be in progress. The next pass then finds a different size.
       const { size } = await handle.stat()
       if (copied.has(`${id} ${size}`)) return false
       appendFileSync(this.#journal, `\n${id}\n`)
@@ -131,7 +131,7 @@ export class FileMove {
   }
 }
 
-/** Throws FILE_STORE_FAILED unless each entry point finds each file with its size. */
+/** Throws FILE_STORE_FAILED unless each entry point finds each file with the correct size. */
 export async function checkAllFiles(control: ClusterControl): Promise<void> {
   const files = (await filesOfCluster(control)).filter(({ isLost }) => !isLost)
   for (const node of await entryNodes(control)) {

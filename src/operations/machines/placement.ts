@@ -55,17 +55,17 @@ export interface Placement {
   /** A YAML list. */
   readonly addNodes: string
   readonly lastNumber: number
-  /** The replicas that leave machines which stay. */
+  /** The replicas that move off machines that remain in the cluster. */
   readonly moved: readonly { readonly node: string; readonly group: string }[]
-  /** The new home of each set whose site disappears, by the id of the set. */
+  /** The new home of each set whose site disappears, by the set's id. */
   readonly homes: Readonly<Record<string, string>>
   /** The machines after the change, the new ones first. */
   readonly machines: readonly Machine[]
 }
 
 /**
- * Each group gets three replicas on different machines, or keeps five. Replicas leave a machine
- * that stays only to spread them over sites. Throws USAGE.
+ * Each group gets three replicas on different machines, or keeps five. Replicas move off a
+ * remaining machine only to spread them over sites. Throws USAGE.
  * @param absent replicas of the configuration that their groups have removed.
  */
 export function placeNodes(
@@ -131,11 +131,11 @@ export function placeNodes(
   return { addNodes: lines.join('\n'), lastNumber: number, moved, homes, machines }
 }
 
-/** The arguments of `set add` that decide the nodes of the set. */
+/** The arguments of `set add` that determine the set's nodes. */
 export interface SetRequest {
   readonly id: string
   readonly weight?: number | undefined
-  /** Default: the layout of the present set with the most processes. */
+  /** Default: the layout of the current set with the most processes. */
   readonly processes?: ProcessLayout | undefined
 }
 
@@ -193,8 +193,8 @@ export function placeSet(
 }
 
 /**
- * The three machines of SeaweedFS, in as many sites as possible. Present members stay if they can.
- * The newest one is last.
+ * The three SeaweedFS machines, in as many sites as possible. Current members stay if they can. The
+ * newest one is last.
  */
 export function placeStore(machines: readonly Machine[], present: readonly string[]): string[] {
   const members = present.flatMap(name => machines.filter(({ host }) => host === name))
@@ -218,7 +218,7 @@ function rarest(candidates: readonly string[], taken: readonly string[]): string
   return candidates.toSorted((a, b) => count(a) - count(b))[0]!
 }
 
-/** What new nodes copy from the present ones. */
+/** The settings that new nodes inherit from existing ones. */
 function styleOf(config: ClusterConfig) {
   return {
     publicUrl: config.entry.publicUrl!,
@@ -226,7 +226,7 @@ function styleOf(config: ClusterConfig) {
   }
 }
 
-/** The layout with the most processes among `sets`. The names of the nodes show it. */
+/** The layout with the most processes among `sets`. It is inferred from the node names. */
 export function layoutOf(
   config: ClusterConfig,
   sets: readonly { id: string }[] = config.sets

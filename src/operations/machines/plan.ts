@@ -22,13 +22,13 @@ import {
 } from './placement.ts'
 
 /**
- * Machines that come and go, a new store for the files, a new public address, or the nodes of a
- * set. A request without any of these only spreads the data over the sites.
+ * A requested change: machines to add or remove, a new file store, a new public address, or the
+ * nodes of a set. A request without any of these only spreads the data over the sites.
  */
 export interface Request {
   readonly add: readonly string[]
   readonly remove: readonly string[]
-  /** The site of the new machines. Default: that of the removed ones. */
+  /** The site of the new machines. Default: the removed machines' site. */
   readonly zone?: string | undefined
   readonly store?: StoreChoice | undefined
   readonly domain?: { readonly url: string; readonly certificate?: CertificateFiles | undefined }
@@ -37,7 +37,7 @@ export interface Request {
   readonly removeSet?: string
 }
 
-/** Each step may be repeated. */
+/** Each step is idempotent. */
 export type Step = { readonly text: string } & (
   | { readonly do: 'configure'; readonly edit: ConfigEdit; readonly setup: Setup }
   | { readonly do: 'copy' | 'finish'; readonly host: string; readonly folder: string }
@@ -47,7 +47,7 @@ export type Step = { readonly text: string } & (
   | { readonly do: 'join' | 'stop' | 'replicate' | 'roll' | 'verify' | 'backup' }
 )
 
-/** A replica that has left a machine which stays. */
+/** A replica that has moved off a machine that remains in the cluster. */
 interface StaleReplica {
   readonly node: string
   readonly host: string
@@ -56,7 +56,7 @@ interface StaleReplica {
 
 export interface Plan {
   readonly request: Request
-  /** The machines afterwards, and those of them with SeaweedFS. */
+  /** The machines after the change, and which of them run SeaweedFS. */
   readonly hosts: readonly string[]
   readonly storeHosts: readonly string[]
   readonly steps: readonly Step[]
@@ -70,7 +70,7 @@ const refusal = (text: string) => new RingsetError('USAGE', text)
 const configOf = (text: string) => checkConfigText(text).config!
 
 /**
- * Reads only the folder of the deployment and the DNS. Throws USAGE and CONFIG_INVALID.
+ * Reads only the deployment folder and the DNS. Throws USAGE and CONFIG_INVALID.
  * @param absent as for `placeNodes`.
  */
 export async function planChange(
@@ -150,7 +150,7 @@ export async function planChange(
 }
 
 /**
- * Plans the machines of SeaweedFS after a change. `leaving` is the machine that SeaweedFS loses, if
+ * Plans the SeaweedFS machines after a change. `leaving` is the machine removed from SeaweedFS, if
  * any. Throws USAGE.
  */
 function storeChange(machines: readonly Machine[], setup: Setup, remove: readonly string[]) {
@@ -161,8 +161,7 @@ function storeChange(machines: readonly Machine[], setup: Setup, remove: readonl
   if (gone.length > 1 || best.length < 3) {
     throw refusal('SeaweedFS needs three machines, and only one of them can be replaced at a time')
   }
-  // Two members hold a copy of each file. A further `deploy machine rebalance` replaces the next
-  // one.
+  // Two members hold a copy of each file. Another `deploy machine rebalance` replaces the next one.
   const leaving = gone[0] ?? present.findLast(host => !best.includes(host))
   const members = [...present.filter(host => host !== leaving), ...best]
   return { seaweedfs: [...new Set(members)].slice(0, 3), leaving }
@@ -234,7 +233,7 @@ function hostsAfter(
 
 const folderOf = ({ files }: ClusterConfig): string => files.folder ?? `${installed.data}/files`
 
-/** These come first: a new entry point must never serve users without the files. */
+/** These steps come first: a new entry point must never serve users without the files. */
 function moveSteps(config: ClusterConfig, edit: ConfigEdit): Step[] {
   const start: Step = { do: 'configure', text: 'set up the new file store', edit, setup: {} }
   const roll = rollStep(hostsOf(config))
@@ -254,7 +253,7 @@ function moveSteps(config: ClusterConfig, edit: ConfigEdit): Step[] {
   ]
 }
 
-/** @param leavesStore the machine that SeaweedFS loses. */
+/** @param leavesStore the machine removed from SeaweedFS. */
 function leaveSteps(
   config: ClusterConfig,
   remove: readonly string[],

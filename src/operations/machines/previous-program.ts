@@ -17,7 +17,9 @@ export class PreviousProgram {
   readonly version: string
   readonly path: string
 
-  /** Throws USAGE. @param path of the command, or of the unpacked archive that contains it. */
+  /**
+   * Throws USAGE. @param path the path of the command, or of the unpacked archive that contains it.
+   */
   constructor(path: string) {
     this.path = resolve(existsSync(join(path, 'archive.json')) ? join(path, 'ringset') : path)
     const { status, stdout } = spawnSync(this.path, ['--version'], { encoding: 'utf8' })
@@ -34,7 +36,7 @@ export class PreviousProgram {
    * Runs its `deploy install`, which locks the folder, and starts nodes that are down. Running
    * nodes are not restarted. Throws MACHINE_FAILED.
    * - `isQuiet`: show its progress only as part of an error.
-   * - `isDamaged`: accept that it waits in vain for a healthy cluster after the installation.
+   * - `isDamaged`: tolerate a timeout while it waits for a healthy cluster after the installation.
    */
   async install(
     directory: string,

@@ -11,7 +11,7 @@ import type { Shell } from './shell.ts'
 
 const [a, b, c] = ['10.0.0.1', '10.0.0.2', '10.0.0.3'] as const
 
-/** An honest folder, and a copy of it with a further revision, made by `edit`. */
+/** An untampered folder, and a copy with an extra revision made by `edit`. */
 async function world(edit: (write: (name: string, text: string) => void, yaml: string) => void) {
   const { directory: honest, read } = await testDeployment(3)
   const parent = mkdtempSync(join(tmpdir(), 'ringset-pull-'))

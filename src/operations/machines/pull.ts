@@ -31,10 +31,10 @@ interface Copy {
 
 /**
  * Rebuilds the folder of a deployment from its machines, and changes none of them. Without
- * `acceptedId`, all machines must have the same copy, with the keys and the code of the folder that
- * exists. The longest list of revisions proves nothing, because root on one machine can write any
+ * `acceptedId`, all machines must have the same copy, with the keys and the code of the existing
+ * folder. The longest list of revisions proves nothing, because root on one machine can write any
  * list. Throws COPY_UNCONFIRMED, MACHINE_FAILED and USAGE.
- * @returns `formerFolder`: where the folder that existed is now.
+ * @returns `formerFolder`: where the previous folder was moved.
  */
 export async function pullDeployment(
   access: Access,
@@ -160,7 +160,7 @@ function doubtAbout(copies: readonly Copy[], own: Sources | undefined): string |
   if (!isDeepStrictEqual(trustedParts(own), trustedParts(sources))) {
     return 'this would replace the CA, the cluster secret, or code that the nodes run'
   }
-  // A machine can name itself as the only one, and any field can lead users to another server.
+  // A machine can claim to be the only one, and any field can redirect users to another server.
   const witnesses = hostsIn(own).filter(name => hosts.includes(name))
   const isConfirmed = witnesses.length >= Math.min(2, hostsIn(own).length)
   if (isConfirmed || (change === '' && isDeepStrictEqual(own, sources))) return undefined
@@ -176,7 +176,7 @@ function hostsIn(sources: Sources): string[] {
   return config === undefined ? [] : hostsOf(config).filter(isHost)
 }
 
-/** The keys that decide who belongs to the cluster, and all that can make a node run code. */
+/** The keys that control cluster membership, and everything that can make a node run code. */
 function trustedParts(sources: Sources) {
   const module = configIn(sources)?.hook.module
   const moduleName = module && `secrets/${posix.relative(installed.secrets, module)}`

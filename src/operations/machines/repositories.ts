@@ -13,7 +13,7 @@ import { quoted } from '../deploy/templates.ts'
 import { asNodeUser, withTar } from './shell.ts'
 import type { Access } from './site.ts'
 
-/* The repository of a deployment, from the computer of the operator. */
+/* Accesses a deployment's backup repository from the operator's computer. */
 
 /** A repository whose backups may have to be copied to this computer before they are read. */
 export interface ReadableRepository {
@@ -25,7 +25,7 @@ const backupSchema = z.object({ name: z.string(), clusterId: z.string(), atMs: z
 const errorSchema = z.object({ error: z.object({ text: z.string() }) })
 const listSchema = z.object({ backups: z.array(backupSchema.extend({ complete: z.boolean() })) })
 
-/** The section `backup`, with the path that its credentials have on this computer. */
+/** The `backup` section, with the path that its credentials have on this computer. */
 export function deployedSettings(directory: string): BackupSettings {
   const { backup } = readDeployment(directory).config
   if (!backup.credentialsFile?.startsWith(`${installed.secrets}/`)) return backup
@@ -91,7 +91,7 @@ export async function listOnMachines(access: Access) {
     }))
 }
 
-/** The newest backup that passes the check of its machine. */
+/** The newest backup that passes the check on its machine. */
 export async function checkOnMachines(access: Access, words: readonly string[]) {
   const results = await onMachines(access, async host =>
     parsed(backupSchema, host, await backupOn(access, host, ['check', '--json', ...words]))
@@ -99,15 +99,15 @@ export async function checkOnMachines(access: Access, words: readonly string[]) 
   return results.map(({ result }) => result).sort((a, b) => b.atMs - a.atMs)[0]!
 }
 
-/** Makes a backup on the first machine that responds, and returns the output of the command. */
+/** Makes a backup on the first machine that responds, and returns the command's output. */
 export async function runOnMachine(access: Access, words: readonly string[]): Promise<string> {
   const [first] = await onMachines(access, host => access.shell(host, 'true'), 1)
   return await backupOn(access, first!.host, ['run', ...words])
 }
 
 /**
- * Joins the repositories of all machines into one, by copying their indexes into `work`.
- * @param hosts default: those of the deployment.
+ * Merges the repositories of all machines into one, by copying their indexes into `work`.
+ * @param hosts default: the deployment's hosts.
  */
 export async function repositoryOnMachines(
   access: Access,

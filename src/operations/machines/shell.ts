@@ -21,13 +21,13 @@ export type Shell = (
 ) => Promise<string>
 
 export const defaultSsh = 'ssh -o ConnectTimeout=10 -o ServerAliveInterval=10'
-/** Begins a command of ringset on a machine, with the permissions of its nodes. */
+/** The command prefix that runs ringset on a machine as the nodes' user. */
 export const asNodeUser = 'setpriv --reuid ringset --regid ringset --init-groups ringset'
 const errorLinesMax = 25
 
 /**
  * @param ssh a shell command that takes a host and a command. This machine does not need it.
- * @param onWarning gets the warnings of scripts that succeed.
+ * @param onWarning receives the warnings of scripts that succeed.
  */
 export function openShell(ssh: string, onWarning: (text: string) => void): Shell {
   return async (host, script, input = '', sink) => {
@@ -61,12 +61,12 @@ export async function isThisMachine(host: string): Promise<boolean> {
   return found.length > 0 && found.every(({ address }) => isLoopback(address) || isHere(address))
 }
 
-/** Runs the `tar` of this computer, whose streams `use` connects. Throws MACHINE_FAILED. */
+/** Runs the local `tar`; `use` connects its streams. Throws MACHINE_FAILED. */
 export async function withTar(
   words: readonly string[],
   use: (tar: { readonly stdin: Writable; readonly stdout: Readable }) => Promise<unknown>
 ): Promise<void> {
-  // The variable keeps the attributes of macOS out of an archive.
+  // The variable keeps macOS file attributes out of the archive.
   const child = spawn('tar', words, { env: { ...process.env, COPYFILE_DISABLE: '1' } })
   const ended = Promise.all([readAll(child.stderr), once(child, 'close')])
   // When a child exits, Node discards the output that nobody has begun to read.

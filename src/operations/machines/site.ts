@@ -9,7 +9,7 @@ import { readDeployment } from '../deploy/deploy.ts'
 import type { Archive } from './archive.ts'
 import type { Shell } from './shell.ts'
 
-/** A deployment, and the way to its machines. */
+/** A deployment, and the means of reaching its machines. */
 export interface Site {
   readonly directory: string
   readonly shell: Shell
@@ -18,9 +18,9 @@ export interface Site {
   readonly mayDowngrade: boolean
   /** The operator consents to a change that weakens a guarantee. */
   readonly acceptsRisk?: boolean | undefined
-  /** Limit of each wait. */
+  /** The timeout for each wait. */
   readonly timeoutMs: number
-  /** What is done or awaited now. */
+  /** Reports the current step. */
   onProgress(text: string): void
   onWarning(text: string): void
 }

@@ -5,13 +5,13 @@ interface Replica {
   readonly group: string
 }
 
-/** Decides which machines have the replicas of each group. Without sites, only load counts. */
+/** Decides which machines host each group's replicas. Without sites, only load counts. */
 export class Spread {
   readonly #machines: readonly Machine[]
   readonly #added: readonly string[]
   #replicas: Replica[]
 
-  /** @param added new machines, which are preferred: they need no further process. */
+  /** @param added new machines, which are preferred: they need no additional process. */
   constructor(
     machines: readonly Machine[],
     replicas: readonly Replica[],
@@ -31,7 +31,7 @@ export class Spread {
     return this.#holders(group).flatMap(({ site }) => site ?? [])
   }
 
-  /** Adds replicas: in sites with the fewest of the group, and among those first at its home. */
+  /** Adds replicas in the sites where the group has the fewest, preferring its home site. */
   fill(group: string, wanted: number, home: string | undefined): void {
     while (this.#holders(group).length < wanted) {
       const sites = this.sitesOf(group)
@@ -58,8 +58,8 @@ export class Spread {
   }
 
   /**
-   * Moves a replica to a site that has less than half of the replicas of another. That gives a new
-   * site its share, and leaves small differences alone. The replica at home stays.
+   * Moves a replica to a site that has fewer than half as many replicas as another. That gives a
+   * new site its share, and leaves small differences alone. The replica in the home site stays.
    */
   share(group: string, home: string | undefined): void {
     const count = ({ site }: Machine): number =>
@@ -85,7 +85,7 @@ export class Spread {
     return this.#machines.filter(({ host }) => this.has(host, group))
   }
 
-  /** The machines without a replica of the group, the best first. */
+  /** The machines without a replica of the group, best first. */
   #free(group: string): Machine[] {
     const isOld = ({ host }: Machine) => Number(!this.#added.includes(host))
     return this.#machines

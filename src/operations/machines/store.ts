@@ -11,7 +11,7 @@ const querySeconds = 20
 const dataFolder = '/var/lib/ringset-store'
 const logAdvice = 'check the firewall, and `journalctl -t ringset-store`'
 
-/** The shell of SeaweedFS also succeeds after an error, so callers must check the result. */
+/** The SeaweedFS shell exits with success even after an error, so callers must check its output. */
 function weed(
   site: Site,
   host: string,
@@ -25,8 +25,8 @@ function weed(
 }
 
 /**
- * Returns when each machine has joined the store, receives the changes of the others, and knows the
- * bucket, which it creates.
+ * Creates the bucket, and waits until each machine has joined the store, receives the others'
+ * changes, and knows the bucket.
  */
 export async function awaitStore(site: Site, hosts: readonly string[]): Promise<void> {
   for (const host of hosts) {
@@ -55,7 +55,7 @@ async function mustServe({ shell }: Site, host: string): Promise<void> {
 }
 
 /**
- * Restarts a filer that does not receive the changes of another one. Each is restarted only once,
+ * Restarts a filer that does not receive another filer's changes. Each is restarted only once,
  * because it may also be behind after an outage.
  */
 async function awaitSubscriptions(site: Site, hosts: readonly string[]): Promise<void> {
@@ -79,8 +79,8 @@ async function awaitSubscriptions(site: Site, hosts: readonly string[]): Promise
 }
 
 /**
- * An S3 server remembers for 15 minutes that the bucket was missing, and may receive only the
- * changes of its own filer. So each filer writes the entry of the bucket again.
+ * An S3 server caches a missing bucket for 15 minutes, and may receive only the changes of its own
+ * filer. So each filer rewrites the bucket's entry.
  */
 async function writeBucket(site: Site, host: string, isFirst: boolean): Promise<void> {
   const create = () => weed(site, host, [`s3.bucket.create -name ${bucket}`])
@@ -91,8 +91,8 @@ async function writeBucket(site: Site, host: string, isFirst: boolean): Promise<
 }
 
 /**
- * Returns when these machines have a copy of each volume in two data centres. Does nothing if they
- * are all in one, because SeaweedFS would put no second copy there.
+ * Waits until these machines have a copy of each volume in two data centres. Does nothing if they
+ * are all in one, because SeaweedFS would not place a second copy there.
  */
 export async function replicate(site: Site, hosts: readonly string[]): Promise<void> {
   const { config, setup } = readDeployment(site.directory)

@@ -45,16 +45,19 @@ const questions = {
   unknownHosts: 'for name in $peers; do getent ahosts $name >/dev/null || echo $name; done'
 }
 
-/** What a machine has. An answer is empty if its command has failed. */
+/** The facts gathered from a machine. A value is empty if its command failed. */
 export type Survey = Record<keyof typeof questions | 'host', string>
 
 const mebibyte = 2 ** 20
 /** A machine that is sold with 1 GiB reports less. */
 const memoryBytesMin = 850 * mebibyte
-/** For the program and the packages. */
+/** Disk space for the program and its packages. */
 const installBytes = 400 * mebibyte
 
-/** Changes nothing. Throws MACHINE_FAILED. @param peers names that the machine must know. */
+/**
+ * Makes no changes. Throws MACHINE_FAILED. @param peers hostnames that the machine must be able to
+ * resolve.
+ */
 export async function survey(
   shell: Shell,
   host: string,
@@ -66,7 +69,7 @@ export async function survey(
   const output = await shell(host, [`set +e; peers='${peers.join(' ')}'`, ...lines].join('\n'))
   const answers = Object.keys(questions).map(name => {
     const answer = new RegExp(`^=${name} (.*)$`, 'm').exec(output)?.[1]
-    // An answer that is missing must not look like an empty machine.
+    // A missing result must not be mistaken for an empty machine.
     if (answer === undefined)
       throw new RingsetError('MACHINE_FAILED', `cannot run commands on ${host}`, { host })
     return [name, `${Buffer.from(answer, 'base64')}`]
@@ -77,7 +80,7 @@ export async function survey(
 /** Reads the machines, and throws DEPLOYMENT_DIFFERS unless the folder may change all of them. */
 export async function surveyOwn(site: Site, hosts: readonly string[]): Promise<Survey[]> {
   const surveys: Survey[] = []
-  // One at a time, because ssh and sudo may ask questions.
+  // One at a time, because ssh and sudo may prompt for input.
   for (const host of hosts) {
     const found = await survey(site.shell, host, hosts)
     const text = conflictOf(site.directory, found)
@@ -125,7 +128,7 @@ export function mustKeepDomain({ directory }: Site, surveys: readonly Survey[]):
   )
 }
 
-/** Throws MACHINE_UNFIT if the nodes would start without the data that they have had. */
+/** Throws MACHINE_UNFIT if the nodes would start without their previous data. */
 export function mustKeepData({ directory, onWarning }: Site, surveys: readonly Survey[]): void {
   const { config } = readDeployment(directory)
   const present = surveys.flatMap(found => checkConfigText(found.config).config ?? [])[0]
@@ -151,7 +154,7 @@ export function mustKeepData({ directory, onWarning }: Site, surveys: readonly S
   throw new RingsetError('MACHINE_UNFIT', text)
 }
 
-/** The archive that the machine lacks. */
+/** The archive to install, if the machine does not have it yet. */
 export function archiveFor({ archive }: Site, found: Survey): Archive | undefined {
   const isNeeded =
     archive?.platform === found.platform.trim() && found.command.trim() !== commandOf(archive)
@@ -173,7 +176,7 @@ export function changesOn(site: Site, found: Survey): string[] {
   ]
 }
 
-/** What an installation would change. Machines with the same changes are named together. */
+/** What an installation would change. Machines with the same changes are grouped. */
 export function changeLines(site: Site, surveys: readonly Survey[]): string[] {
   const hostsByText = new Map<string, string[]>()
   for (const found of surveys) {
@@ -193,7 +196,7 @@ const restartedServices = {
   'ringset-proxy.service': 'nginx restarts, and the clients of this machine reconnect'
 }
 
-/** The folder of the machine must be up to date. */
+/** The machine's folder must be up to date. */
 function restartLines({ directory }: Site, { host, serviceFiles }: Survey): string[] {
   const folder = join(pathsOf(directory).machines, host)
   if (!existsSync(folder)) return []
@@ -233,7 +236,7 @@ function portsOn(config: ClusterConfig, setup: Setup, name: string): number[] {
   ]
 }
 
-/** Throws MACHINE_UNFIT with all problems. @param storeHosts the machines with SeaweedFS. */
+/** Throws MACHINE_UNFIT with all problems. @param storeHosts the SeaweedFS machines. */
 export function mustBeFit(
   site: Site,
   surveys: readonly Survey[],
@@ -248,7 +251,7 @@ export function mustBeFit(
       ...(setup.seaweedfs?.includes(found.host) && found.weed === ''
         ? ['install the SeaweedFS `weed` binary first']
         : []),
-      // These must not prevent the repair of a machine in use.
+      // These checks must not block the repair of a machine that is in use.
       ...(found.data === '' ? newMachineProblems(found, config) : [])
     ].map(text => `${found.host}: ${text}`)
   )

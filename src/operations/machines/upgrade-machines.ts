@@ -8,7 +8,7 @@ import { runOnMachine } from './repositories.ts'
 import type { Access, Site } from './site.ts'
 import { archiveFor, changeLines, changesOn, type Survey, survey } from './survey.ts'
 
-/** The part of an upgrade that changes the machines of a deployment. */
+/** The part of an upgrade that changes a deployment's machines. */
 export interface Installation {
   /** The changes that the installation makes. */
   readonly changes: readonly string[]
@@ -19,8 +19,8 @@ export interface Installation {
 }
 
 /**
- * Reads the machines, and changes none. Undefined if they keep a program that another tool has
- * installed. Throws like `prepareInstall`.
+ * Inspects the machines without modifying them. Undefined if they keep a program that another tool
+ * has installed. Throws like `prepareInstall`.
  * @param hosts default: all machines.
  * @param needsArchive a machine that ssh cannot reach is an error.
  */
@@ -60,8 +60,8 @@ export async function planInstallation(
 }
 
 /**
- * Throws MACHINE_UNFIT if the nodes of a machine would not start again with this cluster version,
- * as after an interrupted rollback. Machines without ssh, such as those of Compose, are not
+ * Throws MACHINE_UNFIT if a machine's nodes would not start again with this cluster version, as
+ * after an interrupted rollback. Machines without ssh, such as those using Compose, are not
  * checked.
  */
 export async function mustHaveInstalled(site: Site, clusterVersion: string): Promise<void> {
@@ -80,7 +80,7 @@ export async function mustHaveInstalled(site: Site, clusterVersion: string): Pro
 export async function unreachableHosts({ directory, shell }: Access): Promise<string[]> {
   const { config, setup } = readDeployment(directory)
   const hosts: string[] = []
-  // One at a time, because ssh and sudo may ask questions.
+  // One at a time, because ssh and sudo may prompt for input.
   for (const host of hostsOf(config, setup)) await shell(host, 'true').catch(() => hosts.push(host))
   return hosts
 }

@@ -25,7 +25,7 @@ export interface CanaryReport {
   readonly epoch: number
   /** False when the table already had the change. */
   readonly changed: boolean
-  /** All rules that are in force now. */
+  /** All rules that are in effect now. */
   readonly rules: readonly RuleView[]
   /** Logic services of versions without a rule. */
   readonly others: readonly CanaryLogic[]
@@ -51,8 +51,8 @@ export class CanaryOperator {
   }
 
   /**
-   * Removes the rule of a version, or all rules for an empty one.
-   * @param rejectedServices the services of handlers in which the version must never become stable
+   * Removes the rule of a version, or all rules if the version is empty.
+   * @param rejectedServices the handler services in which the version must never become stable
    * automatically. An empty name stands for all services.
    */
   async undo(version: string, rejectedServices: string[] = []): Promise<CanaryReport> {
@@ -64,7 +64,7 @@ export class CanaryOperator {
 
   /**
    * Stores the stable versions of handlers, and removes those whose version is empty. Returns when
-   * the nodes that respond have them.
+   * the responsive nodes have them.
    */
   async setStable(all: readonly StableVersion[]): Promise<void> {
     for (let at = 0; at < all.length; at += stableChangesMax) {

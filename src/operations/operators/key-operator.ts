@@ -11,7 +11,7 @@ export interface KeyChange {
   readonly pending: readonly string[]
 }
 
-/** Creates, lists and revokes the keys of the server API. */
+/** Creates, lists and revokes the server API keys. */
 export class KeyOperator {
   readonly #arbiters: ArbiterCalls<ControlClient>
 
@@ -19,7 +19,7 @@ export class KeyOperator {
     this.#arbiters = new ArbiterCalls(cluster, timeoutMs)
   }
 
-  /** From the node with the newest table. Needs no arbiter. */
+  /** Reads from the node with the newest table, so it works without the arbiters. */
   async list(): Promise<readonly ApiKey[]> {
     return (await this.#arbiters.table()).apiKeys ?? []
   }

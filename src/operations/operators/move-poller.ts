@@ -3,7 +3,7 @@ import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import { type ArbiterCalls, pollMs } from '@ringset/server/services/control/arbiter-calls.ts'
 import { divisionWaits, moveWaits } from './move-waits.ts'
 
-/** For at most this number of moves, each poll waits for a newer table instead of a fixed time. */
+/** With up to this many moves, the poller long-polls for a newer table instead of sleeping. */
 const fewMoves = 4
 /**
  * First poll interval for nodes that cannot wait for a newer table. It grows with the duration of
@@ -13,8 +13,8 @@ const soonMs = 20
 /** That interval as a share of the duration of the moves so far. */
 const lateShare = 1 / 4
 /**
- * The reason for waiting needs the status of all nodes, which is expensive. It is read only after
- * this time without progress. The progress itself comes from one node.
+ * Diagnosing a stall needs the status of all nodes, which is expensive. It is read only after this
+ * long without progress. The progress itself comes from one node.
  */
 const wholeLookAfterMs = 1_000
 
@@ -41,7 +41,7 @@ export class MovePoller {
     this.#signal = signal
   }
 
-  /** @param epoch of a table that contains all started moves. */
+  /** @param epoch the epoch of a table that contains all started moves. */
   began(epoch: number): void {
     this.#epoch = Math.max(this.#epoch, epoch)
     this.#begunMs = performance.now()

@@ -15,9 +15,9 @@ export interface PlannedMove {
   readonly sizeBytes?: number
 }
 
-/** The speed that a plan assumes. The progress line corrects it by the speed so far. */
+/** The speed that a plan assumes. The progress line adjusts it to the observed speed. */
 const usual = { batchMs: 100, bytesPerMs: 300 }
-/** An estimate takes this share of the remaining work as done at the usual speed. */
+/** The weight of the assumed speed in an estimate, as a fraction of the remaining work. */
 const assumedShare = 0.1
 
 /** The sum of the known sizes. */
@@ -25,7 +25,7 @@ export function bytesOf(moves: readonly PlannedMove[]): number {
   return moves.reduce((sum, { sizeBytes = 0 }) => sum + sizeBytes, 0)
 }
 
-/** The number of batches that these moves fill; a fraction. */
+/** The number of batches that these moves fill, which may be fractional. */
 export function batchesOf(moves: readonly PlannedMove[]): number {
   return moves.reduce((sum, { sizeBytes }) => sum + batchShare(sizeBytes), 0)
 }
@@ -36,8 +36,8 @@ export function usualMs(moves: readonly PlannedMove[]): number {
 }
 
 /**
- * An estimate for the moves that are left. The speed so far counts only as much as the work that is
- * done: the first slots are often empty, and say little about the others.
+ * Estimates the time remaining. The observed speed is weighted by the work completed: the first
+ * slots are often empty, and say little about the others.
  */
 export function timeLeftMs(
   arrived: readonly PlannedMove[],
@@ -50,8 +50,8 @@ export function timeLeftMs(
 }
 
 /**
- * The moves with their sizes. A set that is lost or does not answer gives none.
- * A follower measures if there is one, so that the leader's users do not wait.
+ * The moves with their sizes. A set that is lost or does not answer reports no sizes. A follower
+ * measures if there is one, so that the leader's users do not wait.
  */
 export async function withSizes(
   moves: readonly PlannedMove[],

@@ -21,7 +21,7 @@ export class MoveWindow {
     const { perSecond = Number.POSITIVE_INFINITY } = limits
     this.waiting = [...plan]
     this.#limits = limits
-    // One move starts at once, and a pause is not followed by a burst.
+    // One move starts immediately, and a pause is not followed by a burst.
     const rate = { perSecond, capacity: Math.max(1, perSecond) }
     const tokens = Number.isFinite(perSecond) ? 1 : perSecond
     this.#bucket = new TokenBucket(rate, performance.now(), tokens)
@@ -37,7 +37,7 @@ export class MoveWindow {
     const { atOnce, batchesAtOnce = tableLimits.moves } = this.#limits
     if (atOnce !== undefined) return atOnce - underWay.length
     let batches = batchesOf(underWay)
-    // Each beginning is an epoch, and only slots that begin together can share a batch.
+    // Each start creates a new epoch, and only slots that start together can share a batch.
     if (batches > batchesAtOnce / 2) return 0
     let count = 0
     while (count < this.waiting.length && batches < batchesAtOnce) {

@@ -13,7 +13,7 @@ import { type CarryOptions, type MoveReport, SlotOperator, targetsOf } from './s
 
 type PinNode = Callable<'addPin' | 'removePin' | 'moveSlots' | 'abortMoves' | 'measureSlots'>
 
-/** Whose slots a pin holds: a user, or a tenant by its id or prefix. */
+/** The subject of a pin: a user, or a tenant identified by id or prefix. */
 export type Pinned =
   | { readonly uid: string }
   | { readonly tenant: string }
@@ -27,12 +27,12 @@ export interface PinView {
   readonly tenant: string
   /** Prefix of the tenant's users. */
   readonly prefix: string
-  /** The slots are the `slots` slots from `first`. */
+  /** The range covers `slots` slots, starting at `first`. */
   readonly first: number
   readonly slots: number
   /** The set of the pin; empty if there is none. */
   readonly set: string
-  /** Number of the slots by set. */
+  /** The slot count per set. */
   readonly owners: Readonly<Record<string, number>>
   /** Number of the slots that are moving. */
   readonly moving: number
@@ -41,7 +41,7 @@ export interface PinView {
 export interface PinReport extends PinView, Pick<MoveReport, 'moved' | 'aborted'> {
   /** Number of slots of the plan. */
   readonly total: number
-  /** False when the pin already existed, or did not exist. */
+  /** False if the request was a no-op. */
   readonly changed: boolean
   readonly seconds: number
 }
@@ -83,7 +83,7 @@ export class PinOperator {
     return this.#carry(holder, plan, { changed, total, startMs, options })
   }
 
-  /** The result of `add` without changing anything. Throws the same errors. */
+  /** A dry run of `add`. Throws the same errors. */
   async plan(pinned: Pinned, set: string): Promise<PinPlan> {
     const table = await this.#arbiters.table()
     const holder = holderOf(table, pinned)

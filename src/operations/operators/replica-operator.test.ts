@@ -22,7 +22,7 @@ class FakeCluster implements OperatedCluster {
   /** The membership that the replica on n4 reports. */
   newcomer = { voters: [1, 2, 3], lastIndex: 0 }
   readonly calls: string[] = []
-  /** Errors of the next calls, one each. */
+  /** Errors to return from the next calls, one per call. */
   readonly refusals: RingsetError[] = []
 
   async sample(): Promise<ClusterSample> {

@@ -18,7 +18,7 @@ import type {
 } from '@ringset/server/services/control/control-source.ts'
 import { atLeader } from '@ringset/server/services/control/leader-calls.ts'
 
-/** The part of `ClusterControl` that changes of replicas need. */
+/** The part of `ClusterControl` needed for replica changes. */
 export interface OperatedCluster {
   sample(): Promise<ClusterSample>
   /** See `ClusterControl.slowdown`. Default: 1. */
@@ -50,20 +50,20 @@ export interface ChangeReport extends PlacedReplica, Members {
   readonly set: string
   /** False when the group already had the change. */
   readonly changed: boolean
-  /** The hand-over of leadership before the change; null when the replica was not the leader. */
+  /** The leadership transfer before the change; null when the replica was not the leader. */
   readonly handOver: HandOverReport | null
 }
 
-/** Used instead of the name of a set. */
+/** Used instead of a set's name. */
 export const arbiterGroup = ''
 
 const defaultTimeoutMs = 5_000
-/** Temporary errors after a change of the leader or the members. */
+/** Transient errors that follow a leader or membership change. */
 const passing: readonly ErrorCode[] = ['NOT_LEADER', 'NO_LEADER', 'UNREACHABLE', 'CHANGE_PENDING']
 
 /**
  * Changes the replicas of a group in a running cluster; `set` may be `arbiterGroup`. Each step
- * calls the leader of its group. A method that failed may be called again.
+ * calls its group's leader. A method that failed may be called again.
  */
 export class ReplicaOperator {
   readonly #cluster: OperatedCluster
@@ -72,7 +72,7 @@ export class ReplicaOperator {
 
   /**
    * @param timeoutMs for finding a leader and for another change in progress.
-   * @param over aborted: stop waiting.
+   * @param over abort it to stop waiting.
    */
   constructor(cluster: OperatedCluster, timeoutMs = defaultTimeoutMs, over?: AbortSignal) {
     this.#cluster = cluster
@@ -82,7 +82,7 @@ export class ReplicaOperator {
 
   /**
    * @param set or `arbiterGroup`.
-   * @param to undefined: the leader chooses. Throws the errors of the leader.
+   * @param to undefined: the leader chooses. Throws the leader's errors.
    */
   handOver(set: string, to: number | undefined): Promise<HandOverReport> {
     return this.#atLeader(set, async (node, view) => {
@@ -100,9 +100,9 @@ export class ReplicaOperator {
   /**
    * Makes the waiting replica of a node a learner of the group. The routing table is changed first,
    * because the leader finds the replica there. Throws NODE_UNKNOWN, SET_UNKNOWN, NOT_JOINING,
-   * REPLICA_USED, ZONE_DECIDES, and the errors of the leader.
+   * REPLICA_USED, ZONE_DECIDES, and the leader's errors.
    *
-   * @param force proceed even if the vote of the replica would make its zone decisive
+   * @param force proceed even if the replica's vote would make the quorum depend on its zone
    */
   async add(set: string, nodeId: string, force = false): Promise<ChangeReport> {
     const seen = await this.#look(set)
@@ -115,7 +115,7 @@ export class ReplicaOperator {
     return { set: shortName(set), replica, node: nodeId, ...members, handOver: null }
   }
 
-  /** Makes a learner a voter. Throws ZONE_DECIDES unless forced, and the errors of the leader. */
+  /** Makes a learner a voter. Throws ZONE_DECIDES unless forced, and the leader's errors. */
   async promote(set: string, replica: number, force = false): Promise<ChangeReport> {
     const seen = await this.#look(set)
     const { view } = seen
@@ -126,8 +126,8 @@ export class ReplicaOperator {
   }
 
   /**
-   * Removes a replica from the group, then from the routing table. A leader first hands leadership
-   * over. Throws the errors of the leader.
+   * Removes a replica from the group, then from the routing table. A leader first transfers
+   * leadership. Throws the leader's errors.
    */
   async remove(set: string, replica: number): Promise<ChangeReport> {
     const { view, listed } = await this.#look(set)
@@ -192,7 +192,7 @@ export class ReplicaOperator {
 
 interface Seen {
   readonly view: RaftGroupView
-  /** Numbers of the replicas in the routing table. */
+  /** The ids of the replicas in the routing table. */
   readonly listed: readonly number[]
   /** Node id → zone. */
   readonly zones: ReadonlyMap<string, string>
@@ -225,8 +225,8 @@ function see(sample: ClusterSample, set: string): Seen {
 }
 
 /**
- * Throws ZONE_DECIDES when a new voter would make its zone decisive among the reachable voters.
- * Unreachable ones do not count: they are probably about to be replaced.
+ * Throws ZONE_DECIDES when a new voter would make the quorum of reachable voters depend on its
+ * zone. Unreachable ones do not count: they are probably about to be replaced.
  */
 function mustSpread({ view, zones }: Seen, set: string, { replica, node }: PlacedReplica): void {
   const zone = zones.get(node)
@@ -242,7 +242,7 @@ function mustSpread({ view, zones }: Seen, set: string, { replica, node }: Place
   throw new RingsetError('ZONE_DECIDES', text, { zone, replica })
 }
 
-/** The number of the replica on a node that is waiting to be added. */
+/** The id of the replica on a node that is waiting to be added. */
 function newcomer(status: NodeStatus, set: string, { view, listed }: Seen): number {
   const node = status.nodeId
   const raft = replicaAt(status, set)
@@ -272,7 +272,7 @@ function replicaAt({ arbiters, routers }: NodeStatus, set: string): ReplicaStatu
 }
 
 const nameOf = (set: string): string => (set === arbiterGroup ? 'the arbiter group' : `set ${set}`)
-/** For the field `set` of reports. */
+/** For the `set` field of reports. */
 const shortName = (set: string): string => (set === arbiterGroup ? 'arbiter' : set)
 
 function placeOf(view: RaftGroupView, replica: number): PlacedReplica {

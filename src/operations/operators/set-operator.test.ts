@@ -24,7 +24,7 @@ const newSet = {
 class FakeCluster implements SetCluster {
   table: RoutingTable
   readonly commands: RequestOf<'changeSet'>[] = []
-  /** Errors of the next commands, one each. */
+  /** Errors to return from the next commands, one per command. */
   readonly refusals: ('SET_NOT_EMPTY' | 'BAD_PACKET' | 'SET_USED')[] = []
   /** Slots whose moves are aborted, with the number of times. */
   readonly stuck = new Map<number, number>()

@@ -23,7 +23,7 @@ import {
   targetsOf
 } from './slot-operator.ts'
 
-/** The part of `ClusterControl` that changes of sets need. */
+/** The part of `ClusterControl` needed for set changes. */
 export type SetCluster = TableCluster<
   Callable<
     'moveSlots' | 'abortMoves' | 'measureSlots' | 'changeSet' | 'changeAccess' | 'drainTransfer'
@@ -46,12 +46,14 @@ export interface NewSet {
 export type CarriedSlots = Omit<MoveReport, 'seconds'>
 
 export interface SetWork extends MovePace {
-  /** The limit of the batches in progress, unless `atOnce` is set. Default: `batchesAtOnce`. */
+  /**
+   * The maximum number of batches in progress, unless `atOnce` is set. Default: `batchesAtOnce`.
+   */
   readonly batchesAtOnce?: number | undefined
-  /** Aborted: stop waiting, and start no more moves. */
+  /** Abort to stop waiting, and start no more moves. */
   readonly signal?: AbortSignal | undefined
   readonly onMoves?: ((progress: MoveProgress) => void) | undefined
-  /** Called with a description of the condition that is waited for. */
+  /** Called with a description of the condition being awaited. */
   readonly onWait?: ((text: string) => void) | undefined
 }
 
@@ -66,7 +68,7 @@ export class SetOperator {
 
   /**
    * @param timeoutMs for finding a leader and a responding node.
-   * @param over aborted: stop waiting.
+   * @param over abort it to stop waiting.
    */
   constructor(cluster: SetCluster, timeoutMs = operatorTimeoutMs, over?: AbortSignal) {
     this.#cluster = cluster
@@ -79,7 +81,7 @@ export class SetOperator {
     return this.#arbiters.table()
   }
 
-  /** Throws SET_USED when a set of that name was removed before. Changes nothing. */
+  /** Throws SET_USED when a set of that name was removed before. Makes no changes. */
   async mustBeFree(id: string): Promise<void> {
     try {
       // A set without routers is never created: the arbiters only check its name.
@@ -111,7 +113,7 @@ export class SetOperator {
     return this.#slots.measure(moves)
   }
 
-  /** Moves its share of the slots to the set. Retries aborted moves while others succeed. */
+  /** Moves the set's fair share of slots to it. Retries aborted moves while others succeed. */
   fill(id: string, work: SetWork = {}): Promise<CarriedSlots> {
     return this.#carry(async () => fillOf(await this.table(), id), work)
   }
@@ -137,7 +139,7 @@ export class SetOperator {
 
   /**
    * Marks the set as lost, permanently: data that the surviving replica lacks is lost. Then moves
-   * its slots to the other sets, which read the data from that replica. May be repeated.
+   * its slots to the other sets, which read the data from that replica. Safe to retry.
    * @param avoided the other sets that do not serve. They get no slots.
    */
   async retire(
@@ -148,7 +150,7 @@ export class SetOperator {
   ): Promise<CarriedSlots> {
     const routers = [{ replica: survivor.replica, node: survivor.node, address: '' }]
     await this.#change({ set, change: 'lose', zone: '', weightHundredths: 0, routers })
-    // The slots serve nobody until they have moved, so the closure is in time.
+    // The slots serve no one until they have moved, so it is not too late to close them.
     const request = {
       change: 'close',
       sets: [set],
@@ -259,7 +261,7 @@ function withClosed(table: RoutingTable, ids: readonly string[]): RoutingTable {
   return { ...table, sets: table.sets.map(set => (ids.includes(set.id) ? closed(set) : set)) }
 }
 
-/** Whether other sets than the `avoided` ones can take all slots of a set. */
+/** Whether sets other than the `avoided` ones can take all slots of a set. */
 export function canLeave(table: RoutingTable, id: string, avoided: readonly string[]): boolean {
   return leaveRefusal(withClosed(table, avoided), id) === undefined
 }

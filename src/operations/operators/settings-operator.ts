@@ -28,7 +28,7 @@ type Change = Omit<RequestOf<'changeSettings'>, 'confirmed'>
 
 export interface SettingView {
   readonly name: string
-  /** The value in force. */
+  /** The value in effect. */
   readonly value: unknown
   /** The value in the configuration file of the node that responded. */
   readonly fileValue: unknown
@@ -45,7 +45,7 @@ export interface SettingsVersion {
   readonly values: Readonly<Record<string, unknown>>
 }
 
-/** Time that a change waits for responding nodes. */
+/** How long to wait for a change to reach all responsive nodes. */
 const spreadMs = 3_000
 const pollMs = 50
 
@@ -62,7 +62,7 @@ export class SettingsOperator {
     this.#arbiters = new ArbiterCalls(cluster, timeoutMs)
   }
 
-  /** From the node with the newest table. Needs no arbiter. */
+  /** Reads from the node with the newest table, so it works without the arbiters. */
   async get(): Promise<{ version: number; settings: SettingView[] }> {
     const { status } = await this.#arbiters.look()
     const newest = status.nodes.reduce((best, node) => (node.epoch > best.epoch ? node : best))
@@ -94,7 +94,7 @@ export class SettingsOperator {
     return this.#change({ set: Object.fromEntries(entries), unset: [], comment }, mayDelete)
   }
 
-  /** The values of the configuration files apply again. Throws SETTING_INVALID. */
+  /** Reverts settings to their configuration file values. Throws SETTING_INVALID. */
   unset(names: readonly string[], comment = '', mayDelete = false): Promise<SettingsChange> {
     return this.#change({ set: {}, unset: [...names], comment }, mayDelete)
   }
@@ -102,7 +102,7 @@ export class SettingsOperator {
   /**
    * Creates a new version with the values of an earlier one. Throws SETTINGS_VERSION_UNKNOWN.
    *
-   * @param version 0: no overrides. Default: the one before the present version.
+   * @param version 0: no overrides. Default: the one before the current version.
    */
   async rollback(version?: number, comment?: string, mayDelete = false): Promise<SettingsChange> {
     // Determined once, so that a retried request does not go back further.

@@ -11,8 +11,8 @@ import { type MoveProgress, type SlotCluster, SlotOperator } from './slot-operat
 const slotCount = 128
 
 /**
- * Sets s1, which has all slots at first, and s2. Each read of the table ends one move; those of
- * `stuck` slots are aborted.
+ * Sets s1, which has all slots at first, and s2. Each read of the table completes one move; those
+ * of `stuck` slots are aborted.
  */
 class FakeCluster implements SlotCluster {
   epoch = 1
@@ -133,7 +133,7 @@ describe('moving slots from outside', () => {
     const plan = await operator.plan([0, 1, 2, 3], 's2')
     const startMs = performance.now()
     const report = await operator.carry(plan, { perSecond: 5 })
-    // The first one immediately, then one each 200 ms.
+    // The first move starts immediately, then one every 200 ms.
     expect(performance.now() - startMs).toBeGreaterThanOrEqual(600)
     expect(report).toMatchObject({ moved: 4, total: 4 })
     expect(cluster.calls).toEqual(plan.map(() => 'n1 move 1 s2'))
@@ -321,7 +321,7 @@ describe('moving slots from outside', () => {
     const cluster = new FakeCluster()
     const operator = new SlotOperator(cluster)
     await cluster.node('n1').calls.moveSlots({ slots: [1, 2, 3, 4], to: 's2' })
-    // The read before the call ends the move of slot 1, the search for the leader that of slot 2.
+    // The read before the call completes slot 1's move, and the leader search completes slot 2's.
     cluster.refusals.push(new RingsetError('NOT_LEADER'))
     expect(await operator.abort()).toEqual({ aborted: [3, 4], moved: [2] })
     expect(await operator.abort([3])).toEqual({ aborted: [], moved: [] })

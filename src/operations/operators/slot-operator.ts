@@ -20,7 +20,7 @@ import { MovePoller } from './move-poller.ts'
 import { bytesOf, type PlannedMove, timeLeftMs, withSizes } from './move-sizes.ts'
 import { MoveWindow } from './move-window.ts'
 
-/** The part of `ClusterControl` that moves of slots need. */
+/** The part of `ClusterControl` needed for slot moves. */
 export type SlotCluster = TableCluster<Callable<'moveSlots' | 'abortMoves' | 'measureSlots'>>
 
 export interface MoveProgress {
@@ -29,7 +29,7 @@ export interface MoveProgress {
   /** Slots whose moves were aborted. */
   readonly aborted: number
   readonly total: number
-  /** The sizes of the slots that have arrived, and of all. Both are 0 if none is known. */
+  /** The bytes moved so far, and the total. Both are 0 if none is known. */
   readonly movedBytes: number
   readonly totalBytes: number
   /** An estimate from the speed so far. Missing until a slot has arrived. */
@@ -41,7 +41,7 @@ export interface MoveProgress {
 export interface MoveReport {
   /** Slots that have arrived. */
   readonly moved: number
-  /** Slots of the plan. */
+  /** The number of slots in the plan. */
   readonly total: number
   /** How long it took. */
   readonly seconds: number
@@ -56,36 +56,39 @@ export interface AbortReport {
   readonly moved: readonly number[]
 }
 
-/** Limits of moves, which compete with the traffic of the cluster for its CPUs. */
+/** Limits on slot moves, which compete with user traffic for CPU. */
 export interface MovePace {
-  /** Limit of the slots that move at the same time. */
+  /** The maximum number of slots that move at the same time. */
   readonly atOnce?: number | undefined
-  /** Limit of moves started per second; may be a fraction. Default: no limit except `atOnce`. */
+  /**
+   * The maximum number of moves started per second; may be a fraction. Default: no limit except
+   * `atOnce`.
+   */
   readonly perSecond?: number | undefined
 }
 
 export interface CarryOptions extends MovePace {
-  /** The limit of the batches in progress, unless `atOnce` is set. Default: none. */
+  /** The maximum number of batches in progress, unless `atOnce` is set. Default: none. */
   readonly batchesAtOnce?: number | undefined
   /** False: return as soon as all moves have started. */
   readonly wait?: boolean
-  /** Aborted: stop waiting, and start no more moves. Moves in progress continue. */
+  /** Abort to stop waiting, and start no more moves. Moves in progress continue. */
   readonly signal?: AbortSignal | undefined
   readonly onProgress?: ((progress: MoveProgress) => void) | undefined
 }
 
-/** Limit of the slots that a command names, and of `atOnce`. */
+/** The upper limit for the number of slots in a command, and for `atOnce`. */
 export const slotsAtOnce = 1_024
 
 /**
- * Default limit of batches in progress for large plans. It is low, so that the moves end soon after
- * the command is stopped.
+ * Default limit of batches in progress for large plans. It is low, so that the moves finish soon
+ * after the command is stopped.
  */
 export const batchesAtOnce = 64
 
 /**
  * Moves slots between the sets of a running cluster. The result of a move is in the routing table,
- * so nothing is lost when a command ends.
+ * so nothing is lost when a command exits.
  */
 export class SlotOperator {
   readonly #cluster: SlotCluster
@@ -93,7 +96,7 @@ export class SlotOperator {
 
   /**
    * @param timeoutMs for finding a leader and a responding node.
-   * @param over aborted: stop waiting.
+   * @param over abort it to stop waiting.
    */
   constructor(cluster: SlotCluster, timeoutMs = operatorTimeoutMs, over?: AbortSignal) {
     this.#cluster = cluster
@@ -124,13 +127,13 @@ export class SlotOperator {
     return planned(table, new Map(targetsOf(table).map((to, slot) => [slot, to])))
   }
 
-  /** The moves with the sizes of their slots, as far as the sets give them. */
+  /** The moves with the sizes of their slots, where the sets report them. */
   async measure(plan: readonly PlannedMove[]): Promise<PlannedMove[]> {
     return plan.length === 0 ? [] : await this.#measure(plan)
   }
 
   /**
-   * Starts the moves and waits until all have ended. Throws the errors of the arbiters; moves that
+   * Starts the moves and waits until all have finished. Throws the arbiters' errors; moves that
    * have started then continue.
    */
   async carry(plan: readonly PlannedMove[], options: CarryOptions = {}): Promise<MoveReport> {
@@ -175,8 +178,8 @@ export class SlotOperator {
   }
 
   /**
-   * Aborts moves: the slots stay in their present sets.
-   * @param slots undefined for all. Throws SLOT_UNKNOWN, and the errors of the arbiters.
+   * Aborts moves: the slots stay in their current sets.
+   * @param slots undefined for all. Throws SLOT_UNKNOWN, and the arbiters' errors.
    */
   async abort(slots?: readonly number[]): Promise<AbortReport> {
     const before = await this.#arbiters.table()
@@ -248,7 +251,9 @@ export function targetsOf(table: RoutingTable): string[] {
   return targets.map((to, slot) => pinned.get(slot) ?? to)
 }
 
-/** The moves that are missing. Throws SLOT_MOVING. @param targets the target set of each slot. */
+/**
+ * The moves that are still needed. Throws SLOT_MOVING. @param targets the target set of each slot.
+ */
 export function planned(table: RoutingTable, targets: ReadonlyMap<number, string>): PlannedMove[] {
   const owners = ownersOf(table.runs)
   const conflict = table.moves.find(({ slot, to }) => to !== (targets.get(slot) ?? to))

@@ -4,12 +4,12 @@ import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import type { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import type { ResponseOf } from '@ringset/server/services/control/control-source.ts'
 
-/** A table at one node. */
+/** A node's adoption of a routing table. */
 export type Adoption = ResponseOf<'listTables'>['tables'][number] & { readonly node: string }
 
 const pollMs = 250
 
-/** Of the nodes that respond, oldest first. */
+/** The adoptions on all responsive nodes, oldest first. */
 async function adoptions(control: ClusterControl, newerThan: (node: string) => number) {
   const { nodes } = await control.sample()
   const lists = nodes.map(async ({ id, status }): Promise<Adoption[]> => {
@@ -39,7 +39,7 @@ export async function formerTable(control: ClusterControl, epoch?: number): Prom
   )
 }
 
-/** A node that was cut off has kept a table for a long time, so the others must agree. */
+/** A partitioned node keeps a table for a long time, so the other nodes must agree. */
 function beforeOperation(all: readonly Adoption[]): Adoption | undefined {
   const isStable = ({ epoch, wasStable }: Adoption): boolean => {
     if (!wasStable) return false
@@ -49,7 +49,7 @@ function beforeOperation(all: readonly Adoption[]): Adoption | undefined {
   return all.findLast(isStable) ?? all[0]
 }
 
-/** Yields each adoption of a table newer than `epoch`, until the signal is raised. */
+/** Yields each adoption of a table newer than `epoch`, until the signal is aborted. */
 export async function* watchAdoptions(
   control: ClusterControl,
   epoch: number,

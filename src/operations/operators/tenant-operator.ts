@@ -49,7 +49,7 @@ type TenantNode = Callable<
 export interface TenantPlace {
   readonly sets?: readonly string[] | undefined
   readonly site?: string | undefined
-  /** Whether all other slots must leave the sets of the tenant. */
+  /** Whether all other slots must leave the tenant's sets. */
   readonly isExclusive?: boolean | undefined
 }
 
@@ -57,7 +57,7 @@ export interface TenantPlace {
 export interface TenantPlan {
   readonly tenant: string
   readonly prefix: string
-  /** The changes of the routing table, in their order. */
+  /** The routing table changes, in order. */
   readonly commands: readonly TenantCommand[]
   /** The existing names that join or leave the tenant. Missing if that has happened already. */
   readonly names?: ChangedNames
@@ -69,11 +69,11 @@ export interface TenantPlan {
   readonly isIsolated: boolean
   /** Whether the tenant has a retention policy of its own. */
   readonly hasRetention: boolean
-  /** What the other retention policy of these users deletes sooner, and when. Missing: nothing. */
+  /** What these users' new retention policy would delete sooner, and when. Absent if nothing. */
   readonly deletion?: string
   /** The settings that a removal leaves without an effect. `doctor` fails until they are gone. */
   readonly idleSettings: readonly string[]
-  /** Whether handles and search terms are still to be stored for the new tenant of their users. */
+  /** Whether handles and search terms still need reindexing under their users' new tenant. */
   readonly reindexes: boolean
   readonly moves: readonly PlannedMove[]
 }
@@ -85,7 +85,7 @@ export interface ChangedNames {
   readonly invited: number
   /** A few of the changed names, so that the operator notices a mistaken prefix. */
   readonly examples: readonly string[]
-  /** The groups whose owners isolation would separate from them. */
+  /** The groups that isolation would cut off from their owners. */
   readonly dividedGroups: readonly string[]
   /** Uid → handle, for the users who would get a new one when the tenant is removed. */
   readonly takenHandles: Readonly<Record<string, string>>
@@ -107,8 +107,8 @@ export interface TenantView {
   readonly first: number
   readonly slots: number
   /**
-   * The state of the tenant. `adding` and `removing` mean that the command was interrupted. A
-   * `removed` tenant leaves its slots.
+   * The tenant's state. `adding` and `removing` mean that the command was interrupted. A `removed`
+   * tenant leaves its slots behind.
    */
   readonly state: 'declared' | 'added' | 'adding' | 'removing' | 'removed'
   readonly isSuspended: boolean
@@ -129,7 +129,7 @@ export interface TenantView {
 }
 
 export interface TenantOptions extends CarryOptions {
-  /** Gets the number of users whose handles are done. */
+  /** Called with the number of users whose handles have been processed. */
   readonly onUsers?: (count: number) => void
   /** Confirms the `deletion` and the `formerTenant` of the plan. */
   readonly isConfirmed?: boolean | undefined
@@ -142,8 +142,8 @@ const findsNothing = { findsDividedGroups: false, findsTakenHandles: false }
 const examplesMax = 5
 
 /**
- * Adds, moves and removes tenants (ADR 292). Each plan follows from the routing table alone, so the
- * same command continues after any interruption.
+ * Adds, moves and removes tenants (ADR 292). Each plan is derived from the routing table alone, so
+ * the same command resumes after any interruption.
  */
 export class TenantOperator {
   readonly #arbiters: ArbiterCalls<TenantNode>
@@ -334,7 +334,7 @@ export class TenantOperator {
     } while (position !== '')
   }
 
-  /** Returns the epoch of a table with the order. */
+  /** Returns the epoch of a table that includes the command. */
   async #submit(tenant: string, command: TenantCommand): Promise<number> {
     const request = {
       change: changeNames[command.type],
@@ -357,7 +357,7 @@ const changeNames = {
 
 const movesSlots = ({ type }: TenantCommand): boolean => type !== 'addTenant'
 
-/** @param joins the users get the policy of the tenant; otherwise that of the cluster. */
+/** @param joins the users get the tenant's policy; otherwise the cluster's. */
 function deletionOf(retention: Retention, id: string, joins: boolean): { deletion?: string } {
   const [own, common] = [policyFor(retention, id), policyFor(retention, undefined)]
   const deleted = joins ? stricterPolicy(common, own, id) : stricterPolicy(own, common, id)
@@ -379,7 +379,7 @@ function placementCommand(table: RoutingTable, tenant: string, place: TenantPlac
   return { type: 'placeTenant', tenant, sets, isExclusive }
 }
 
-/** The table that the arbiters would make of a command. Throws their refusal. */
+/** The table that would result from a command. Throws the error that the arbiters would return. */
 function judged(table: RoutingTable, command: TenantCommand): RoutingTable {
   const next = withRoutingCommand(table, command, table.epoch + 1)
   if (typeof next !== 'string') return next
@@ -423,7 +423,7 @@ function rangeOfSplit({ splits = [], slotCount }: RoutingTable, split: TenantSpl
   return { prefix: split.prefix, first: (1 + splits.indexOf(split)) * slotCount, count: slotCount }
 }
 
-/** The slots of a tenant, also of a removed one. Throws TENANT_UNKNOWN. */
+/** The slots of a tenant, even a removed one. Throws TENANT_UNKNOWN. */
 function rangeOf(table: RoutingTable, id: string): SlotRange {
   const tenant = table.tenants.find(one => one.id === id)
   if (tenant !== undefined) return tenant
@@ -434,7 +434,7 @@ function rangeOf(table: RoutingTable, id: string): SlotRange {
 }
 
 /**
- * The moves that bring a tenant into its sets, and the other slots out of sets that are its own.
+ * The moves that bring a tenant into its sets, and the other slots out of its dedicated sets.
  * Without a placement, a split slot returns to the set of its original slot.
  */
 function movesOf(table: RoutingTable, id: string, range = rangeOf(table, id)): PlannedMove[] {

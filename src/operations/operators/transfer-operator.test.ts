@@ -18,7 +18,7 @@ class FakeCluster implements DrainedCluster {
   connections = 3
   moved = 0
   draining = false
-  /** Number of reads after which no more connections end. */
+  /** Number of reads after which no more connections close. */
   movesLeft = 100
   dead = ''
   otherState = 'up'

@@ -16,7 +16,7 @@ export type DrainedNode = Pick<ControlClient, 'status' | 'table'> &
 
 export interface DrainReport {
   readonly transfer: string
-  /** The node of the gateway. */
+  /** The gateway's node. */
   readonly node: string
   /** `draining` or `up`. */
   readonly state: string
@@ -34,7 +34,7 @@ export interface DrainProgress {
   readonly left: number
   /** Remaining and closed connections. */
   readonly total: number
-  /** No other gateway of the set accepts clients, so the connections stay. */
+  /** No other gateway of the set accepts clients, so the connections stay open. */
   readonly held: boolean
 }
 
@@ -43,7 +43,7 @@ export interface DrainOptions {
    * Period over which the disconnections are spread. Undefined: depends on the number of clients.
    */
   readonly overMs?: number | undefined
-  /** The drain is complete when at most this number of connections is left. Default: 0. */
+  /** The drain is complete when at most this many connections are left. Default: 0. */
   readonly threshold?: number | undefined
   /** Drain even if no other gateway of the set is up. */
   readonly force?: boolean | undefined
@@ -52,9 +52,9 @@ export interface DrainOptions {
 
 const pollMs = 100
 const usualWindowMs = 2_000
-/** Timeout after the last closed connection, in addition to the period of the drain. */
+/** Timeout after the last closed connection, in addition to the drain's period. */
 const defaultTimeoutMs = 15_000
-/** After this time without a closed connection, the cause is determined. */
+/** If no connection closes for this long, the cause of the stall is diagnosed. */
 const stalledMs = 1_000
 
 /** Drains gateways of a running cluster. */
@@ -62,9 +62,7 @@ export class TransferOperator {
   readonly #cluster: DrainedCluster
   readonly #timeoutMs: number
 
-  /**
-   * @param timeoutMs for the next closed connection, in addition to the period of the drain.
-   */
+  /** @param timeoutMs for the next closed connection, in addition to the drain's period. */
   constructor(cluster: DrainedCluster, timeoutMs = defaultTimeoutMs) {
     this.#cluster = cluster
     this.#timeoutMs = timeoutMs

@@ -30,7 +30,7 @@ export interface ArbiterRecoveryPlan {
   readonly silent: readonly string[]
   /** The newest table of any node. */
   readonly table: RoutingTable
-  /** The highest term of the arbiters that respond. */
+  /** The highest term of the responsive arbiters. */
   readonly term: number
   /** The highest index in their logs. */
   readonly lastIndex: number
@@ -51,8 +51,8 @@ const catchUpMs = 20_000
 const pollMs = 200
 
 /**
- * Chooses the arbiter that continues a group without a majority. Throws NO_TABLE, WRONG_CLUSTER,
- * TABLE_LOST, NO_ARBITER, SURVIVOR_BEHIND.
+ * Chooses the arbiter from which to rebuild a group that has lost its quorum. Throws NO_TABLE,
+ * WRONG_CLUSTER, TABLE_LOST, NO_ARBITER, SURVIVOR_BEHIND.
  * @param nodeId the node of that arbiter. Default: the one with the most committed entries.
  */
 export function planArbiterRecovery(sample: ClusterSample, nodeId?: string): ArbiterRecoveryPlan {
@@ -90,7 +90,7 @@ export function planArbiterRecovery(sample: ClusterSample, nodeId?: string): Arb
   }
 }
 
-/** Executes a plan, and gives the kept arbiters their votes. Throws the errors of the arbiter. */
+/** Executes a plan, and promotes the kept arbiters to voters. Throws the errors of the arbiter. */
 export async function recoverArbiters(
   cluster: RecoveredCluster,
   { arbiters, table, term, lastIndex }: ArbiterRecoveryPlan
@@ -102,7 +102,7 @@ export async function recoverArbiters(
   await promoteArbiters(cluster, kept)
 }
 
-/** Gives these arbiters their votes when they have caught up. Throws the last refusal. */
+/** Promotes these arbiters to voters once they have caught up. Throws the last refusal. */
 export async function promoteArbiters(
   cluster: OperatedCluster,
   replicas: readonly number[]
@@ -136,7 +136,7 @@ function mustHaveNewestTable(answered: readonly NodeStatus[], { epoch }: Routing
   throw new RingsetError('TABLE_LOST', text, { set: ahead.set })
 }
 
-/** The logs of the other arbiters are replaced by that of the chosen one. */
+/** The chosen arbiter's log replaces the other arbiters' logs. */
 function choose(candidates: readonly Responder[], nodeId: string | undefined): Responder {
   const [best] = candidates.toSorted((a, b) => {
     return b.raft.commit - a.raft.commit || Number(b.stateLost) - Number(a.stateLost)

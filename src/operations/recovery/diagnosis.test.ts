@@ -6,7 +6,7 @@ import { routerTable } from '@ringset/test/support/router-table.ts'
 import { expect, it } from 'vitest'
 import { type Choices, diagnose } from './diagnosis.ts'
 
-/** The report of a replica; null if it does not respond. */
+/** A replica's report; null if it does not respond. */
 type Said = Partial<ReplicaStatus> | null
 
 const leader = { role: 'leader', leader: 1 }

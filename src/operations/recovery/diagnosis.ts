@@ -16,7 +16,7 @@ import { namedNodes, planResume, type ResumePlan } from './resume-plan.ts'
 
 /** The operator's choices. */
 export interface Choices {
-  /** The nodes whose histories continue: see `namedNodes`. */
+  /** The nodes whose histories are kept: see `namedNodes`. */
   readonly from?: readonly string[] | undefined
   /** Repairs only these groups: set ids, and `arbiters`. */
   readonly only?: readonly string[] | undefined
@@ -28,9 +28,9 @@ export interface Diagnosis {
   readonly table: RoutingTable
   /** Set if the arbiters have one history, but have lost their majority. */
   readonly arbiters: ArbiterRecoveryPlan | undefined
-  /** Running arbiters that have not got their votes back since an earlier repair. */
+  /** Running arbiters that are still learners after an earlier repair. */
   readonly learners: readonly number[]
-  /** The groups that continue in place, beginning with the arbiters. */
+  /** The groups that resume in place, beginning with the arbiters. */
   readonly resumed: readonly ResumePlan[]
   /** The sets whose slots move to other sets. */
   readonly retired: readonly ResumePlan[]
@@ -38,7 +38,7 @@ export interface Diagnosis {
   readonly avoided: readonly string[]
 }
 
-/** A group that can elect a leader has done so within this time. */
+/** Long enough for any group that can elect a leader to do so. */
 const settleMs = 5_000
 
 /** The name of a group in messages. @param set empty for the arbiters. */
@@ -61,8 +61,8 @@ export async function settledSample(control: ClusterControl): Promise<ClusterSam
 
 /**
  * Finds the damaged groups, and chooses their repairs. A set without a majority is retired if a
- * healthy set can take its slots, because they are then replicated again at once. Otherwise it
- * continues in place, like a set that has gone back in time.
+ * healthy set can take its slots, because they are then replicated again immediately. Otherwise it
+ * resumes in place, like a set that has rolled back.
  *
  * Throws NO_TABLE, NO_SURVIVOR, and the errors of the planners.
  * @param mayRetire false if a survivor is known to conflict with other sets.
@@ -90,7 +90,7 @@ export function diagnose(
   const retires = mayRetire && sets.every(group => hasOneHistory(group) && canMove(group))
   // A retirement that has begun must be completed, if necessary after the repair of its targets.
   const retired = [...begun.filter(canMove), ...(retires ? sets : [])].map(group => {
-    // Unlike a set that continues in place, a move can read a damaged replica.
+    // Unlike an in-place resume, a slot move can read from a damaged replica.
     const damaged = group.copies
       .filter(({ raft }) => raft.damaged)
       .sort((a, b) => b.raft.lastIndex - a.raft.lastIndex)
@@ -140,7 +140,9 @@ function unpromotedArbiters({ nodes }: ClusterSample): number[] {
   return leader.learners.filter(id => all.some(({ replica }) => replica === id))
 }
 
-/** For each damaged group whose history is chosen, the node that continues. '' is the arbiters. */
+/**
+ * For each damaged group whose history is chosen, the node whose data is kept. '' is the arbiters.
+ */
 export function survivorsOf({ arbiters, resumed, retired }: Diagnosis): Map<string, string> {
   const survivors = new Map<string, string>()
   for (const { fate, node } of arbiters?.arbiters ?? []) {

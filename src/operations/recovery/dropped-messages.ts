@@ -35,7 +35,10 @@ export interface DroppedMessage {
   readonly mayExport: boolean
 }
 
-/** Whether a user has written it: content or an edit, and no reaction or change of a group. */
+/**
+ * Whether the message has user-written content: a post or an edit, but not a reaction or group
+ * change.
+ */
 export function hasText({ message }: DroppedMessage): boolean {
   return !isBreak(message) && (isContent(message) || message.header?.kind === messageKinds.edit)
 }
@@ -103,7 +106,7 @@ export async function findDropped(
 /**
  * Compares each session of the sources with its home.
  * @param sources in the order in which their copies may extend a home.
- * @param homeOf the set that will be the home of a session.
+ * @param homeOf the set that will be a session's home.
  */
 export async function compare(
   sources: readonly Source[],
@@ -196,10 +199,10 @@ export class SessionComparison {
     this.#suffixes = sources.map(() => [])
   }
 
-  /** Takes what each source has at the next msgid. */
+  /** Consumes each source's message at the next msgid. */
   add(messages: readonly (Message | undefined)[]): void {
     const own = messages[this.#home]
-    // Messages before the first one of the home have expired.
+    // Messages older than the home set's first one have expired.
     if (own !== undefined && this.#latest === 0) for (const all of this.#suffixes) all.length = 0
     this.#latest = own?.msgid ?? this.#latest
     for (const [at, message] of messages.entries()) {

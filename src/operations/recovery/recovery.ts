@@ -1,8 +1,8 @@
 /*
- * Repairs a cluster whose groups have diverged, gone back in time or lost their majority. This is
- * `ringset recover` without its last step, the replay of revocations.
+ * Repairs a cluster whose groups have diverged, rolled back or lost their majority. This is
+ * `ringset recover` without its last step, revocation replay.
  *
- * `plan` changes nothing. `repair` first continues the arbiters, because the decisions about sets
+ * `plan` changes nothing. `repair` first recovers the arbiters, because the decisions about sets
  * are entries in the routing table, and then the sets.
  *
  * Invariants:
@@ -86,14 +86,14 @@ export class Recovery {
     const undecided = found.resumed.flatMap(({ group, chosen }) => (chosen ? [] : group.set))
     if (undecided.length > 0) return { ...found, undecided, dropped: [] }
     const dropped = await findDropped(this.#control, found, this.#work.onWait)
-    // Only a set that continues in place can make other sets drop their copies.
+    // Only a set that resumes in place can make other sets drop their copies.
     if (dropped.length > 0) found = diagnose(found.sample, this.#choices, false)
     return { ...found, undecided, dropped: dropped.filter(hasText) }
   }
 
   /**
    * Executes a plan without undecided groups. The caller must have exported its dropped messages.
-   * @returns false if the cluster has changed, so that it needs a further plan.
+   * @returns false if the cluster has changed, so that it needs a new plan.
    */
   async repair(plan: RepairPlan): Promise<boolean> {
     const mayRetire = plan.resumed.every(({ group }) => group.set === '')
@@ -105,7 +105,8 @@ export class Recovery {
     }
     if (survivor === undefined) await promoteArbiters(this.#control, plan.learners)
     else await this.#repairArbiters(present)
-    // The chosen arbiter may have another routing table than the one on which the plan was based.
+    // The chosen arbiter may have a different routing table than the one on which the plan was
+    // based.
     if (survivor !== undefined) present = await this.#diagnose(mayRetire)
     if (decisionsOf(present) !== decisionsOf(plan)) return false
     for (const retired of present.retired) await this.#retire(retired, present.avoided)
@@ -184,8 +185,8 @@ export class Recovery {
   }
 
   /**
-   * Waits until these sets and all others that are resuming serve, or until a set stops. There is
-   * no timeout, because the time grows with the data.
+   * Waits until these sets and all others that are resuming are serving, or until a set stops.
+   * There is no timeout, because the time grows with the data.
    */
   async #untilServing(setIds: readonly string[]): Promise<void> {
     let stoppedPolls = 0
@@ -193,7 +194,7 @@ export class Recovery {
       const sample = await this.#control.sample({ isFresh: true, isBrief: true })
       const status = clusterStatus(sample)
       const sets = listedSets(status)
-      // The nodes answer at slightly different times, so one sample can show a passing state.
+      // The nodes answer at slightly different times, so one sample can show a transient state.
       stoppedPolls = sets.some(({ router }) => router.stopped) ? stoppedPolls + 1 : 0
       if (stoppedPolls * pollMs > 1_000) return true
       // Recovered slots may lack blocks until the sets have relisted, which needs all leaders.

@@ -17,11 +17,11 @@ import {
 /** What `ringset recover` does with a stopped group. */
 export interface ResumePlan {
   readonly group: StoppedRaftGroup
-  /** The copy whose history continues; undefined if the operator must choose one. */
+  /** The copy whose history is kept; undefined if the operator must choose one. */
   readonly chosen: Copy | undefined
-  /** The nodes of the replicas that do not respond. */
+  /** The nodes of the unresponsive replicas. */
   readonly silent: readonly string[]
-  /** Silent replicas that leave the set, because it would have no majority with them. */
+  /** Unresponsive replicas that leave the set, because it would have no majority with them. */
   readonly removed: readonly number[]
   /** The chosen history lacks at least this many messages that the set has acknowledged. */
   readonly lackingMessages: number
@@ -29,7 +29,7 @@ export interface ResumePlan {
   readonly missingSlots: readonly number[]
   /** Slots that return to the set, because its history has their newest data. */
   readonly returningSlots: readonly number[]
-  /** Whether the chosen copy contains all others, and all that any witness knows. */
+  /** Whether the chosen copy contains all others, and everything that any witness knows. */
   readonly isComplete: boolean
 }
 
@@ -53,7 +53,7 @@ export function namedNodes(nodes: readonly NodeHistories[], from: readonly strin
 
 /**
  * Chooses a history for each stopped group, and finds what it lacks. Throws NODE_UNKNOWN.
- * @param from see `namedNodes`. A node also stands for the others of its machine.
+ * @param from see `namedNodes`. A node also stands for the other nodes on its machine.
  */
 export function planResume(
   nodes: readonly NodeHistories[],
@@ -65,7 +65,7 @@ export function planResume(
     const [forGroup, forAll] = namedNodes(nodes, from, group.set).map(named => headOn(group, named))
     return forGroup ?? forAll ?? only(completeHeads(group))
   })
-  // Where it costs no message, the other groups follow the machines of these choices.
+  // If no messages would be lost, the other groups choose copies on the same machines.
   const followed = decided.flatMap((copy, at) =>
     copy && groups[at]!.heads.length > 1 ? copy.node : []
   )
@@ -106,7 +106,7 @@ export function planResume(
   })
 }
 
-/** The order for the arbiters. Each set of the plans must have a chosen copy. */
+/** The command for the arbiters. Each set of the plans must have a chosen copy. */
 export function resumeCommandOf(plans: readonly ResumePlan[], table: RoutingTable): ResumeCommand {
   return plans.flatMap(({ group: { set: setId, copies }, chosen, returningSlots }) => {
     if (setId === '') return []
@@ -123,7 +123,7 @@ export function resumeCommandOf(plans: readonly ResumePlan[], table: RoutingTabl
   })
 }
 
-/** The order for the chosen arbiter. Arbiters that do not respond stay, as learners. */
+/** The command for the chosen arbiter. Arbiters that do not respond stay, as learners. */
 export function arbiterCommandOf({ group, chosen }: ResumePlan, table: RoutingTable) {
   return {
     table,
@@ -137,7 +137,7 @@ const only = <T>(items: readonly T[]): T | undefined => (items.length === 1 ? it
 
 const hostOf = ({ peerAddress }: NodeHistories): string => peerAddress.replace(/:\d+$/, '')
 
-/** The one history that these nodes have, or else their machines. */
+/** The single history held by these nodes or, failing that, by their machines. */
 function headOn(
   { copies, heads }: StoppedRaftGroup,
   nodes: readonly NodeHistories[]
@@ -147,11 +147,14 @@ function headOn(
   const asked = own.length > 0 ? own : near
   if (asked.length === 0) return undefined
   const found = heads.filter(head => asked.every(copy => copy === head || contains(head, copy)))
-  // A history that an earlier resumption has abandoned can be chosen only by the name of its node.
+  // A history that an earlier resumption has abandoned can be chosen only by its node's name.
   return found.length === 0 ? only(own.filter(({ raft }) => !raft.damaged)) : only(found)
 }
 
-/** The histories that lack no message of another one. One that was fenced is known to be old. */
+/**
+ * The histories that contain every message of all the others. A fenced history is known to be
+ * stale.
+ */
 function completeHeads({ heads, copies }: StoppedRaftGroup): Copy[] {
   const complete = heads.filter(head => copies.every(other => messagesLacking(head, other) === 0))
   const unfenced = complete.filter(({ router }) => router?.fence === undefined)
@@ -165,7 +168,7 @@ function breakTie(group: StoppedRaftGroup, followed: readonly NodeHistories[]): 
   return complete.find(head => group.heads.every(other => addsNothing(other, head)))
 }
 
-/** Whether a copy of another history has nothing of users or operators that `chosen` lacks. */
+/** Whether a copy of another history has no user or operator changes that `chosen` lacks. */
 function addsNothing(copy: Copy, chosen: Copy): boolean {
   if (copy.router !== undefined) return copy.router.fence?.accepted === 0
   const hash = copy.arbiter?.history?.decisionsHash

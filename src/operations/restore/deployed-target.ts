@@ -20,7 +20,10 @@ const stopScript = (units: string): string =>
     [ ! -e /etc/systemd/system/$unit ] || systemctl stop $unit
   done`
 
-/** A part leaves the upload last, so a retry skips the parts that are in place. */
+/**
+ * Each part is moved out of the upload as its last step, so a retry skips parts that are already in
+ * place.
+ */
 const swapScript = (replacedName: string): string => `cd ${installed.data}
   for part in files nodes; do
     [ -e ${uploaded}/$part ] || continue
@@ -34,7 +37,7 @@ const emptyStoreScript = (replacedName: string): string => `cd /var/lib/ringset-
   kept=${installed.data}/${replacedName}/store; mkdir -p $kept
   find . -mindepth 1 -maxdepth 1 -exec mv --backup=numbered -t $kept {} +`
 
-/** On a new machine, the nodes' user may have another uid than the repository's owner. */
+/** On a new machine, the nodes' user may have a different uid than the repository's owner. */
 const repositoryScript = (path: string): string => `cd ${quoted(path)} 2>/dev/null || exit 0
   ls backups/*/index >/dev/null 2>&1 || exit 0
   id ringset >/dev/null 2>&1 ||
@@ -43,7 +46,7 @@ const repositoryScript = (path: string): string => `cd ${quoted(path)} 2>/dev/nu
     { chown ringset: . && chown -hR ringset: $(ls -d backups files 2>/dev/null); } ||
     echo 'warning: the user ringset cannot write to the backup repository' >&2`
 
-/** The machines of a deployment. `draft` holds the deployment as it will be after the restore. */
+/** A deployment's machines. `draft` holds the deployment as it will be after the restore. */
 export function deployedTarget(site: Site, draft: string, request: RestoreRequest): RestoreTarget {
   const { config, setup } = readDeployment(draft)
   const isStoreMoved = !isDeepStrictEqual(setup.seaweedfs, readSetup(originalOf(draft)).seaweedfs)
@@ -60,7 +63,7 @@ export function deployedTarget(site: Site, draft: string, request: RestoreReques
     list: async () => (await onAll(`ls ${installed.data} || true`)).join('').split('\n'),
     async read(name) {
       const copy = mkdtempSync(join(dirname(draft), `${name || 'present'}-`))
-      // Exit code 1 means that a node has changed a file. The data is read again after the stop.
+      // Exit code 1 means that a node has changed a file. The data is reread after the stop.
       const script = `{ cd ${installed.data}/${name} && ls -d nodes/*/db nodes/*/table.bin; } 2>/dev/null |
         { cd ${installed.data}/${name} 2>/dev/null || true; tar -c -T - || [ $? = 1 ]; }`
       for (const host of hosts) {

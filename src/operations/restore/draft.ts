@@ -37,14 +37,14 @@ export interface RestoreRequest {
   readonly configFile?: string | undefined
   /** A folder with the original's secrets, which takes the place of the recovery bundle. */
   readonly secretsDirectory?: string | undefined
-  /** The machines of a deployment, if they have changed. */
+  /** A deployment's machines, if they have changed. */
   readonly hosts?: readonly string[] | undefined
   readonly isTrial?: boolean | undefined
   readonly isBreakIn?: boolean | undefined
   readonly acceptsLoss?: boolean | undefined
 }
 
-/** Sentences for the plan. */
+/** Notes to display with the plan. */
 export interface PlanNotes {
   readonly steps: string[]
   readonly warnings: string[]
@@ -94,7 +94,9 @@ export async function writeDraft(
   return notes
 }
 
-/** The target's own files are newer than any backup's, so they win unless an option says not. */
+/**
+ * The target's own files are newer than any backup's, so they win unless an option overrides that.
+ */
 function chooseBundle(
   directory: string,
   { configFile, secretsDirectory, isTrial, hosts }: RestoreRequest,
@@ -126,7 +128,7 @@ function editConfig(draft: string, edit: ConfigEdit): void {
   write(path, edited(readYaml(path), edit))
 }
 
-/** Gives the nodes of each lost machine to a new one. A machine that stays keeps its nodes. */
+/** Reassigns the nodes of each lost machine to a new one. A machine that stays keeps its nodes. */
 async function moveHosts(
   draft: string,
   wanted: readonly string[] | undefined,
@@ -193,7 +195,7 @@ export function configFileOf(draft: string): string {
   return configFile
 }
 
-/** Gives the target's folder the draft's configuration and secrets. May be retried. */
+/** Copies the draft's configuration and secrets into the target's folder. May be retried. */
 export function adoptDraft(directory: string, draft: string, replacedName: string): void {
   const key = textOf(pathsOf(draft).recoveryKey)
   if (key !== undefined) write(pathsOf(directory).recoveryKey, key)

@@ -5,7 +5,7 @@ import { textOf } from '@ringset/server/config/text-of.ts'
 import { z } from 'zod'
 import { write } from '#deploy/deploy-folder.ts'
 
-/** Starts the name of a restore's work directory, which holds the draft and fetched backups. */
+/** The name prefix of a restore's work directory, which holds the draft and fetched backups. */
 export const workPrefix = 'restoring-'
 
 const journalSchema = z.object({

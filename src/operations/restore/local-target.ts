@@ -69,7 +69,10 @@ export function controlFor(config: ClusterConfig, credentialFile: string): Clust
   return new ClusterControl({ nodes, credential: readCredential(credentialFile) })
 }
 
-/** A part leaves the draft last, so a retry skips the parts that are in place. */
+/**
+ * Each part is moved out of the draft as its last step, so a retry skips parts that are already in
+ * place.
+ */
 function swap(root: string, draft: string, replacedName: string): void {
   for (const part of ['files', 'nodes'].filter(part => existsSync(join(draft, part)))) {
     if (existsSync(join(root, part))) {

@@ -136,7 +136,7 @@ export async function stage(
   site.onProgress('verifying the backup, and preparing the data')
   const restored = await restoreBackup({ ...placement, backupDirectory, dataDirectory: draft })
   const { manifest, clusterId } = restored
-  // The former attachments go with the former data, unless the backup relies on them.
+  // The former attachments are moved away with the former data, unless the backup relies on them.
   if (!manifest.omittedFiles)
     mkdirSync(dataFolder(draft).filesFolder, { recursive: true, mode: 0o700 })
   warnings.push(...restored.warnings)
@@ -223,7 +223,7 @@ async function servingTable(control: ClusterControl): Promise<RoutingTable | und
   return groups.every(({ leader }) => leader !== null) ? sample.table : undefined
 }
 
-/** Replaces the former data, unless that is done. Returns the file of a new recovery key. */
+/** Replaces the former data, unless already done. Returns the file of a new recovery key. */
 export async function installRestore(
   site: Site,
   { journal, target }: Required<Restore>

@@ -1,8 +1,8 @@
 /*
  * Nodes that a supervisor starts, such as containers, are restored in two parts. Each machine
- * installs its own data while its nodes are stopped. When all run again, any one machine finishes
- * the restore. The machines agree on the new cluster id without contact: it is a hash of the
- * backup's name and the operator's label.
+ * installs its own data while its nodes are stopped. Once all are running again, any one machine
+ * finishes the restore. The machines agree on the new cluster id without communicating: it is a
+ * hash of the backup's name and the operator's label.
  */
 
 import { createHash } from 'node:crypto'
@@ -22,7 +22,7 @@ import { draftOf, type Restore, type RestoreRun, stage } from './restore.ts'
 
 /** The machine on which the command runs. */
 export interface SupervisedMachine {
-  /** The same on each machine, and new for each restore. */
+  /** The restore label: identical on all machines, and unique to each restore. */
   readonly label: string
   readonly configFile: string
   readonly secretsDirectory: string

@@ -6,7 +6,7 @@ export interface RestoreTarget {
   readonly place: string
   /** The data directory on each machine. */
   readonly root: string
-  /** Throws if the restored cluster could not start here. Changes nothing. */
+  /** Throws if the restored cluster could not start here. Makes no changes. */
   check(): Promise<void>
   /** The names of the entries in the data directories. */
   list(): Promise<string[]>
@@ -17,8 +17,8 @@ export interface RestoreTarget {
   stop(): Promise<void>
   /** Moves the former data to `root/replacedName`, and the restored data into its place. */
   swap(replacedName: string): Promise<void>
-  /** Starts the nodes unless they run. */
+  /** Starts the nodes unless they are already running. */
   start(): Promise<void>
-  /** Connects to the nodes that run now, former or restored. Undefined if none is known. */
+  /** Connects to the running nodes, former or restored. Undefined if none is known. */
   connect(): ClusterControl | undefined
 }

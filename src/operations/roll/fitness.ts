@@ -25,7 +25,7 @@ interface Scope {
 interface NamedGroup {
   /** `arbiter` or the set's id. */
   readonly id: string
-  /** For messages. */
+  /** The name used in messages. */
   readonly name: string
   readonly view: RaftGroupView
 }
@@ -48,8 +48,8 @@ export function raftGroupFault(sample: ClusterSample, scope?: Scope): RingsetErr
 }
 
 /**
- * The first fault of the cluster: a fault of a group, a stopped node, a process that is not up in
- * the routing table, or a node with an older table. Undefined when there is none.
+ * The cluster's first fault: a fault of a group, a stopped node, a process that is not up in the
+ * routing table, or a node with an older table. Undefined when there is none.
  */
 export function wholenessFault(
   config: ClusterConfig,
@@ -111,7 +111,10 @@ export function stopFault(
   return detourFault(sample, nodeId)
 }
 
-/** Without the only node that can forward a detour, the two ends would lose each other. */
+/**
+ * Without the only node that can forward a detour, the two ends would be disconnected from each
+ * other.
+ */
 function detourFault({ nodes }: ClusterSample, nodeId: string): RingsetError | undefined {
   const places = nodes.flatMap(({ status }) =>
     status
@@ -130,20 +133,23 @@ function detourFault({ nodes }: ClusterSample, nodeId: string): RingsetError | u
   return undefined
 }
 
-/** Whether no group could ever spare a voter, as on a single server. */
+/** Whether no group could ever tolerate losing a voter, as on a single server. */
 export function lacksRedundancy(sample: ClusterSample): boolean {
   return groupsOf(sample).every(({ view }) => view.replicas.filter(({ voter }) => voter).length < 3)
 }
 
-/** The stop, the delay of the supervisor, an election, and the next attempt of the clients. */
+/**
+ * Covers the shutdown, the supervisor's restart delay, an election, and the clients' next retry.
+ */
 const restartOverheadMs = 3_000
 /** After SIGTERM, a gateway waits this long for its clients and their requests. */
 const departureMs = 5_000
-/** For a node that does not respond. */
+/** The startup time assumed for an unresponsive node. */
 const usualStartMs = 2_000
 
 /**
- * How long users wait for the restart of one node without redundancy, judged by the last starts.
+ * How long users wait for the restart of one node without redundancy, based on recent startup
+ * times.
  */
 export function expectedPauseMs({ nodes }: ClusterSample, getsSignal: boolean): number {
   const starts = nodes.map(({ status }) => status?.metrics.start_duration_ms ?? usualStartMs)

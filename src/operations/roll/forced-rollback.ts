@@ -2,7 +2,7 @@
  * Rolls back a cluster that has lost a machine or a quorum during an upgrade.
  *
  * A rolling restart waits for a healthy cluster before each node. But only the previous version can
- * repair a cluster whose upgrade is not finalized. So this restarts the nodes that respond without
+ * repair a cluster whose upgrade is not finalized. So this restarts the responsive nodes without
  * that wait, and needs no leader.
  */
 
@@ -21,7 +21,10 @@ import { mustAllowRollback, runsRelease } from './upgrade.ts'
 
 const pollMs = 200
 
-/** Why the cluster is too damaged for a rolling restart; undefined if it is healthy in time. */
+/**
+ * Why the cluster is too damaged for a rolling restart; undefined if it becomes healthy before the
+ * timeout.
+ */
 export async function permanentDamage(
   control: ClusterControl,
   timeoutMs: number

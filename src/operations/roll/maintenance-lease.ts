@@ -111,7 +111,7 @@ class MaintenanceLease {
     return true
   }
 
-  /** While the arbiters are down, nobody else can take the lease, so that is no error. */
+  /** While the arbiters are down, nobody else can take the lease, so that is not an error. */
   async renew(): Promise<void> {
     this.#refuseOther(await this.#change(this.holder, false).catch(() => undefined))
   }
@@ -144,14 +144,16 @@ class MaintenanceLease {
 const isOutage = (error: unknown): error is RingsetError =>
   error instanceof RingsetError && [...passingErrors, 'EPOCH_CONFLICT'].includes(error.code)
 
-/** Equal for processes that see the same process ids. */
+/** Identifies the PID namespace: equal for processes that see the same pids. */
 function pidScope(): string {
   const namespace = '/proc/self/ns/pid'
   const bootId = textOf('/proc/sys/kernel/random/boot_id')?.trim()
   return [hostname(), bootId, existsSync(namespace) ? readlinkSync(namespace) : ''].join(' ')
 }
 
-/** A killed command can be rerun at once on the same machine, without waiting for the expiry. */
+/**
+ * A killed command can be rerun immediately on the same machine, without waiting for the expiry.
+ */
 function hasExited({ process: identity }: LeaseHolder): boolean {
   const [scope, holder = ''] = identity.split('\n')
   return scope === pidScope() && !holderLives(holder)

@@ -12,7 +12,7 @@ export interface RestartOptions {
   readonly local?: RunningCluster | undefined
   /** A shell command that restarts the node `$RINGSET_NODE` on the machine `$RINGSET_HOST`. */
   readonly command?: string | undefined
-  /** Timeout of the command, and of the start of a supervised node. */
+  /** The timeout for the command, and for a supervised node to start. */
   readonly timeoutMs: number
 }
 

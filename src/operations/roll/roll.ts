@@ -30,8 +30,9 @@ export interface RolledCluster {
 }
 
 /**
- * The cluster with the configuration of `up` if that has all nodes, and otherwise with the one that
- * the nodes report. Throws the fault of a group, or UNREACHABLE, if a node does not respond.
+ * Describes the cluster using the `up` configuration if that lists all nodes, and otherwise using
+ * the one that the nodes report. Throws the fault of a group, or UNREACHABLE, if a node does not
+ * respond.
  */
 export function rolledCluster(
   control: ClusterControl,
@@ -51,9 +52,9 @@ export function rolledCluster(
 /** A node that has been restarted. */
 export interface RolledNode {
   readonly id: string
-  /** From the start of its drain until it was up to date again. */
+  /** The time from the start of the node's drain until it had caught up again. */
   readonly ms: number
-  /** Versions of its program before and after the restart. */
+  /** The node's version before and after the restart. */
   readonly versionBefore: string
   readonly version: string
 }
@@ -66,7 +67,7 @@ export interface RollProgress {
   readonly total: number
   readonly ms: number
   readonly drain?: DrainProgress
-  /** The condition that it waits for. */
+  /** The condition being awaited. */
   readonly waitingFor?: string
 }
 
@@ -77,11 +78,11 @@ export interface RollOptions extends RestartOptions {
   readonly hosts?: readonly string[] | undefined
   /** The version that each node must have after its restart. Undefined: any. */
   readonly version?: string | undefined
-  /** Also restarts a cluster without redundancy, whose users then wait. */
+  /** Also restarts a cluster without redundancy, at the cost of a brief outage. */
   readonly mayPause?: boolean
   /** The arbiters are down, so only the sets must be healthy. */
   readonly withoutArbiters?: boolean | undefined
-  /** Aborted: stop after the present node. */
+  /** Abort to stop after the current node. */
   readonly signal?: AbortSignal
   readonly onProgress: (progress: RollProgress) => void
   /** Called after each completed node. */
@@ -95,8 +96,8 @@ const checkMs = 1_000
 
 /**
  * Restarts the nodes of a running cluster, one at a time. A node is stopped only when all groups
- * are healthy and keep their majority without it. Its gateways are drained, and it hands its
- * leadership over when it stops. The next node follows when this one is up to date again.
+ * are healthy and keep their majority without it. Its gateways are drained, and it transfers
+ * leadership when it stops. The next node follows when this one is up to date again.
  */
 export class Roll {
   readonly #cluster: RolledCluster
@@ -159,7 +160,7 @@ export class Roll {
   }
 
   /**
-   * Restarts the nodes. After an abort it stops when the present node is complete. Throws when a
+   * Restarts the nodes. After an abort it stops when the current node is complete. Throws when a
    * node does not stop, or does not start with the expected version.
    */
   async run(): Promise<void> {
@@ -183,7 +184,7 @@ export class Roll {
     return this.#pauseMs > 0 ? undefined : stopFault(config, sample, id, this.#options)
   }
 
-  /** Waits until the cluster can spare the next node. */
+  /** Waits until the cluster can tolerate losing the next node. */
   async #choose(): Promise<{ node: NodeConfig; before: NodeStatus }> {
     const sample = await this.#whole(settleMs, (sample, config) => {
       return this.#stopFault(config, sample, nextNode(this.#left, sample).id)
@@ -231,7 +232,7 @@ export class Roll {
         )
       })
       .catch(async error => {
-        // The old process may still run.
+        // The old process may still be running.
         for (const gateway of gateways) await this.#operator.undrain(gateway).catch(() => {})
         throw error
       })
@@ -271,7 +272,7 @@ function fileFault({ nodeId, restartFault }: NodeStatus): RingsetError | undefin
   )
 }
 
-/** @param sample of a healthy cluster, in which every node responds. */
+/** @param sample the sample of a healthy cluster, in which every node responds. */
 function statusOf({ nodes }: ClusterSample, nodeId: string): NodeStatus {
   return nodes.find(({ id }) => id === nodeId)!.status!
 }

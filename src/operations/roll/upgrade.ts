@@ -1,4 +1,4 @@
-/* The versions to which a cluster can change, and the step that makes an upgrade final. */
+/* Checks which versions a cluster can move to, and finalizes upgrades. */
 
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { compareVersions, version } from '@ringset/core/base/version.ts'
@@ -78,7 +78,7 @@ export function mustHaveUpgraded({ nodes }: Versions): void {
   throw new RingsetError('USAGE', text)
 }
 
-/** The level after a finalization. Throws NO_TABLE, and FEATURE_DISABLED for a missing node. */
+/** The level after finalization. Throws NO_TABLE, and FEATURE_DISABLED for a missing node. */
 export function finalLevel(status: ClusterStatus): number {
   if (status.level === 0) throw new RingsetError('NO_TABLE')
   const { level = status.level, waitsFor = [] } = pendingLevel(status) ?? {}
@@ -90,8 +90,8 @@ export function finalLevel(status: ClusterStatus): number {
 const pollMs = 200
 
 /**
- * Raises the feature level to the one that all nodes know. Older versions no longer start
- * afterwards. Resolves with the level of the cluster, even if it was the highest already. Throws
+ * Raises the feature level to the one that all nodes support. Older versions no longer start
+ * afterwards. Resolves with the cluster's level, even if it was the highest already. Throws
  * TIMEOUT, and the errors of `finalLevel` and `backUp`.
  * @param backUp runs before the level rises.
  */

@@ -21,21 +21,21 @@ export interface DrainPlan {
   readonly zone: string
   /** The ids of the zone's nodes, ascending. */
   readonly nodes: readonly string[]
-  /** What has to move, one text for each part. */
+  /** A description of each item that has to move. */
   readonly work: readonly string[]
   /** Why the other zones cannot do that work. Empty if they can. */
   readonly obstacles: readonly string[]
 }
 
-/** The remaining gateways and CPUs may be used up to this share. */
+/** The maximum allowed utilization of the remaining gateways and CPUs. */
 const usableShare = 0.9
 
 /** Whether a node is neither in the zone nor in one that is drained already. */
 type Remains = (nodeId: string) => boolean
 
 /**
- * Judges whether the rest of the cluster can do without a zone. Throws ZONE_UNKNOWN.
- * @param cpuShares node id → the used share of the CPUs of its machine, where it is known.
+ * Determines whether the rest of the cluster can do without a zone. Throws ZONE_UNKNOWN.
+ * @param cpuShares node id → its machine's CPU utilization, where it is known.
  */
 export function planDrain(
   sample: ClusterSample,
@@ -54,7 +54,7 @@ export function planDrain(
   return { zone, nodes, work: workIn(sample, nodes), obstacles }
 }
 
-/** The ids of the nodes of a zone, ascending. Throws ZONE_UNKNOWN. */
+/** The sorted ids of a zone's nodes. Throws ZONE_UNKNOWN. */
 export function nodesOf(sample: ClusterSample, zone: string): string[] {
   const zones = zonesOf(sample)
   const nodes = [...zones.keys()].filter(id => zones.get(id) === zone)
@@ -71,7 +71,7 @@ function majorityBlocker(
 ): string[] {
   const voters = view.replicas.filter(({ voter }) => voter)
   const newest = Math.max(...voters.map(({ applied }) => applied))
-  // A leader in the zone may be the cause of `isolated`, so its opinion does not count.
+  // A leader in the zone may be the cause of `isolated`, so its report is ignored.
   const trustsLeader = view.leader !== null && remains(view.leader)
   const fit = voters.filter(
     ({ node, role, applied, isolated }) =>
@@ -121,8 +121,8 @@ function entryBlocker(entries: readonly { node: string }[], remains: Remains): s
 }
 
 /**
- * Assumes equal machines, and that all work of the zone moves. That is cautious, because its
- * replicas continue to store their logs.
+ * Assumes identical machines, and that all work of the zone moves. That is conservative, because
+ * its replicas continue to store their logs.
  */
 function cpuBlocker(
   { nodes }: ClusterSample,
@@ -141,7 +141,7 @@ function cpuBlocker(
   if (remaining.size === 0 || remaining.size === shares.size) return []
   const usual =
     [...remaining].reduce((sum, machine) => sum + shares.get(machine)!, 0) / remaining.size
-  // A machine of the zone may be busy because of its fault, and that load does not move.
+  // A machine in the zone may be busy because it is faulty, and that load will not move.
   const total = [...shares].reduce(
     (sum, [machine, share]) => sum + (remaining.has(machine) ? share : Math.min(share, 2 * usual)),
     0

@@ -20,27 +20,27 @@ export interface ZoneReport {
   readonly zone: string
   readonly nodes: readonly string[]
   readonly state: 'drained' | 'active'
-  /** Whether the state of the zone has changed. */
+  /** Whether the zone's state has changed. */
   readonly changed: boolean
   /** How long the command took. */
   readonly seconds: number
 }
 
 export interface ZoneDrainOptions {
-  /** Drain in spite of the obstacles of the plan. */
+  /** Drain even if the plan has blockers. */
   readonly force?: boolean | undefined
   readonly onPlan?: ((plan: DrainPlan) => void) | undefined
-  /** Gets the work that is still in the zone, one text for each part. */
+  /** Called with a description of each item still in the zone. */
   readonly onProgress?: ((left: readonly string[]) => void) | undefined
 }
 
 const defaultTimeoutMs = 60_000
 const pollMs = 250
-/** A node of the zone has this time to respond. The other nodes know enough without it. */
+/** The response timeout for nodes in the zone. The other nodes know enough without it. */
 const patienceMs = 1_000
 /** After this many refusals by arbiters outside the zone, a leader inside it is asked too. */
 const replacementsMax = 4
-/** The load of the CPUs is the mean over this time. */
+/** The window over which CPU load is averaged. */
 const loadMs = 30_000
 
 /** Drains the zones of a running cluster: see docs/operate/zones.md. */
@@ -54,15 +54,15 @@ export class ZoneOperator {
     this.#timeoutMs = timeoutMs
   }
 
-  /** Changes nothing. Throws ZONE_UNKNOWN, UNREACHABLE. */
+  /** Makes no changes. Throws ZONE_UNKNOWN, UNREACHABLE. */
   async plan(zone: string): Promise<DrainPlan> {
     return await this.#planOf(await this.#sample(), zone)
   }
 
   /**
    * Drains a zone, and resolves when it has verified that no leader, connection or export is left
-   * there. Throws ZONE_UNKNOWN, ZONE_NEEDED, UNREACHABLE and the errors of the arbiters. After
-   * TIMEOUT with the fact `isDrained`, the zone stays drained, and its work moves when it can.
+   * there. Throws ZONE_UNKNOWN, ZONE_NEEDED, UNREACHABLE and the arbiters' errors. After TIMEOUT
+   * with the `isDrained` fact, the zone stays drained, and its work moves when it can.
    */
   async drain(zone: string, options: ZoneDrainOptions = {}): Promise<ZoneReport> {
     const startMs = performance.now()
@@ -94,8 +94,8 @@ export class ZoneOperator {
   }
 
   /**
-   * Ends a drain. It moves nothing: the zone gets new connections, and the balancer returns leaders
-   * one by one. Throws ZONE_UNKNOWN, UNREACHABLE and the errors of the arbiters.
+   * Cancels a drain. It moves nothing: the zone gets new connections, and the balancer returns
+   * leaders one by one. Throws ZONE_UNKNOWN, UNREACHABLE and the arbiters' errors.
    */
   async undrain(zone: string): Promise<ZoneReport> {
     const startMs = performance.now()
@@ -131,8 +131,8 @@ export class ZoneOperator {
   }
 
   /**
-   * Has the drain logged by an arbiter outside the zone, which replaces a leader inside it. Returns
-   * the epoch of a table with the drain.
+   * Commits the drain through an arbiter outside the zone, which replaces a leader inside it.
+   * Returns the epoch of a table that includes the drain.
    */
   async #commit(
     first: ClusterSample,
@@ -161,7 +161,8 @@ export class ZoneOperator {
   }
 
   /**
-   * A new sample of the same nodes. It does not wait long for nodes that are in the zone or silent.
+   * A new sample of the same nodes. It does not wait long for nodes that are in the zone or
+   * unresponsive.
    */
   async #sampleBeside(before: ClusterSample, zoneNodes: readonly string[]): Promise<ClusterSample> {
     const nodes = await Promise.all(
@@ -190,7 +191,7 @@ export class ZoneOperator {
   }
 }
 
-/** The refusal of a plan with obstacles. */
+/** The error for a plan that has blockers. */
 export function neededError({ zone, obstacles }: DrainPlan): RingsetError {
   const text = `the cluster needs zone ${zone}: ${obstacles.join('; ')}`
   return new RingsetError('ZONE_NEEDED', text, { zone })

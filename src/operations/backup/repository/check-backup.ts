@@ -7,7 +7,7 @@ import { filesPrefix, partsOf, type Repository, type StoredBackup } from './repo
  * one repairs them.
  */
 const sampledFiles = 3
-/** A quick check stops reading the messages at the first of these limits. */
+/** A quick check stops reading messages when it reaches either limit. */
 const quick = { bytes: 64 * 1024 * 1024, ms: 8_000 }
 
 export interface CheckOptions {
@@ -15,7 +15,7 @@ export interface CheckOptions {
   readonly clusterId?: string | undefined
   /** The ids of the sets in the configuration, if there is one. */
   readonly setIds?: readonly string[] | undefined
-  /** Reads only a few files, and of a large backup a random sample of the parts. */
+  /** Reads only a few files and, for a large backup, a random sample of its parts. */
   readonly quick?: boolean | undefined
   /** A part that belongs to the sample, because an earlier check has found it damaged. */
   readonly suspect?: string | undefined

@@ -10,7 +10,7 @@ import { decrypterFor, filesPrefix, type Repository, type StoredBackup } from '.
 interface FetchOptions {
   /** The content of a file with private keys. */
   readonly identities?: string | undefined
-  /** Counts damaged attachments as lost, and does not fail. */
+  /** Treats damaged attachments as lost instead of failing. */
   readonly acceptsLoss?: boolean | undefined
   /** Omits the attachments. */
   readonly withoutFiles?: boolean | undefined
@@ -35,7 +35,7 @@ export async function findBackup(
     const text = 'the repository has no such complete backup: see `ringset backup list`'
     throw new RingsetError('USAGE', text)
   }
-  // After the loss of a cluster, an empty one in its place may already have made a backup.
+  // After the loss of a cluster, its empty replacement may already have made a backup.
   if (newest.every(({ clusterId }) => familyOf(backup).includes(clusterId))) return backup
   const names = newest.map(({ name }) => name).join(', ')
   throw new RingsetError(
@@ -59,12 +59,12 @@ export function laterBackups(all: readonly StoredBackup[], chosen: DatedBackup):
     .flatMap(familyOf)
   return all.filter((backup, i) => {
     if (!backup.isComplete || !familyOf(backup).some(id => family.includes(id))) return false
-    // The log orders the backups of one cluster, even if its clock was wrong.
+    // The log orders one cluster's backups, even if its clock was wrong.
     return at >= 0 && backup.clusterId === chosen.clusterId ? i < at : backup.atMs > chosen.atMs
   })
 }
 
-/** Writes a backup of a repository as an ordinary folder. Throws like `Repository`. */
+/** Extracts a backup from a repository into an ordinary folder. Throws like `Repository`. */
 export async function fetchBackup(
   repository: Repository,
   { name, clusterId }: StoredBackup,

@@ -8,12 +8,12 @@ import { readKeyFile } from '@ringset/server/config/secrets.ts'
 import { replaceFile, syncFolder } from '@ringset/server/config/whole-file.ts'
 import { mustHaveRoom } from '../backup-folder.ts'
 
-/** Objects that fit into memory. Names consist of letters, digits and `._-/`. */
+/** A store for objects that fit in memory. Names consist of letters, digits and `._-/`. */
 export interface ObjectStore {
   /** Atomic and durable. */
   put(name: string, content: Buffer): Promise<void>
   get(name: string): Promise<Buffer | undefined>
-  /** All names below a prefix that ends with a slash. It may also have names of folders. */
+  /** All names below a prefix that ends with a slash. The result may include directory names. */
   list(prefix: string): Promise<string[]>
   remove(name: string): Promise<void>
 }
@@ -36,7 +36,7 @@ export function openObjectStore(settings: BackupSettings, reserveBytes = 0): Obj
   return new Bucket(new URL(to), region, readKeyFile(credentialsFile))
 }
 
-/** Throws DATA_INACCESSIBLE: a folder that may not be read is not an empty one. */
+/** Throws DATA_INACCESSIBLE: an unreadable directory must not be mistaken for an empty one. */
 function exists(path: string): boolean {
   try {
     return statSync(path, { throwIfNoEntry: false }) !== undefined
@@ -49,7 +49,7 @@ function exists(path: string): boolean {
 }
 
 function folderStore(root: string, reserveBytes: number): ObjectStore {
-  // Creating it would hide that its disk is not mounted.
+  // Creating the directory would mask an unmounted disk.
   if (!exists(root)) {
     throw new RingsetError('REPOSITORY_FAILED', `${root} does not exist: create it, or mount it`)
   }
@@ -74,13 +74,13 @@ function folderStore(root: string, reserveBytes: number): ObjectStore {
       try {
         rmdirSync(join(root, dirname(name)))
       } catch {
-        // It has other objects.
+        // The directory still contains other objects.
       }
     }
   }
 }
 
-/** A run as root must not lock out the user of the timer. Some shared folders refuse this. */
+/** Running as root must not lock out the backup timer's user. Some shared folders refuse this. */
 async function giveToOwner(root: string, name: string): Promise<void> {
   const { uid, gid } = statSync(root)
   for (let at = name; at !== '.'; at = dirname(at))
@@ -89,7 +89,7 @@ async function giveToOwner(root: string, name: string): Promise<void> {
 
 class Bucket implements ObjectStore {
   readonly #url: string
-  /** Of all keys: empty, or with a slash at the end. */
+  /** The common key prefix: empty, or ending in a slash. */
   readonly #prefix: string
   readonly #client: S3Client
 

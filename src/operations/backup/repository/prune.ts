@@ -2,13 +2,13 @@ import type { BackupSettings } from '@ringset/server/config/schema/backup-schema
 import { filesPrefix, partsOf, type Repository, type StoredBackup } from './repository.ts'
 
 const dayMs = 86_400_000
-/** An incomplete backup that is older counts as abandoned. */
+/** An incomplete backup older than this is considered abandoned. */
 const abandonedMs = 2 * dayMs
 
 type Policy = Pick<BackupSettings, 'keepLast' | 'keepDaily' | 'keepWeekly' | 'keepMonthly'>
 
 /**
- * The backups that a policy keeps. It counts periods that have a backup, so neither a pause of the
+ * The backups that a policy keeps. It counts periods that have a backup, so neither a gap in the
  * schedule nor a wrong clock deletes all older ones.
  * @param backups newest first.
  */
@@ -27,7 +27,7 @@ export function keptOf<T extends Pick<StoredBackup, 'atMs'>>(backups: T[], polic
 }
 
 /**
- * Deletes old backups of one cluster, and the files that no backup has. Returns their names.
+ * Deletes old backups of one cluster, and the files that no backup references. Returns their names.
  * @param newest the backup that was just verified.
  * @param earlierFiles the objects from before its start. Later ones may belong to another run.
  */
@@ -47,7 +47,7 @@ export async function prune(
   )
   for (const backup of all) if (backup.name === newest.name) kept.add(backup)
   const unused = new Set(running.length > 0 ? [] : earlierFiles)
-  // A damaged index ends the pruning before anything is deleted.
+  // A damaged index aborts pruning before anything is deleted.
   for (const { name, clusterId } of kept) {
     const { files, recipients } = await repository.index(name)
     const prefix = filesPrefix(clusterId, recipients)

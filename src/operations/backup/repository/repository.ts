@@ -27,9 +27,9 @@ const size = z.int().nonnegative()
 const indexSchema = z.object({
   format: z.literal(1),
   recipients: z.array(z.string().regex(/^\w+$/)),
-  /** Name and size of each file of the folder. */
+  /** Name and size of each file in the folder. */
   entries: z.array(z.tuple([z.string().regex(/^\w[\w.%-]*$/), size])),
-  /** Id and size of each attachment of a message. */
+  /** The id and size of each attachment. */
   files: z.array(z.tuple([z.string().refine(isFileId), size]))
 })
 
@@ -77,7 +77,7 @@ export class Repository {
     this.store = store
   }
 
-  /** Of all clusters. Those of one cluster are together, newest first. */
+  /** Lists the backups of all clusters, grouped by cluster, newest first. */
   async backups(): Promise<StoredBackup[]> {
     const objects = new Map<string, string[]>()
     for (const object of await this.store.list('backups/')) {
@@ -116,7 +116,9 @@ export class Repository {
     return this.#write(`backups/${name}/index`, gzipSync(JSON.stringify(index)))
   }
 
-  /** The index goes first, so that a remainder does not count as a backup. */
+  /**
+   * The index is deleted first, so that a partially deleted backup is not mistaken for a valid one.
+   */
   async remove({ name, objects }: StoredBackup): Promise<void> {
     for (const one of new Set([`backups/${name}/index`, ...objects])) await this.store.remove(one)
   }
@@ -188,7 +190,7 @@ export class Repository {
   }
 }
 
-/** Times only order different clusters and equal positions. A time in the future counts least. */
+/** Timestamps are used only across clusters and to break ties. A future timestamp ranks lowest. */
 function newestFirst(backups: readonly StoredBackup[]): StoredBackup[] {
   const nowMs = Date.now()
   const timeOf = ({ atMs }: StoredBackup): number => (atMs > nowMs ? -1 / atMs : atMs)

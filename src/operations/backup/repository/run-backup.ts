@@ -41,7 +41,7 @@ export interface RunOptions extends BackupOptions {
 
 export interface BackupRun extends CreatedBackup {
   readonly name: string
-  /** Numbers of attachments. `repaired`: copied again, because their copy was damaged. */
+  /** Attachment counts. `repaired`: copied again, because their copy was damaged. */
   readonly copied: number
   readonly repaired: number
   /** Names of the deleted backups. */
@@ -89,13 +89,13 @@ export async function runBackup(
 }
 
 const scratchPrefix = 'ringset-backup-'
-/** A folder that has not changed for this time is that of a killed run. */
+/** A directory left unchanged for this long belongs to a killed run. */
 const abandonedMs = 12 * 3_600_000
 
 /** Creates a temporary folder, in `spareDirectory` if the usual place is read-only. */
 export function scratchFolder(spareDirectory: string | undefined): string {
   try {
-    // /tmp is often in memory.
+    // /tmp is often memory-backed.
     return mkdtempSync(join(process.env.TMPDIR ?? '/var/tmp', scratchPrefix))
   } catch (error) {
     if (spareDirectory === undefined || (error as NodeJS.ErrnoException).code !== 'EROFS')

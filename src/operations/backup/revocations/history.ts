@@ -24,13 +24,13 @@ export interface History {
   readonly table: RoutingTable
   /** One for each replica that was read. Replicas may lag, or may have diverged. */
   readonly logs: readonly (readonly RevocationRecord[])[]
-  /** The last Raft index of each group, by the id of its set. */
+  /** The last Raft index of each group, by its set's id. */
   readonly indexes: Readonly<Record<string, number>>
   /** Whether all its groups had started their revocation logs. */
   readonly isRecording: boolean
   /** Whether it has everything that its groups had committed. */
   readonly isComplete: boolean
-  /** For a backup: its time. Its cluster has gone on after that. */
+  /** The backup time, if this is a backup. The cluster kept running after that. */
   readonly backupAtMs?: number | undefined
 }
 
@@ -40,7 +40,7 @@ export interface GroupFacts {
   readonly hasInvitation: boolean
 }
 
-/** The history that continues, with the access that it grants. */
+/** The history that is kept, with the access that it grants. */
 export interface ChosenData extends History {
   /** The unexpired records that hold permissions. */
   readonly records: readonly (RecordPlace & { readonly value: NonNullable<RecordFields> })[]

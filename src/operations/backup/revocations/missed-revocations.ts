@@ -25,7 +25,7 @@ export interface Selection {
 }
 
 export interface MissedRevocations {
-  /** One for each permission, in the order of their replay. `to` is the level that remains. */
+  /** One for each permission, in replay order. `to` is the level that remains. */
   readonly due: Log
   /** The revocations after the cut-off, and those that an earlier recovery has declined. */
   readonly declined: Log
@@ -35,7 +35,7 @@ export interface MissedRevocations {
 
 const deletionKinds: readonly RevocationKind[] = ['recall', 'dissolution', 'erasure']
 
-/** Whether a replay deletes data, and so needs a confirmation of its own. */
+/** Whether a replay deletes data, and so needs separate confirmation. */
 export const isDeletion = ({ kind }: { kind: RevocationKind }): boolean =>
   deletionKinds.includes(kind)
 

@@ -2,7 +2,7 @@
  * What `ringset restore` and `ringset recover` do before they admit users. This file does no I/O.
  *
  * The recorded revocations that the chosen history lacks are replayed. For a period that no log
- * covers, the plan fails closed: it voids what users can easily replace, which are sign-ins and
+ * covers, the plan fails closed: it invalidates what users can easily replace, namely sign-ins and
  * single-use links, and lists the remaining credentials for the operator.
  */
 
@@ -40,7 +40,7 @@ export interface ReplayChoices {
   readonly untilMs?: number | undefined
   /** Whether recalls, dissolutions and erasures are replayed. */
   readonly deletions?: 'replay' | 'skip' | undefined
-  /** The sources may have been forged, so they cover no period. */
+  /** The sources may have been forged, so they are not trusted to be complete for any period. */
   readonly isBreakIn?: boolean | undefined
   /** Whose passwords are deleted as a precaution. */
   readonly resetPasswords?: 'administrators' | 'all' | undefined
@@ -56,7 +56,7 @@ export interface ReplayInput extends ReplayChoices {
   readonly chosen: ChosenData
   readonly sources: readonly History[]
   readonly gap: Gap | undefined
-  /** Whether the data of a name has gone back in time; undefined stands for the routing table. */
+  /** Whether the data of a name has rolled back; undefined means the routing table. */
   hasReverted(name: string | undefined): boolean
   /** The known values of `accessLists`. */
   readonly lists: ReadonlyMap<string, unknown>
@@ -64,17 +64,17 @@ export interface ReplayInput extends ReplayChoices {
 
 export interface ReplayPlan extends MissedRevocations {
   readonly gap: Gap | undefined
-  /** Those of `due` that may change the chosen history. */
+  /** The records in `due` that may change the chosen history. */
   readonly effective: readonly RevocationRecord[]
   /** Credentials that are deleted without a record, because of the gap or on request. */
   readonly precautions: readonly AccessChange[]
-  /** Whether all earlier sign-ins in the reverted data become void. */
+  /** Whether all earlier sign-ins in the reverted data are invalidated. */
   readonly voidsSignIns: boolean
   /** The groups that lose their owner. */
   readonly ownerless: readonly string[]
   /** The users who cannot sign in until they get a new link. */
   readonly needLinks: readonly string[]
-  /** With a gap: the credentials and roles that work afterwards, by their kind. */
+  /** If there is a gap, the credentials and roles that remain valid, by kind. */
   readonly remaining: Readonly<Record<string, readonly string[]>>
   /** The settings and tenants that differ in a source. They keep their values. */
   readonly differences: readonly string[]
@@ -162,13 +162,13 @@ export function gapAfter(
   return untilMs === undefined ? undefined : { sinceMs: untilMs, reason: 'that is the cut-off' }
 }
 
-/** How the collection of a `credential` declares it. */
+/** The rule that a `credential`'s collection declares for it. */
 export const ruleOf = ({ place }: Pick<AccessChange, 'place'>) =>
   place && collections.find(({ name }) => name === place.collection)?.credentials?.[place.path]
 
 type Held = Permission & { readonly record: ChosenData['records'][number] }
 
-/** Returns a filter for the changes that have an effect, as far as the rows that were read show. */
+/** Returns a filter for the changes that have an effect, judging by the rows that were read. */
 function applicability({ table, groups, logs }: ChosenData, held: readonly Held[]) {
   const levels = new Map(held.map(permission => [permissionOf(permission), permission.level]))
   const deleted = new Set(
@@ -265,7 +265,7 @@ function remainingAccess(
   return Object.fromEntries(remaining)
 }
 
-/** Names a `credential` for operators. */
+/** Describes a `credential` for operators. */
 export function holderOf({ name, place }: Pick<AccessChange, 'name' | 'place'>): string {
   const key = place?.key || name
   return name.endsWith(key) ? key : `${name} (${key})`

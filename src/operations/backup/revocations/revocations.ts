@@ -1,10 +1,10 @@
 /*
  * The last step of a restore or a recovery: it replays revocations, and then admits users.
  *
- * The operator sees a plan before anything changes, and the repair may then destroy the sources.
- * So their records and the operator's choices are saved in a file first. The run makes its plan
- * again from the repaired cluster. Each change is idempotent, and the closure ends last, so a run
- * that was interrupted can be repeated.
+ * The operator sees a plan before anything changes, and the repair may then destroy the sources. So
+ * their records and the operator's choices are saved in a file first. The run recomputes its plan
+ * from the repaired cluster. Each change is idempotent, and the cluster is reopened last, so an
+ * interrupted run can be retried.
  */
 
 import { existsSync, mkdirSync, rmSync } from 'node:fs'
@@ -33,14 +33,14 @@ const pollMs = 500
 /** How long a run waits for the leader of a group. */
 const leaderWaitMs = 60_000
 
-/** The history that continues. */
+/** The history that is kept. */
 export type ChosenHistory =
   | { readonly backup: string }
   | {
       readonly control: ClusterControl
       /**
-       * For each group that is being repaired, the node whose replica continues. The key is a set
-       * id, or '' for the arbiters. All running replicas of these groups are sources.
+       * For each group that is being repaired, the node whose replica is kept. The key is a set id,
+       * or '' for the arbiters. All running replicas of these groups are sources.
        */
       readonly survivors: ReadonlyMap<string, string>
       /** The groups that the repair closes, because they lose data. */
@@ -60,7 +60,7 @@ interface Saved {
 /** The file that exists while a confirmed replay is unfinished. */
 export const savedReplayIn = (directory: string): string => join(directory, 'revocations.json')
 
-/** One replay, from its plan to its run. */
+/** Plans and runs one revocation replay. */
 export class RevocationReplay {
   readonly sources: History[] = []
   /** The sources that are not used, with the reasons. */
@@ -119,7 +119,7 @@ export class RevocationReplay {
   }
 
   /**
-   * Reads further sources.
+   * Reads additional sources.
    * @param areRequired rejects if one is unreadable or unrelated, instead of ignoring it.
    */
   async read(sources: readonly Source[], areRequired = false): Promise<void> {
@@ -147,7 +147,7 @@ export class RevocationReplay {
     }
   }
 
-  /** @returns false if the history is of an unrelated cluster. */
+  /** @returns false if the history belongs to an unrelated cluster. */
   #add(history: History): boolean {
     const [own, { table, source }] = [this.chosen.table, history]
     if (!familyOf(table).some(id => familyOf(own).includes(id))) return false
@@ -206,8 +206,8 @@ export class RevocationReplay {
   }
 
   /**
-   * Replays the revocations in the repaired cluster, and ends its closure. Rejects with
-   * SET_UNAVAILABLE, with PLAN_UNCONFIRMED, and with whatever the callbacks throw.
+   * Replays the revocations in the repaired cluster, and reopens it. Rejects with SET_UNAVAILABLE,
+   * with PLAN_UNCONFIRMED, and with whatever the callbacks throw.
    */
   async run(control: ClusterControl, hooks: RunHooks = {}): Promise<ReplayPlan> {
     const { onProgress = () => {} } = hooks
@@ -225,7 +225,7 @@ export class RevocationReplay {
     const isSkipped = (change: AccessChange): boolean =>
       isDeletion(change) && this.choices.deletions !== 'replay'
     const listed = new Set(plan.effective)
-    // The plan may not know all that a change affects, but it has shown each deletion.
+    // The plan may not list every effect of a change, but it did list every deletion.
     const changes = plan.due.filter(one => !isDeletion(one) || (listed.has(one) && !isSkipped(one)))
     const refused = new Map<AccessChange, string>()
     for (const [batch, done] of batchesOf([...plan.precautions, ...changes])) {
@@ -266,14 +266,14 @@ export class RevocationReplay {
 }
 
 interface RunHooks {
-  /** Sees the final plan before it runs, and may still decide about its deletions. */
+  /** Called with the final plan before it runs; may still decide whether to replay deletions. */
   onPlan?(plan: ReplayPlan): Promise<void>
-  /** Gets the changes that the cluster has refused, with the error codes. Throws to stay closed. */
+  /** Called with the rejected changes and their error codes. Throw to keep the cluster closed. */
   onRefused?(refused: ReadonlyMap<AccessChange, string>): void
   onProgress?(text: string): void
 }
 
-/** Reads the cluster as soon as each closed slot is at rest in a set with a leader. */
+/** Reads the cluster as soon as each closed slot has settled in a set with a leader. */
 async function readClosedSlots(
   control: ClusterControl,
   onProgress: (text: string) => void
@@ -308,7 +308,7 @@ function* batchesOf<T extends AccessChange>(items: readonly T[]): Generator<[T[]
   }
 }
 
-/** A refusal, such as that of a full list of bans, does not stop the other changes. */
+/** A rejection, for example because the ban list is full, does not stop the other changes. */
 async function apply(
   control: ClusterControl,
   batch: readonly AccessChange[],

@@ -1,4 +1,7 @@
-/* Reads revocation logs from backups, running clusters and data directories. It changes nothing. */
+/*
+ * Reads revocation logs from backups, running clusters and data directories. The sources are not
+ * modified.
+ */
 
 import { constants, cpSync, existsSync, mkdtempSync, readdirSync } from 'node:fs'
 import { basename, join } from 'node:path'
@@ -45,7 +48,7 @@ export async function readBackup(directory: string): Promise<HistoryWithRows> {
 
 /**
  * Reads one replica of each group that has a leader or a survivor. Rejects with NO_TABLE.
- * @param survivors the node to read instead of the leader, by the id of its set.
+ * @param survivors the node to read instead of the leader, by its set's id.
  */
 export async function readRunning(
   control: ClusterControl,
@@ -56,7 +59,7 @@ export async function readRunning(
   if (table === undefined) throw new RingsetError('NO_TABLE', 'no node returned a routing table')
   const status = clusterStatus(sample)
   const leaders = listedSets(status).map(({ id, router }) => [id, router.leader] as const)
-  // Before the upgrade is finalized, a node may not know the call, and has no records either.
+  // Before the upgrade is finalized, a node may not support the call, and has no records either.
   const mayFail = !hasLevel(table, featureLevels.revocationLog) && table.closure === undefined
   const replicas: ReplicaData[] = []
   for (const [set, node] of new Map([['', status.arbiter.leader], ...leaders, ...survivors])) {
@@ -103,7 +106,9 @@ function readReplica(control: ClusterControl, node: string, set: string): Promis
 const tablesIn = (replicas: readonly ReplicaData[]): RoutingTable[] =>
   replicas.flatMap(({ set, rows }) => (set === '' && tableIn(rows)) || [])
 
-/** The node directories in a path, which is one itself, contains them, or is a data directory. */
+/**
+ * The node directories in a path, which may be a node directory, their parent, or a data directory.
+ */
 export function nodeFoldersIn(path: string): string[] {
   const isOfNode = (folder: string): boolean => existsSync(join(folder, 'db', 'meta'))
   if (isOfNode(path)) return [path]
@@ -115,7 +120,7 @@ export function nodeFoldersIn(path: string): string[] {
 
 /**
  * Reads the directories of stopped nodes, and returns one history for each cluster.
- * @param onFailure gets each directory that cannot be read, and may throw.
+ * @param onFailure receives each directory that cannot be read, and may throw.
  */
 export async function readNodeFolders(
   folders: readonly string[],
@@ -128,7 +133,8 @@ export async function readNodeFolders(
   const nodes: { folder: string; clusterId: string; node: string; replicas: ReplicaData[] }[] = []
   for (const [folder, table] of cached) {
     try {
-      // A directory without a routing table can be assigned only if the others are of one cluster.
+      // A directory without a routing table can be assigned only if the others all belong to one
+      // cluster.
       const { clusterId } = table ?? (clusterIds.size === 1 ? tables[0]! : {})
       if (clusterId === undefined)
         throw new RingsetError('NO_TABLE', `${folder} has no routing table`)
@@ -157,9 +163,11 @@ export async function readNodeFolders(
   })
 }
 
-/** Opening a database changes it, and this one may be evidence, so it works on a copy. */
+/**
+ * Works on a copy, because opening a database modifies it and this one may be needed as evidence.
+ */
 async function readDatabase(folder: string, sets: readonly string[]) {
-  // /tmp is often in memory.
+  // /tmp is often memory-backed.
   const directory = mkdtempSync(join(process.env.TMPDIR ?? '/var/tmp', 'ringset-folders-'))
   const cleanUp = removeAtExit(directory)
   let database: Database | undefined

@@ -1,4 +1,4 @@
-/** The changes that the page can order. The page imports only the types. */
+/** The changes that the page can request. The page imports only the types. */
 
 import { userRoles } from '@ringset/core/protocol/records/account-records.ts'
 import { isScope } from '@ringset/core/protocol/table/api-keys.ts'
@@ -10,10 +10,10 @@ const keyName = z.string().regex(/^[A-Za-z0-9][A-Za-z0-9._:-]{0,63}$/)
 const scopes = z.array(z.string().refine(isScope, 'is not a scope')).min(1).max(64).readonly()
 const role = z.enum(userRoles)
 const text = z.string().max(256)
-/** Limit of the moves that start; absent: none. */
+/** The rate limit on starting moves; unlimited if absent. */
 const perSecond = z.number().min(1).max(10_000).optional()
 
-/** A method of the server API that has a `confirmation`, such as `banUser`. */
+/** A server API method that has a `confirmation`, such as `banUser`. */
 const apiAction = z.strictObject({ do: z.literal('call'), method: id, request: z.looseObject({}) })
 export type ApiAction = z.infer<typeof apiAction>
 
@@ -21,9 +21,9 @@ const settingsAction = z.discriminatedUnion('do', [
   z.strictObject({
     do: z.literal('setting'),
     name: id,
-    /** YAML; absent: the file applies again. */
+    /** The value in YAML; if absent, the setting reverts to the file's value. */
     value: z.string().max(8_192).optional(),
-    /** The plan has shown a deletion. */
+    /** Whether the confirmed plan included a deletion. */
     deletes: z.boolean().optional()
   }),
   z.strictObject({ do: z.enum(['default-group', 'pause-sink']), name: uid, on: z.boolean() }),
@@ -42,7 +42,7 @@ const labCommand = z.discriminatedUnion('do', [
 export type LabCommand = z.infer<typeof labCommand>
 
 export const action = z.discriminatedUnion('do', [
-  // The names of its nodes and of their folders begin with the name of a new set.
+  // A new set's name becomes the prefix of its node and directory names.
   z.strictObject({
     do: z.literal('add-set'),
     set: z
@@ -70,7 +70,7 @@ export const action = z.discriminatedUnion('do', [
 ])
 export type Action = z.infer<typeof action>
 
-/** A change with a secret in its request or its answer. The audit log gets only a title. */
+/** A change with a secret in its request or its response. The audit log gets only a title. */
 export const issue = z.discriminatedUnion('do', [
   z.strictObject({ do: z.literal('invite'), user: text, name: text, role: role.optional() }),
   z.strictObject({ do: z.literal('reset'), uid, secondFactors: z.boolean() }),

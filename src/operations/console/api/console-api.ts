@@ -1,6 +1,6 @@
 /**
  * What the console's page and its server exchange below `/console/api/`. Both come from one
- * release, so this is no stable interface. Times that end in `AtMs` are in ms since 1970.
+ * release, so this is not a stable interface. Times that end in `AtMs` are in ms since 1970.
  */
 
 import type { Alert, AuditEntry } from '@ringset/core/protocol/records/operator-records.ts'
@@ -15,10 +15,10 @@ import type {
 import type { DiskOutlook, Finding } from '@ringset/server/services/health/finding.ts'
 import type { Action, ApiAction, Fault, Issue } from './actions.ts'
 
-/** Every call has this header, so a browser sends none from another site without asking first. */
+/** Every call carries this header, which forces a CORS preflight for cross-site requests. */
 export const consoleHeader = 'x-ringset-console'
 
-/** The only answer that needs no sign-in. */
+/** The only response that needs no sign-in. */
 export interface Greeting {
   readonly cluster: string
   /** The value of `entry.signIn`. */
@@ -32,14 +32,14 @@ export interface Greeting {
 export interface Operator {
   /** `demo` without sign-in. */
   readonly uid: string
-  /** The uid, unless an identity provider has made that unreadable. */
+  /** The uid, unless an identity provider generated an opaque one. */
   readonly name: string
   readonly role: 'administrator' | 'viewer'
 }
 
 export interface Verdict {
   /**
-   * `degraded`: something has failed, but every set tolerates a further failure. `exposed`: a set
+   * `degraded`: something has failed, but every set tolerates another failure. `exposed`: a set
    * does not. `critical`: users are not served, a set has no majority, or data may be wrong.
    */
   readonly level: 'safe' | 'degraded' | 'exposed' | 'critical'
@@ -56,7 +56,7 @@ export interface Replica {
   readonly id: number
   /** See `ReplicaView.role`; also `isolated`. */
   readonly role: string
-  /** Committed entries that it lacks; null if that is unknown. */
+  /** The number of committed entries that the replica is missing; null if unknown. */
   readonly lag: number | null
 }
 
@@ -82,7 +82,7 @@ export interface RaftGroup {
   readonly state: string
   readonly leader: string | null
   readonly term: number
-  /** Further voters that may fail; negative without a majority. */
+  /** How many more voters may fail; negative if the quorum is lost. */
   readonly spare: number
   readonly slots: number
   readonly users: number
@@ -94,17 +94,19 @@ export interface ClusterNode {
   readonly id: string
   readonly state: string
   readonly zone: string
-  /** Whether the zone of the node is drained. */
+  /** Whether the node's zone is drained. */
   readonly isDrained: boolean
   readonly version: string
   readonly epoch: number
-  /** When it got the table of that epoch, by its own clock; 0: before its start. */
+  /**
+   * When the node adopted that epoch's table, by its own clock; 0 if that was before it started.
+   */
   readonly adoptedAtMs: number
   /** Its roles that belong to no set, such as `entry e1`. */
   readonly services: readonly string[]
   readonly cores: number
   readonly rssBytes: number
-  /** Shares from 0 to 1: of its machine, and of the connections that its gateways accept. */
+  /** Utilization from 0 to 1, of the machine's resources and of the gateways' connection limits. */
   readonly usage: Readonly<Record<Resource, number>>
 }
 
@@ -131,7 +133,7 @@ export interface ListPage<T> {
 export interface ListedPerson extends Person {
   readonly state: string
   readonly role: string
-  /** False without a built-in account, and if the settings give the role. */
+  /** False if there is no built-in account, or if the role comes from the settings. */
   readonly canChangeRole: boolean
 }
 
@@ -149,7 +151,7 @@ export interface ListedGuest {
   readonly uid: string
   readonly name: string
   readonly state: string
-  /** When the access of the guest expires; 0 for no expiry. */
+  /** When the guest's access expires; 0 for no expiry. */
   readonly untilMs: number
   readonly invitedBy: string
   readonly groups: readonly string[]
@@ -163,7 +165,7 @@ export interface ListedLink {
   readonly createdBy: string
 }
 
-/** What the forms offer. */
+/** The options available in forms. */
 export interface Choices {
   readonly scopes: Readonly<Record<string, string>>
   readonly tenants: readonly { readonly id: string; readonly prefix: string }[]
@@ -179,14 +181,14 @@ export interface Choices {
 export interface Plan {
   readonly title: string
   readonly effects: readonly string[]
-  /** The action with everything that the server has chosen. */
+  /** The action, with all server-chosen values filled in. */
   readonly action: Action
 }
 
 /** An entry of the audit log. */
 export interface Task extends Omit<AuditEntry, 'updatedAtMs' | 'state' | 'action'> {
   readonly state: AuditEntry['state'] | 'interrupted'
-  /** The action that continues it. */
+  /** The action that resumes this task. */
   readonly again?: Action | undefined
 }
 
@@ -209,7 +211,7 @@ export interface Incident {
     readonly leader: string | null
     readonly afterMs: number | null
   }[]
-  /** The longest wait for an acknowledgement around it; null without traffic. */
+  /** The highest ack latency around the incident; null if there was no traffic. */
   readonly longestWaitMs: number | null
   /** Null until the checker has seen the messages around it. */
   readonly checked: Checked | null
@@ -219,9 +221,9 @@ export interface LabState {
   readonly traffic: 'off' | 'starting' | 'on' | 'checking'
   readonly acked: number
   readonly checked: Checked
-  /** Errors of the traffic, and findings of the checker. */
+  /** Traffic errors and checker findings. */
   readonly findings: readonly string[]
-  /** Time, and the longest wait of the messages that were due then. */
+  /** Pairs of a timestamp and the highest latency among the messages due at that time. */
   readonly waits: readonly (readonly [atMs: number, waitMs: number])[]
   /** Newest first. */
   readonly incidents: readonly Incident[]
@@ -245,7 +247,7 @@ export interface Overview {
   readonly verdict: Verdict
   /** What `ringset set autoscale` recommends, if anything. */
   readonly scaling?: string | undefined
-  /** Absent if the page has named this epoch. */
+  /** Absent if the page already has this epoch. */
   readonly ring?: Ring | undefined
   readonly arbiters: RaftGroup
   readonly sets: readonly RaftGroup[]
@@ -253,7 +255,7 @@ export interface Overview {
   readonly disks: readonly DiskOutlook[]
   readonly usersOnline: number
   readonly watermarks: Readonly<Record<Resource, number>>
-  /** 0: none. */
+  /** 0 if there is no backup. */
   readonly backupAtMs: number
   readonly relays: readonly RelayView[]
   readonly handlers: readonly HandlerView[]
@@ -297,7 +299,7 @@ export interface UserFacts extends Person {
     readonly connectedAtMs: number
   }[]
   readonly conversationCount: number
-  /** The newest ones. */
+  /** The most recent conversations. */
   readonly conversations: readonly {
     readonly kind: 'user' | 'group'
     readonly name: string
@@ -358,9 +360,9 @@ export interface SettingsFacts {
 export interface DrillReport {
   readonly name: string
   readonly atMs: number
-  /** From its title, such as `leader-kill: pass`. */
+  /** Taken from the report's title, such as `leader-kill: pass`. */
   readonly title: string
-  /** Relative to the entry point. It works for some minutes without sign-in. */
+  /** Relative to the entry point. It works for a few minutes without sign-in. */
   readonly path: string
 }
 
@@ -374,7 +376,7 @@ export interface ListedCall {
   readonly members: readonly Person[]
 }
 
-/** Name of a call with GET → its answer. */
+/** Maps each GET call to its response type. */
 export interface Reads {
   readonly hello: Greeting
   readonly overview: Overview
@@ -401,7 +403,7 @@ export interface Reads {
   readonly reports: { readonly folder: string; readonly reports: readonly DrillReport[] }
 }
 
-/** Name of a call with POST → its body and answer. */
+/** Maps each POST call to its body and response types. */
 export interface Writes {
   readonly plan: readonly [Action, Plan]
   readonly issue: readonly [Issue, Issued]

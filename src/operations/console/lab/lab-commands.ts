@@ -6,7 +6,7 @@ import type { Observer } from '../observer.ts'
 import type { Prepared } from '../tasks.ts'
 import { LabFiles } from './lab-files.ts'
 
-/** The answer has to leave this node before a fault hits it. */
+/** The response has to leave this node before a fault hits it. */
 const ownFaultDelayMs = 200
 
 const faults = {

@@ -30,7 +30,7 @@ export const idleLab: LabState = {
 }
 
 const commandsMax = 32
-/** A command that no process has taken within this time is dropped. */
+/** A command that no process has picked up within this time is dropped. */
 const commandLifetimeMs = 30_000
 
 /**
@@ -50,7 +50,7 @@ export class LabFiles {
     this.#commands = join(folder.labFolder, 'orders')
   }
 
-  /** Without a process, it is the result of the last one. */
+  /** If no lab process is running, returns the last one's final state. */
   state(): LabState {
     const state = parseJson<LabState>(textOf(this.#state)) ?? idleLab
     return this.#isRunning() ? state : { ...state, traffic: 'off', faults: {} }
@@ -58,7 +58,7 @@ export class LabFiles {
 
   /**
    * Starts the process if there is none. Throws OVERLOADED.
-   * @param delayMs before the lab may take the order.
+   * @param delayMs before the lab may pick up the command.
    */
   submit(command: LabCommand, delayMs: number): void {
     mkdirSync(this.#commands, { recursive: true, mode: 0o700 })
@@ -81,11 +81,11 @@ export class LabFiles {
   /** False if another process is the lab. */
   lock(): boolean {
     mkdirSync(this.#commands, { recursive: true, mode: 0o700 })
-    // The first try only removes the lock of a dead process.
+    // The first try only removes a dead process's lock.
     return tryLock(this.#lock) || tryLock(this.#lock)
   }
 
-  /** Returns whether a command has arrived that no process will take. */
+  /** Returns whether a command has arrived that no process will pick up. */
   unlock(): boolean {
     rmSync(this.#lock, { force: true })
     return this.#waiting().length > 0

@@ -84,7 +84,7 @@ async function saveSink(
   const keepsAddress = before !== undefined && url === ''
   const record = keepsAddress ? before.record : `r${randomBytes(8).toString('hex')}`
   const webhook = { id: name, types: [...types], prefixes: [...prefixes], record }
-  // Before the record is written.
+  // Validate before writing the record.
   withOverrides(config, [{ name: 'events.webhooks', json: JSON.stringify([webhook]) }])
   if (!keepsAddress) new PublicHttpClient(config.outbound).check(url)
   const secret = keepsAddress ? '' : `whsec_${randomBytes(32).toString('base64')}`

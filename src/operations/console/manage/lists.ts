@@ -30,7 +30,7 @@ async function joined<Page extends { nextPageToken?: string | undefined; isParti
   return all
 }
 
-/** The accounts; with a sign-in method that has none, the users. */
+/** Lists the accounts, or the users if the sign-in method has no accounts. */
 export async function listPeople(
   place: ConsoleHost,
   after: string

@@ -16,7 +16,7 @@ import { withoutSecrets } from '../without-secrets.ts'
 
 export type Webhook = ClusterConfig['events']['webhooks'][number]
 
-/** A mistake in these can end the access to the console. */
+/** A mistake in these settings can lock operators out of the console. */
 const accessSettings = /^(console\.enabled|entry\.(administrators|publicUrl|requestsPer.*))$/
 
 export const pendingText = (pending: readonly string[]): string =>
