@@ -13,7 +13,7 @@ import { sms } from './sms/node.ts'
 import { statistics } from './statistics/node.ts'
 import { webhookSink } from './webhook-sink/node.ts'
 
-/** The features of a node, in the order of the references. */
+/** The features of a node, in the order used by the reference docs. */
 export const nodeFeatures: readonly NodeFeature[] = [
   bots,
   calls,

@@ -41,7 +41,7 @@ const management: ServedMethods = {
   removeWebhook: { fields: ['group', 'id'], alias: 'POST /webhooks/remove' }
 }
 
-/** The routes of docs/build/bots.md. The entry point also calls the webhooks of bots. */
+/** The routes described in docs/build/bots.md. The entry point also calls bot webhooks. */
 export function botService(context: ServiceContext): EntryService {
   return entry => {
     const { records, routes, signIns } = entry

@@ -29,11 +29,11 @@ const renewMs = 2_000
 const leaseMs = 10_000
 const timeoutMs = 10_000
 const retryMs = { min: 500, max: 10_000 } as const
-/** Conversations of one bot whose events are being sent. */
+/** The number of conversations per bot whose events are sent concurrently. */
 const concurrency = 8
 const eventBytes = 96 * 1024
 const commandCharacters = 4_000
-/** The receiver refuses this event, and a retry would not help. */
+/** Statuses with which the receiver permanently rejects an event. */
 const skippingStatuses = [400, 413, 422]
 
 const blankSync = { share: 0, cursors: [], fromNewest: false, position: undefined, skip: 0 }
@@ -47,7 +47,7 @@ interface Backlog {
 }
 
 /**
- * Calls the webhook of one bot while this process has the lease. It reads messages as a device of
+ * Calls the webhook of one bot while this process holds the lease. It reads messages as a device of
  * the bot does, so the routers decide what the bot may see.
  */
 export class BotWebhook {
@@ -102,7 +102,7 @@ export class BotWebhook {
 
   async #repeat(pauseMs: number, step: () => Promise<void>): Promise<void> {
     while (this.#hasLease) {
-      // The health checks report a set that does not answer.
+      // The health checks report an unresponsive set.
       await step().catch(() => {})
       await pause(pauseMs, this.#closing)
     }
@@ -111,7 +111,8 @@ export class BotWebhook {
   async #renew(): Promise<void> {
     const { clock, config, table } = this.#context
     const startMs = clock.nowMs()
-    // Before the lease: a change of the address ends the lease in the same write.
+    // Read this before the lease, because changing the address releases the lease in the same
+    // write.
     const webhook = (await this.#bots.active(this.#uid))?.webhook
     const stored = await this.#leases.get(this.#uid)
     if (stored?.value.holder !== this.#holder) {
@@ -124,7 +125,7 @@ export class BotWebhook {
     if (isGivenUp) this.#leasedUntilMs = 0
     const isRenewed = await this.#leases.put(this.#uid, '', lease, {
       version: stored.version,
-      // Calls that are in progress get the time of one renewal to end.
+      // In-flight calls get one renewal interval to finish.
       dueAtMs: clock.wallMs() + (isGivenUp ? renewMs : leaseMs)
     })
     this.#leasedUntilMs = isRenewed && this.#hasLease ? startMs + leaseMs : 0
@@ -163,7 +164,7 @@ export class BotWebhook {
     }
   }
 
-  /** One page. The conversation then moves to the end of the queue. */
+  /** Serves one page. The conversation then moves to the end of the queue. */
   async #serve(session: string, backlog: Backlog): Promise<void> {
     Object.assign(backlog, { isActive: true, isChanged: false })
     this.#activeCount++

@@ -69,7 +69,7 @@ async function connected(uid: string): Promise<BasicClient> {
   return client
 }
 
-/** A bot in a new group of its name, with `ann` as the owner. */
+/** A bot in a new group named after it, with `ann` as the owner. */
 async function botIn(group: string, members: string[] = [], webhookUrl?: string) {
   const secrets = await api.createBot({ uid: group, webhookUrl })
   await api.createGroup({ group, owner: 'ann', members: [secrets.uid, ...members] })
@@ -381,7 +381,7 @@ it('a webhook of a bot gets a gap for the messages that retention has deleted', 
   await expect.poll(() => textsIn(group), patient).not.toContain('deleted')
   receiver.isDown = false
   await expect.poll(() => receiver.texts(), patient).toContain('kept')
-  // A request that was on its way may have arrived before the gap.
+  // An in-flight request may have arrived before the gap.
   const missed = receiver.events.findIndex(({ type }) => type === 'conversation.interrupted')
   const [before, gap, next] = [-1, 0, 1].map(offset => receiver.events[missed + offset]?.data)
   expect(gap).toMatchObject({ after: before?.msgid ?? 0, msgid: Number(next?.msgid) - 1 })

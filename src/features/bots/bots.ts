@@ -40,7 +40,7 @@ export interface BotChange {
   readonly isTrusted: boolean
 }
 
-/** The accounts of bots: see docs/build/bots.md. Methods also reject with the errors of routers. */
+/** Bot accounts: see docs/build/bots.md. Methods also reject with router errors. */
 export class Bots {
   readonly #context: ServiceContext
   readonly #bots: Collection<StoredBot>
@@ -54,7 +54,7 @@ export class Bots {
     this.#deliveries = context.records.collection(botRecords.delivery)
   }
 
-  /** Undefined also for a bot that is banned or deactivated. */
+  /** Also returns undefined for a banned or deactivated bot. */
   async active(uid: string): Promise<StoredBot | undefined> {
     requireOpen(this.#context.table().table, uid)
     const bot = await this.#bots.get(uid, uid)
@@ -69,7 +69,7 @@ export class Bots {
     this.#checkUrl(change)
     const exists = new RingsetError('ACCOUNT_EXISTS', `${uid} already exists`)
     if (await this.#bots.get(uid, uid)) throw exists
-    // Of a bot that version 3.0 has deleted, only the unlisted profile remains.
+    // A bot deleted by version 3.0 leaves only its unlisted profile.
     const profile = await directory.fullProfile(uid)
     if (profile?.isBot && !profile.isListed) await retire(this.#context, uid)
     await refuseRetired(this.#context, uid)
@@ -88,8 +88,8 @@ export class Bots {
   }
 
   /**
-   * Ends the key, which is the sign-in of a bot. Rejects with BAD_REQUEST for the member of an
-   * incoming webhook, whose address only its removal or a ban ends.
+   * Revokes the key, which serves as the bot's sign-in. Rejects with BAD_REQUEST for the member of
+   * an incoming webhook, whose URL is invalidated only by removal or a ban.
    */
   async signOut(uid: string): Promise<void> {
     if (/hook:[^:]+:bot$/.test(uid)) {
@@ -114,7 +114,7 @@ export class Bots {
     await records.write(uid, [this.#bots.deleting(uid), this.#commands.deleting('')])
   }
 
-  /** Ascending by uid. @param prefix of a tenant. */
+  /** Sorted by uid. @param prefix a tenant prefix. */
   async list(after: string | undefined, prefix = '') {
     const { items, ...page } = await this.#bots.find({
       after,
@@ -137,7 +137,10 @@ export class Bots {
     return (await this.#commands.get(uid))?.value ?? []
   }
 
-  /** Rejects with BAD_REQUEST and ACCOUNT_NOT_FOUND. @param author the bot, unless a back end. */
+  /**
+   * Rejects with BAD_REQUEST and ACCOUNT_NOT_FOUND. @param author the bot, unless the caller is a
+   * back end.
+   */
   async setCommands(
     uid: string,
     commands: readonly BotCommand[],
@@ -162,7 +165,7 @@ export class Bots {
       place: p2pSession(uid, uid),
       text
     })
-    // A rewritten text cannot be divided into commands again.
+    // A rewritten text cannot be split back into commands.
     if ((allowed ?? text) !== text) throw new RingsetError('MESSAGE_REFUSED')
     await this.#commands.put(uid, '', cleaned)
   }

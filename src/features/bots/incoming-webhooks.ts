@@ -17,14 +17,14 @@ import { botRecords, type StoredWebhook, webhooksPerGroup } from './records.ts'
 export const webhookLimits = {
   creationsPerMinute: 10,
   postsPerMinute: 60,
-  /** For all webhooks that one user has created. */
+  /** The combined rate limit for all webhooks created by one user. */
   postsPerMinutePerUser: 300,
   requestBytes: 256 * 1024
 } as const
 
 const idOf = (secretHash: string): string => secretHash.slice(0, 12)
 
-/** Secret addresses that post to one group. Each has its own member, a bot without a key. */
+/** Secret URLs that post to one group. Each has its own member, a bot without a key. */
 export class IncomingWebhooks {
   readonly #context: ServiceContext
   readonly #webhooks: Collection<StoredWebhook>
@@ -53,8 +53,8 @@ export class IncomingWebhooks {
   }
 
   /**
-   * Lists the incoming webhooks of a group. Like the other calls of admins, it rejects with
-   * FORBIDDEN and OUTSIDE_TENANT.
+   * Lists the incoming webhooks of a group. Like the other admin calls, it rejects with FORBIDDEN
+   * and OUTSIDE_TENANT.
    */
   async list(admin: string, group: string) {
     await this.#requireAdmin(admin, group)
@@ -70,7 +70,7 @@ export class IncomingWebhooks {
     )
   }
 
-  /** The record comes first, so that an admin can remove what a failure leaves. */
+  /** Write the record first, so that an admin can clean up after a failure. */
   async create(admin: string, group: string, given: string): Promise<{ id: string; path: string }> {
     const { asBackend, asUser, clock, directory } = this.#context
     await this.#requireAdmin(admin, group)
@@ -175,7 +175,7 @@ export class IncomingWebhooks {
     return role ? uid : undefined
   }
 
-  /** In the slot of the group, so that the two stay in one set. */
+  /** Generates a uid in the group's slot, so that the two stay in one set. */
   #newUid(admin: string, group: string): string {
     const { directory } = this.#context
     const view = this.#context.table()
@@ -217,7 +217,7 @@ export class IncomingWebhooks {
     return manager
   }
 
-  /** The owner first. */
+  /** Prefers the owner. */
   async #activeAdmin(group: string): Promise<string | undefined> {
     const { asBackend } = this.#context
     for (const { uid } of await asBackend().group(group).members({ only: 'admins' })) {
@@ -254,7 +254,7 @@ export class IncomingWebhooks {
     }
   }
 
-  /** A member can be of another tenant, if that tenant or its isolation is newer. */
+  /** A member can belong to another tenant, if that tenant or its isolation is newer. */
   #isSeparated(uid: string, group: string): boolean {
     const { config, directory } = this.#context
     return config.cluster.isolateTenants && directory.prefixOf(uid) !== directory.prefixOf(group)

@@ -18,9 +18,9 @@ import { IncomingWebhooks } from './incoming-webhooks.ts'
 import { rateLimits } from './rate-limits.ts'
 import { Streams, streamLimits } from './streams.ts'
 
-/** A piece counts as one further call for this number of members. */
+/** A piece is charged as one extra call per this many members. */
 const membersPerCall = 100
-/** Bots of one group whose commands are offered. */
+/** The maximum number of bots per group whose commands are offered. */
 const botsMax = 50
 
 const names = ({ uid }: { readonly uid: string }): string[] => [uid]

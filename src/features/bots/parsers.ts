@@ -3,7 +3,7 @@ import { serveParsers } from '@ringset/server/services/foundation/parsing/serve-
 import { slackEmoji } from '#slack-format/emoji.ts'
 import { slackPostText } from './slack-post.ts'
 
-/** The program of the thread that parses the posts of incoming webhooks. Import only its type. */
+/** The worker script that parses the posts of incoming webhooks. Import only its type. */
 export const parsers = { slackPostText }
 
 export type PostParser = ParserThread<typeof parsers>

@@ -17,7 +17,7 @@ export type StoredBot = z.output<typeof bot>
 const delivery = z.object({
   /** Random for each holder of the lease. */
   holder: z.string(),
-  /** All earlier changes of the bot's conversations are delivered. */
+  /** All earlier changes to the bot's conversations are delivered. */
   position: z.object({ slotEpoch: z.number(), index: z.number() }).optional(),
   error: z.string().optional()
 })
@@ -31,19 +31,19 @@ const incomingWebhook = z.looseObject({
   createdAtMs: z.number(),
   /** The admin who has taken it over from its creator. */
   managedBy: z.string().optional(),
-  /** The result of the last check of bans. It applies while the set of a user is down. */
+  /** The result of the last ban check. It applies while a user's set is down. */
   isBanned: z.boolean().optional()
 })
 export type StoredWebhook = z.output<typeof incomingWebhook>
 
-/** By the index of a piece. A stream of 1.1.0 has none. */
+/** Keyed by piece index. Streams created by version 1.1.0 have no hashes. */
 const pieceHashes = z.record(z.string(), z.string())
 export type PieceHashes = z.output<typeof pieceHashes>
 
 const stream = z.looseObject({
   session: z.string(),
   from: z.string(),
-  /** Random. The sender may use its own id again later. */
+  /** Random. The sender may reuse its own id later. */
   id: z.string(),
   beganAtMs: z.number(),
   replyTo: z.number().optional(),
@@ -51,12 +51,12 @@ const stream = z.looseObject({
   memberCount: z.number(),
   pieces: z.number(),
   sizeBytes: z.number(),
-  /** The text is this number of full chunks, and then `tail`. */
+  /** The text consists of this many full chunks followed by `tail`. */
   chunks: z.number(),
   tail: z.string(),
-  /** The last piece has ended with this first half of a surrogate pair. It is not in `tail`. */
+  /** The high surrogate with which the last piece ended. It is not in `tail`. */
   half: z.string().optional(),
-  /** The hashes of the last block of pieces. The name of the field is part of the stored format. */
+  /** The hashes of the last block of pieces. The field's name is part of the stored format. */
   digests: pieceHashes.optional(),
   state: z.enum(['open', 'complete', 'interrupted'])
 })
@@ -68,16 +68,16 @@ const streamEnd = z.object({
   pieces: z.number(),
   digests: pieceHashes.optional(),
   sent: z.object({ session: z.string(), msgid: z.number(), atMs: z.number() }).optional(),
-  /** The number of the error with which the complete message was refused. */
+  /** The numeric error code with which the complete message was refused. */
   refusal: z.number().optional()
 })
 export type StreamEnd = z.output<typeof streamEnd>
 
 export const webhooksPerGroup = 20
 
-/** The collections of bots, incoming webhooks and streamed messages. */
+/** The record collections for bots, incoming webhooks and streamed messages. */
 export const botRecords = {
-  /** The owner and the key are the uid of the bot. */
+  /** The owner and the key are the bot's uid. */
   bot: collection({
     name: 'local-bot',
     credentials: {
@@ -97,7 +97,7 @@ export const botRecords = {
     erasure: 'owner',
     export: 'operational'
   }),
-  /** One record: the lease of the entry point that calls the webhook of the bot. */
+  /** One record: the lease of the entry point that calls the bot's webhook. */
   delivery: collection({
     name: 'bot-delivery',
     schema: delivery,
@@ -108,13 +108,13 @@ export const botRecords = {
   /** By session: the last msgid that the webhook has received. */
   cursor: collection({
     name: 'bot-cursor',
-    // There is one cursor for each conversation. A refusal by a quota would stop the deliveries.
+    // There is one cursor for each conversation. Hitting a quota would stop deliveries.
     quota: noQuota,
     schema: z.number(),
     erasure: 'owner',
     export: 'operational'
   }),
-  /** One record for each webhook. The owner is the name of the group. */
+  /** One record for each webhook. The owner is the group's name. */
   incoming: collection({
     name: 'incoming-webhook',
     credentials: { secretHash: { title: 'incoming webhooks', deletes: 'record', isListed: true } },
@@ -123,7 +123,7 @@ export const botRecords = {
     erasure: 'kept',
     export: 'secret'
   }),
-  /** The owner is the routing key of the session. A stream that is due is interrupted. */
+  /** The owner is the session's routing key. A stream that is due is interrupted. */
   stream: collection({
     name: 'stream',
     schema: stream,

@@ -6,7 +6,10 @@ import { slackEmoji } from '#slack-format/emoji.ts'
 import { parseSlackJson } from '#slack-format/slack-json.ts'
 import { asFields, cutToBytes, slackMessageText } from '#slack-format/slack-text.ts'
 
-/** For each of `text`, `blocks` and `attachments`. Slack cuts a text at the same length. */
+/**
+ * These limits apply separately to `text`, `blocks` and `attachments`. Slack truncates text at the
+ * same length.
+ */
 export const postLimits = { characters: 40_000, values: 5_000, depth: 32, mentions: 20 } as const
 /** Upper bounds of what mentions add to the text of a structured message. */
 const structureBytes = 64
@@ -19,7 +22,7 @@ export interface SlackPost {
   readonly mentionsAll: boolean
 }
 
-/** The Markdown for the request of an incoming webhook. Rejects with BAD_REQUEST. */
+/** Converts an incoming webhook request to Markdown. Rejects with BAD_REQUEST. */
 export async function slackPostText(
   request: Buffer,
   limitBytes: number,
@@ -73,7 +76,7 @@ function unwrapped(body: unknown): unknown {
   return typeof payload === 'string' ? parseSlackJson(payload) : payload
 }
 
-/** The bytes of the field `payload` of a multipart form (RFC 7578), which may also be a file. */
+/** The bytes of the `payload` field of a multipart form (RFC 7578), which may also be a file. */
 async function multipartPayload(request: Buffer, contentType: string): Promise<Buffer | undefined> {
   if (!/^\s*multipart\/form-data/i.test(contentType)) return undefined
   const body = new Response(Uint8Array.from(request), { headers: { 'content-type': contentType } })
@@ -84,7 +87,7 @@ async function multipartPayload(request: Buffer, contentType: string): Promise<B
   throw new RingsetError('BAD_REQUEST', 'the form field `payload` is not UTF-8')
 }
 
-/** The bytes of the field `payload` of a form. `URLSearchParams` would read them as UTF-8. */
+/** The bytes of the `payload` field of a form. `URLSearchParams` would read them as UTF-8. */
 function formPayload(request: Buffer): Buffer | undefined {
   const bytes = request.toString('latin1')
   if (/^(?:\xef\xbb\xbf)?\s*\{/.test(bytes)) return undefined
@@ -95,7 +98,7 @@ function formPayload(request: Buffer): Buffer | undefined {
   return decoded === undefined ? undefined : Buffer.from(decoded, 'latin1')
 }
 
-/** The beginning of a JSON value, within `postLimits`. This bounds the work of its conversion. */
+/** Truncates a JSON value to `postLimits`, which bounds the cost of converting it. */
 function bounded(whole: unknown): { value: unknown; isCut: boolean } {
   let characters: number = postLimits.characters
   let values: number = postLimits.values

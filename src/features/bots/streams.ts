@@ -17,13 +17,13 @@ import { botRecords, type PieceHashes, type StoredStream, type StreamEnd } from 
 /** See docs/reference/limits.md. */
 export const streamLimits = {
   pieceLength: 16_384,
-  /** Open streams of one bot in one conversation. */
+  /** The maximum open streams per bot and conversation. */
   open: 4,
-  /** Streams of one conversation that a reader gets. */
+  /** The maximum streams per conversation shown to a reader. */
   shown: 16,
   idleMs: 30_000,
   lifeMs: 1_800_000,
-  /** The id of a stream is remembered for this time after its end. */
+  /** How long a stream's id is remembered after the stream ends. */
   endedMs: 3_600_000
 } as const
 
@@ -69,9 +69,9 @@ function wholeCharacters(before: StoredStream, piece: Piece): { text: string; ha
 }
 
 /**
- * Streamed messages. The text so far is in records at the home of the conversation, and signals
- * carry the pieces to connected readers. No process has state of its own. Pieces are not edits,
- * because edits are permanent, limited in number, and reach every sink.
+ * Streamed messages. The text so far is stored as records in the conversation's home set, and
+ * signals carry the pieces to connected readers. No process has state of its own. Pieces are not
+ * edits, because edits are permanent, limited in number, and reach every sink.
  */
 export class Streams {
   readonly #context: ServiceContext
@@ -104,7 +104,7 @@ export class Streams {
    * Adds a piece; a retry has no effect. Returns the message after the last piece. Rejects with
    * IDEMPOTENCY_KEY_REUSED, STREAM_ENDED, BAD_REQUEST, BODY_TOO_LARGE, and the refusals of a
    * message.
-   * @param onSignal gets the number of members to whom the piece is sent.
+   * @param onSignal receives the number of members to whom the piece is sent.
    */
   async add(piece: Piece, onSignal: (memberCount: number) => void): Promise<StreamEnd['sent']> {
     const { session, from, id, index } = piece
@@ -131,7 +131,7 @@ export class Streams {
     throw new RingsetError(end.refusal === undefined ? 'STREAM_ENDED' : errorCodeOf(end.refusal))
   }
 
-  /** The open streams of a conversation that a user may see, the oldest first. */
+  /** The open streams of a conversation that a user may see, oldest first. */
   async of(uid: string, session: string) {
     const parts = parseSession(session)
     const owner = parts.routingKey
@@ -176,7 +176,7 @@ export class Streams {
     throw new RingsetError('IDEMPOTENCY_KEY_REUSED', text)
   }
 
-  /** Adds the hash of a piece to the stream. Returns the write of a block that has ended. */
+  /** Adds the hash of a piece to the stream. Returns the write of a block that is now complete. */
   #addHash(stream: StoredStream, piece: Piece): RecordChange[] {
     const { id, digests = {} } = stream
     const block = blockOf(Number(Object.keys(digests)[0] ?? piece.index))
@@ -256,7 +256,7 @@ export class Streams {
     return stream
   }
 
-  /** Each step can be repeated. The record of the stream is a task until the last one. */
+  /** Each step is idempotent. The stream's record remains a task until the last step. */
   async #end({ owner, key }: Place, stream: StoredStream): Promise<StreamEnd> {
     const { clock, records } = this.#context
     // Chunks are deleted only after the end is stored, so without it this text is complete.
@@ -297,7 +297,10 @@ export class Streams {
     }
   }
 
-  /** The hook examines a whole message. Until then, readers see only that the bot is writing. */
+  /**
+   * The hook runs only on the complete message. Until then, readers see only that the bot is
+   * writing.
+   */
   #isWithheld({ from }: StoredStream): boolean {
     return hookWants(this.#context.config.hook, 'message', from)
   }

@@ -15,11 +15,11 @@ import { callRecords } from './records.ts'
 
 type ActiveCall = ValueOfCollection<typeof callRecords.active>[number]
 
-/** An entry counts for this time although its call does not have the device yet. */
+/** How long an entry stays valid before the device appears in its call. */
 const joiningMs = 10_000
 const keptMs = 86_400_000
 
-/** The calls in which each user takes part. Those whose home is down do not count. */
+/** The calls in which each user takes part. Calls whose home set is down are ignored. */
 export class ActiveCalls {
   readonly #calls: Collection<ActiveCall[]>
   readonly #store: CallStore
@@ -29,7 +29,9 @@ export class ActiveCalls {
     this.#store = store
   }
 
-  /** Call it before the device joins. Rejects with CALL_NOT_ALLOWED at the limit of calls. */
+  /**
+   * Call it before the device joins. Rejects with CALL_NOT_ALLOWED if the call limit is reached.
+   */
   take({ uid, leg }: Device, { id }: CallTarget): Promise<void> {
     return compareAndSet<void>(async () => {
       const { value = [], version = 0 } = (await this.#calls.get(uid)) ?? {}

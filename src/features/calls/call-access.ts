@@ -9,7 +9,7 @@ import { everyone } from '@ringset/server/config/schema/fields.ts'
 import { isNumberAllowed } from '@ringset/server/config/schema/phone-numbers.ts'
 import type { ServiceContext } from '@ringset/server/services/foundation/context/context.ts'
 
-/** Where a call can be. */
+/** The conversation or room in which a call takes place. */
 export interface CallTarget {
   readonly id: string
   readonly kind: CallKind
@@ -57,7 +57,7 @@ export class CallAccess {
     return kind === 'conference' || !names.some(isBotUid)
   }
 
-  /** Rejects with FORBIDDEN or NOT_MEMBER. Resolves with the version of a group. */
+  /** Rejects with FORBIDDEN or NOT_MEMBER. Resolves with a group's version. */
   async checkReader(
     uid: string,
     { id, kind, owner, names }: CallTarget
@@ -109,7 +109,7 @@ export class CallAccess {
     const caller = this.#context.asUser(uid)
     const mayRing = place.kind !== 'pair' || (await this.mayRing(uid, place))
     await caller.check(place.id, 'Call')
-    // A hook that decides who may write to whom also decides about calls.
+    // A hook that decides who may write to whom also governs calls.
     await caller.examine({ place: place.id, text: 'Call' })
     return mayRing
   }
@@ -126,7 +126,9 @@ export class CallAccess {
     return refused.length === 0
   }
 
-  /** Those of these members who have lost their right. Rejects if the home does not answer. */
+  /**
+   * Returns the members who have lost permission to take part. Rejects if the home does not answer.
+   */
   async findExcluded(uids: readonly string[], place: CallTarget): Promise<string[]> {
     const isRefused = (error: unknown): true => {
       if (isFinalRefusal(error)) return true

@@ -10,7 +10,7 @@ interface Notice {
   readonly uid: string
   readonly key: string
   readonly body: Content
-  /** The call counts as unread by its first notice. */
+  /** Only the call's first notice counts as unread. */
   readonly uncounted?: boolean
 }
 
@@ -28,7 +28,7 @@ function endText(reason: EndReason, durationMs: number): string {
   return unanswered[reason] ?? `Call ended after ${Math.floor(seconds / 60)} min ${seconds % 60} s`
 }
 
-/** The notices between the start and the end. `answered` follows the second answer of a leg. */
+/** The notices between the start and the end. `answered` is posted once a second leg answers. */
 function legNotices({ from, dialOut }: DialOut, notice: MakeNotice): Notice[] {
   const second = dialOut.steps.filter(({ step }) => step === 'answered')[1]
   return dialOut.steps.flatMap(one => {
@@ -53,7 +53,7 @@ function legNotices({ from, dialOut }: DialOut, notice: MakeNotice): Notice[] {
 
 /**
  * The messages of a call so far. Later events only append to the list. The texts are for clients
- * that do not know calls.
+ * that do not support calls.
  */
 export function noticesOf(call: StoredCall): Notice[] {
   const { id, kind, from, hasVideo, number, end } = call
@@ -82,7 +82,7 @@ export function noticesOf(call: StoredCall): Notice[] {
   if (end === undefined) return notices
   const { reason, sipStatus } = end
   const { durationMs } = infoOf(call, 0)
-  // The user who has started a conference may have left its group. A message of the callee would
+  // The user who has started a conference may have left its group. A message from the callee would
   // make the caller a contact, so the caller also reports that the call was declined.
   const sender = callee === undefined ? '' : from
   const step = reason === 'missed' || reason === 'busy' ? 'missed' : 'ended'
@@ -94,7 +94,7 @@ export function noticesOf(call: StoredCall): Notice[] {
   return [...notices, { ...last, uncounted: notices.length > 0 }]
 }
 
-/** The call without its telephone numbers, for the notices that follow the erasure of the user. */
+/** The call without its phone numbers, for the notices that follow the erasure of the user. */
 export function withoutNumbers(call: StoredCall): StoredCall {
   const number = '[erased]'
   if (!isDialOut(call)) return { ...call, number }

@@ -3,7 +3,7 @@ import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
 import { z } from 'zod'
 import { mediaState } from './records.ts'
 
-/** A telephone number in the format E.164. */
+/** A phone number in E.164 format. */
 export const phoneNumber = /^\+[1-9]\d{6,14}$/
 
 const place = z.string().max(hardLimits.sessionBytes).describe('A session, or `room/NAME`.')
@@ -23,7 +23,7 @@ const chunk = z.object({
     .describe('Printable ASCII without quotes and backslashes.')
 })
 
-/** The arguments of the routes of calls. */
+/** Request schemas for the call routes. */
 export const callRequests = {
   status: z.object({ place }),
   start: z.object({

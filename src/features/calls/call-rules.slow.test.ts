@@ -20,7 +20,7 @@ class CallTarget {
     this.#template = { kind, server, place, hasVideo: false }
   }
 
-  /** The code of a refusal. */
+  /** Returns the error code if the action is rejected. */
   act(type: (typeof types)[number], device = '', id = this.call?.id ?? ''): string | undefined {
     const uid = device.split(':')[0]!
     const call = { ...this.#template, id: `${++this.#calls}` }

@@ -16,19 +16,22 @@ import {
 } from './telephones/dial-out-rules.ts'
 
 /*
- * The rules of a call, as a pure state machine. The log of the home set orders its events, by
- * compare-and-set on one record. Each event may be repeated, or arrive late (ADR 202).
+ * The rules of a call, as a pure state machine. The home set's log orders its events, by
+ * compare-and-set on one record. Each event may be duplicated or arrive late (ADR 202).
  */
 
-/** The interval of the task of a call, and of the stored heartbeats of a device. */
+/** The interval between runs of a call's task, and between stored device heartbeats. */
 export const checkMs = 5_000
 /**
- * A longer time without the task is an outage of the cluster, in which devices could not report.
+ * A longer gap between task runs indicates a cluster outage, during which devices could not report.
  */
 const outageMs = 20_000
-/** After this silence, a user is not busy, and a new call replaces that of the device. */
+/**
+ * After a device has been silent this long, its user is no longer busy and a new call replaces its
+ * call.
+ */
 const doubtMs = 15_000
-/** After this time, a device can no longer declare that the call has never connected. */
+/** After this long, a device can no longer declare that the call has never connected. */
 const connectingMs = 75_000
 const formerLegsMax = 16
 
@@ -45,13 +48,13 @@ export type NewCall = Pick<
 >
 
 export type CallEvent =
-  /** Begins `call`, or else joins the one that the place has. */
+  /** Starts `call`, or joins the place's existing call. */
   | ({
       readonly type: 'start'
       readonly call: NewCall
       readonly isPeerBusy: boolean
     } & SignedInDevice)
-  /** Begins `call`, unless the place has one. */
+  /** Starts `call`, unless the place already has one. */
   | { readonly type: 'dial-out'; readonly call: DialOut }
   | PollEvent
   | ({ readonly type: 'answer'; readonly id: string } & SignedInDevice)
@@ -65,7 +68,7 @@ export type CallEvent =
       readonly reason: EndReason
       readonly sipStatus?: number | undefined
     }
-  /** `picked-up`: by a telephone. `check`: the task runs. */
+  /** `picked-up`: by a phone. `check`: the task runs. */
   | { readonly type: 'picked-up' | 'check'; readonly id: string }
 
 export const memberOf = (call: StoredCall, { uid, leg }: Device): StoredMember | undefined =>
@@ -75,8 +78,8 @@ export const isBusyIn = (call: StoredCall, uid: string, nowMs: number): boolean 
   call.members.some(member => member.uid === uid && nowMs - member.seenAtMs < doubtMs)
 
 /**
- * The call of a place after an event. A `start` or `dial-out` may only end a dead call: it is
- * repeated after that end is announced. Throws CALL_OVER, CALL_FULL and LINE_BUSY.
+ * Applies an event to a place's call. A `start` or `dial-out` may merely end a dead call, and is
+ * then retried after that end is announced. Throws CALL_OVER, CALL_FULL and LINE_BUSY.
  */
 export function applyEvent(
   before: StoredCall | undefined,
@@ -137,7 +140,7 @@ function start(
   nowMs: number
 ): StoredCall {
   if (before?.formerLegs.includes(event.leg)) {
-    // The answer to the first attempt was lost.
+    // The response to the first attempt was lost.
     if (before.end) return before
     throw new RingsetError('CALL_OVER')
   }
@@ -192,7 +195,7 @@ function answer(call: StoredCall, device: SignedInDevice, nowMs: number): Stored
   return addMember(call, device, nowMs)
 }
 
-/** The device replaces another one of its user. */
+/** The device replaces any other device of the same user. */
 function addMember(call: StoredCall, device: SignedInDevice, nowMs: number): StoredCall {
   const legs = [...call.members.map(({ leg }) => leg), ...call.formerLegs, ...call.unrevoked]
   if (legs.includes(device.leg)) throw new RingsetError('CALL_OVER')
@@ -227,7 +230,7 @@ function report(
 
 type Filter = (member: StoredMember) => boolean
 
-/** Only a conference continues without a member. */
+/** Only a conference continues after a member leaves. */
 function removeOrEnd(
   call: StoredCall,
   leaves: Filter,
@@ -261,7 +264,7 @@ function endCall(
   return { ...removeMembers(call, () => true), end: { reason, atMs, sipStatus } }
 }
 
-/** What clients see of a call. */
+/** The client-visible view of a call. */
 export function infoOf(call: StoredCall, nowMs: number): CallInfo {
   const { id, place, kind, from, hasVideo, startedAtMs, answeredAtMs, end, generation } = call
   return {

@@ -13,7 +13,7 @@ const answer = z.looseObject({}).describe('See docs/internals/calls.md.')
 const options = { bodyLimit: 32 * 1024 }
 
 /**
- * The tasks of calls for an API server in a cluster without entry points. Such a cluster has only
+ * Runs the call tasks on an API server in a cluster without entry points. Such a cluster has only
  * dial-outs, and so no sign-ins to check. Returns the function that stops the polling.
  */
 export function handleDialOutTasks(context: ServiceContext): () => void {

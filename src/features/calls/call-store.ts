@@ -21,15 +21,15 @@ import { TrunkRefusals } from './telephones/trunk-refusals.ts'
 /** Whether a sign-in has ended, or its user is banned. */
 type HasEnded = (caller: Caller) => Promise<boolean>
 
-/** A call that has ended is kept for devices that ask late. */
+/** How long an ended call is kept for devices that query it late. */
 const keptMs = 120_000
 
 const isSettled = (call: StoredCall): boolean =>
   call.unrevoked.length === 0 && call.announced === noticesOf(call).length
 
 /**
- * Stores the call of each place, and carries out the effects of its changes: messages, and the end
- * of media connections. The record is also a task, which retries these after a crash.
+ * Stores the call of each place, and carries out the effects of its changes: messages, and closing
+ * media connections. The record is also a task, which retries these after a crash.
  */
 export class CallStore {
   readonly access: CallAccess
@@ -50,7 +50,9 @@ export class CallStore {
     return Math.floor(this.#context.clock.wallMs())
   }
 
-  /** @param takeOver gets a running dial-out whose lease has expired. It must write the record. */
+  /**
+   * @param takeOver receives a running dial-out whose lease has expired. It must write the record.
+   */
   runTasks(hasEnded: HasEnded, takeOver: (call: DialOut) => Promise<void>): void {
     this.#context.records.onDue(this.#calls, ({ value }) => {
       const done = isDialOut(value) && !value.end ? takeOver(value) : this.#check(value, hasEnded)
@@ -63,7 +65,7 @@ export class CallStore {
     return stored && applyTimeouts(stored.value, this.nowMs())
   }
 
-  /** A page of the running calls. It may be short although more follow. */
+  /** A page of the running calls. It may be short even if more follow. */
   async list(after: string | undefined, tenant: string | undefined) {
     const { items, ...rest } = await this.#calls.find({ after, tenant })
     const running = items
@@ -76,13 +78,13 @@ export class CallStore {
   }
 
   /**
-   * Rejects as `applyEvent` throws.
+   * Rejects with the errors of `applyEvent`.
    * @param withNew a change at the owner of the place, which is written together with a new call.
    */
   async apply(place: CallTarget, event: CallEvent, withNew?: RecordChange): Promise<StoredCall> {
     let hasEffects = false
     const change = (before: StoredCall | undefined): StoredCall => {
-      // A new call would replace what is left to do for the previous one.
+      // A new call would overwrite the previous call's pending work.
       const isStart = event.type === 'start' || event.type === 'dial-out'
       const mustWait = isStart && before?.end && !isSettled(before)
       const after = mustWait ? before : applyEvent(before, event, this.nowMs())
@@ -119,7 +121,8 @@ export class CallStore {
   }
 
   /**
-   * The link on which a device sends, or receives another leg. A restored cluster has other names.
+   * The link on which a device sends, or receives another leg. A restored cluster uses different
+   * link names.
    */
   linkOf({ id, generation }: StoredCall, leg: string, source = leg): MediaLink {
     const room = `${this.#context.table().table!.clusterId}/${id}/${generation}`
@@ -170,7 +173,7 @@ export class CallStore {
     }))
   }
 
-  /** Whether the user of a call to telephones was erased since its start. */
+  /** Whether the user who placed a phone call has been erased since it started. */
   async #areNumbersErased({ kind, from, startedAtMs }: StoredCall): Promise<boolean> {
     if (kind !== 'phone') return false
     const { state, finishedAtMs = 0 } = await this.#context.asBackend().erasure(from)
@@ -195,7 +198,7 @@ export class CallStore {
   /** Closes the links of the legs that have left, and the room of a call that has ended. */
   async revoke(call: StoredCall): Promise<void> {
     const { unrevoked, members, end } = call
-    // The links of a server that cannot be reached end by themselves.
+    // Links on an unreachable server expire on their own.
     if (unrevoked.length === 0 || (end && (await this.servers.problemOf(call.server!)))) return
     const server = this.servers.get(call.server)
     for (const leg of unrevoked) {

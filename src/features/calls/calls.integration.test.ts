@@ -107,7 +107,7 @@ it('all devices ring, one wins, and only its pieces pass, in a bounded ring', as
   )
   const reader = test.client('bob')
   await reader.connect()
-  // Three calls of ann, and one of cy.
+  // Three calls from ann and one from cy.
   expect((await reader.conversations()).items.map(({ unread }) => unread)).toEqual([3, 1])
   const { stdout } = await new CommandLine(test.directory, test.directory).run(
     'app',

@@ -3,7 +3,7 @@ import { errors } from './errors.ts'
 import { callRecords } from './records.ts'
 import { settings } from './settings.ts'
 
-/** Voice and video calls, live streams and calls to telephones. */
+/** Voice and video calls, live streams and calls to phones. */
 export const calls: NodeFeature = {
   name: 'calls',
   settings,

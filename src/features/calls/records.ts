@@ -12,7 +12,7 @@ const member = mediaState.extend({
   uid: z.string(),
   leg: z.string(),
   seenAtMs: z.number(),
-  /** Of its last request. The device is removed when this sign-in ends. */
+  /** The sign-in of the device's last request. The device is removed when this sign-in ends. */
   signInId: z.number()
 })
 export type StoredMember = z.output<typeof member>
@@ -20,20 +20,18 @@ export type StoredMember = z.output<typeof member>
 const end = z.object({
   reason: z.enum(endReasons),
   atMs: z.number(),
-  /** The status with which the trunk has refused a call to a telephone. */
+  /** The status with which the trunk has refused a call to a phone. */
   sipStatus: z.number().optional()
 })
 
 const telephone = z.object({
   number: z.string(),
-  /**
-   * The handles of the telephone at the media server. They are missing until the number is dialed.
-   */
+  /** The handles of the phone at the media server. They are missing until the number is dialed. */
   handles: z.object({ phone: z.number(), mixer: z.number() }).optional(),
   answeredAtMs: z.number().optional(),
   /** How often the trunk has refused the session timer as too short. */
   timerRefusals: z.number().optional(),
-  /** The sound of the telephone has reached the mixer. */
+  /** Whether the phone's audio has reached the mixer. */
   isMixed: z.boolean().optional(),
   end: end.optional()
 })
@@ -41,12 +39,12 @@ export type Telephone = z.output<typeof telephone>
 
 const dialOut = z.object({
   telephones: z.array(telephone),
-  /** The answers and ends of the telephones, in the order of their notices. */
+  /** The phones' answer and hang-up events, in the order of their notices. */
   steps: z.array(z.object({ leg: z.number(), step: z.enum(['answered', 'ended']) })),
   ringsUntilMs: z.number(),
-  /** No telephone is connected from this time on. */
+  /** The deadline by which all phones are disconnected. */
   limitAtMs: z.number(),
-  /** The media server hangs up this long after the last request for a telephone. */
+  /** The media server hangs up this long after the last request for a phone. */
   linkTimeoutMs: z.number(),
   /** The loop that has the lease to poll the media server. It renews `checkedAtMs`. */
   poller: z.string()
@@ -66,9 +64,9 @@ const call = z.object({
   formerLegs: z.array(z.string()),
   /** Legs that have left, and may still have connections to the media server. */
   unrevoked: z.array(z.string()),
-  /** The number of its notices that the conversation has. */
+  /** How many of the call's notices have been posted to the conversation. */
   announced: z.number(),
-  /** The last run of its task, and the end of the last outage of the cluster. */
+  /** The last run of its task, and the end of the cluster's last outage. */
   checkedAtMs: z.number(),
   resumedAtMs: z.number(),
   /** The callee's devices do not ring, because of a block or a privacy setting. */
@@ -78,28 +76,30 @@ const call = z.object({
   generation: z.number(),
   /** The version of the group for which all members were checked. */
   groupVersion: z.number().optional(),
-  /** The stream comes from an encoder, by SRTP. */
+  /** The stream comes from an encoder, over SRTP. */
   hasEncoder: z.boolean().optional(),
   number: z.string().optional(),
   isDialed: z.boolean().optional(),
-  /** A conference of telephones, which has no members. */
+  /** A phone conference, which has no members. */
   dialOut: dialOut.optional()
 })
 export type StoredCall = z.output<typeof call>
 
 const passing = { erasure: 'kept', export: 'operational' } as const
 
-/** The collections of calls. The first two expire within minutes after their call. */
+/** The record collections for calls. The first two expire within minutes after their call. */
 export const callRecords = {
-  /** By place, at the home of the place: its newest call. */
+  /** The newest call of each place, stored in the place's home set. */
   call: collection({ name: 'local-call', schema: call, hasTasks: true, ...passing }),
-  /** At the same owner, until the receiver acknowledges it. */
+  /** A signalling chunk, stored under the same owner until the receiver acknowledges it. */
   chunk: collection({
     name: 'call-piece',
     schema: z.object({ leg: z.string(), number: z.number(), text: z.string() }),
     ...passing
   }),
-  /** One record: the calls that a user has joined. Each counts only while the call confirms it. */
+  /**
+   * One record: the calls that a user has joined. Each is valid only while the call confirms it.
+   */
   active: collection({
     name: 'call-line',
     schema: z.array(z.object({ place: z.string(), leg: z.string(), atMs: z.number() })),

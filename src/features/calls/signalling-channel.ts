@@ -4,13 +4,13 @@ import type { Records } from '@ringset/server/services/foundation/records/record
 import { callTargetOf } from './call-access.ts'
 import { callRecords, type StoredCall } from './records.ts'
 
-/** Longer than a device can be silent, also with an outage of some minutes. */
+/** Longer than a device can stay silent, even with an outage of several minutes. */
 const keptMs = 600_000
 const readChunks = 60
 
 /**
  * Carries offers and candidates from one device to another. A chunk is stored until its receiver
- * acknowledges it. The pieces of one sender share a ring of keys, which bounds them.
+ * acknowledges it. The pieces of one sender share a ring of keys, which limits their number.
  */
 export class SignallingChannel {
   readonly #records: Records

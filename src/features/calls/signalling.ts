@@ -18,10 +18,10 @@ import { rateLimits } from './rate-limits.ts'
 import type { StoredCall } from './records.ts'
 import { SignallingChannel } from './signalling-channel.ts'
 
-/** For each user, at each entry point. */
+/** Limits per user and entry point. */
 export const signallingLimits = { startsPerMinute: 12, chunksPerMinute: 600 } as const
 
-/** The requests of devices about calls. All can be retried. */
+/** Handles call requests from devices. All of them are safe to retry. */
 export class Signalling {
   readonly #store: CallStore
   readonly #activeCalls: ActiveCalls
@@ -93,7 +93,7 @@ export class Signalling {
       (await this.#activeCalls.isBusy(place.names.find(name => name !== uid)!, place))
     const isUnlimited = wanted.hasEncoder && isNamedStreamer(this.#config.calls.streamers, uid)
     if (!isUnlimited) await this.#activeCalls.take({ uid, leg }, place)
-    // The first attempts may only end the previous call, and announce that.
+    // The first attempts may merely end the previous call and announce its end.
     for (let attempt = 0; attempt < 3; attempt++) {
       const call = await store.apply(place, {
         type: 'start',
@@ -126,7 +126,7 @@ export class Signalling {
     await this.#store.apply(place, { ...request, type, uid })
   }
 
-  /** The heartbeat of a device. It also sends, receives and acknowledges pieces. */
+  /** A device's heartbeat. It also sends, receives and acknowledges pieces. */
   async sync({ uid, signInId }: Caller, request: CallRequest<'sync'>): Promise<CallUpdate> {
     const store = this.#store
     const place = callTargetOf(request.place)
@@ -138,7 +138,7 @@ export class Signalling {
     }
     const update = this.#updateOf(call, { uid, leg })
     if (call.server || !memberOf(call, { uid, leg })) return update
-    // A callee is a member only after the answer, so no address is exchanged before it.
+    // A callee becomes a member only on answering, so no addresses are exchanged before then.
     const isOfPeer = (chunk: SignallingChunk): boolean =>
       chunk.leg !== leg && call.members.some(member => member.leg === chunk.leg)
     const stored = await Promise.all(

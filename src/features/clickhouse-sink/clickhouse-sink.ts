@@ -11,7 +11,7 @@ import {
 } from '@ringset/server/services/adapters/events/sink.ts'
 import type { PublicEvent } from '@ringset/server/services/foundation/events/event-format.ts'
 
-/** A repeated event has the same key, so the engine keeps one row of it. */
+/** A duplicate event has the same key, so the table engine keeps only one row. */
 const definition = `(
   id String, time DateTime('UTC'), type String, uid String, conversation String, group_id String,
   msgid UInt64, content_type String, files UInt16, missed UInt64
@@ -23,7 +23,7 @@ const requestsDefinition = `(
   version String, node String
 ) ENGINE = ReplacingMergeTree() PARTITION BY toYYYYMM(time) ORDER BY (time, id)`
 
-/** Inserts one row for each event into ClickHouse, by HTTP: see docs/build/analysis.md. */
+/** Inserts one row for each event into ClickHouse, over HTTP: see docs/build/analysis.md. */
 export class ClickHouseSink implements Sink {
   readonly #config: SinkConfig
   readonly #http = new HttpClient()
@@ -71,7 +71,7 @@ export class ClickHouseSink implements Sink {
     }
   }
 
-  /** Asks first, because the user may lack the permission to create tables. */
+  /** Checks for the table first, because the user may lack the permission to create tables. */
   async #ensureTable(table: string, columns: string): Promise<void> {
     const exists = await this.#query(`EXISTS TABLE ${table}`, /^[01]$/)
     if (exists === '0') await this.#query(`CREATE TABLE IF NOT EXISTS ${table} ${columns}`, /^$/)
@@ -91,11 +91,11 @@ export class ClickHouseSink implements Sink {
 
 const reasonMax = 300
 
-/** The message of an error of ClickHouse, up to the place where it begins to quote a row. */
+/** A ClickHouse error message, cut off before it starts quoting a row. */
 export function reasonIn(answer: string): string {
   const message = /DB::Exception: ([^\p{Cc}]+)/u.exec(answer)?.[1]
   if (message === undefined) return 'the response is not from ClickHouse'
-  // Errors of parsing quote the input, and those of constraints list its values.
+  // Parse errors quote the input, and constraint errors list its values.
   const hasRow = /\b(parse|at row)\b/i.test(message)
   const end = hasRow ? /:|(?<!\w)['"]|Column values/ : /, e\.what\(\)| \(version /
   return message.split(end, 1)[0]!.trim().slice(0, reasonMax)

@@ -1,7 +1,7 @@
 import type { NodeFeature } from '@ringset/server/host/node-feature.ts'
 import { settings } from './settings.ts'
 
-/** Exports events to a table of ClickHouse. */
+/** Exports events to a ClickHouse table. */
 export const clickHouseSink: NodeFeature = {
   name: 'clickhouse-sink',
   settings,

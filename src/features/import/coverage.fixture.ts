@@ -43,7 +43,7 @@ export const coverage: FeatureCoverage = {
   neverPermitted: /^ImportMessages$/,
   withoutNames: /^Import/,
 
-  /** An import is a task of an operator that may need each set. It must fail, and not hang. */
+  /** An import is an operator task that may need every set. It must fail rather than hang. */
   async duringOutage({ api }) {
     const place = { source: 'slack', id: 'C1' }
     const messages = [{ position: 1, from: 'sam', atMs: 1_000, text: 'a' }]

@@ -8,7 +8,9 @@ import { importRecords } from './records.ts'
 /** This many uids fit into the value of a record, even if JSON escapes each character. */
 const uidsPerTask = 30
 
-/** Knows which of some users are erased, even if an erasure begins while the import writes. */
+/**
+ * Tracks which of the given users are erased, even if an erasure begins while the import writes.
+ */
 export class ErasedUsers {
   readonly #context: ServiceContext
   readonly #uids: readonly string[]
@@ -36,8 +38,8 @@ export class ErasedUsers {
 
   /**
    * Runs a write that leaves out erased users. An erasure that begins meanwhile may miss what is
-   * written, so it is begun again afterwards. Tasks do that if this process exits first, or if the
-   * write fails: a request without an answer may take effect later.
+   * written, so it is restarted afterwards. Tasks do that if this process exits first, or if the
+   * write fails: a request without a response may take effect later.
    */
   async around<T>(write: () => Promise<T>): Promise<T> {
     const { records, asBackend } = this.#context

@@ -14,7 +14,7 @@ import { importRecords, type ImportedConversation as Stored } from './records.ts
 type Request = ApiRequest<'importConversation'>
 type Answer = ApiResponse<'importConversation'>
 
-/** Further gaps are joined with the last one. */
+/** Gaps beyond this limit are merged into the last one. */
 const gapsMax = 50
 
 /** Chooses the session for the next messages, and prepares it. See `ImportConversation`. */
@@ -51,7 +51,7 @@ class Preparation {
   readonly #context: ServiceContext
   readonly #request: Request
   readonly #origin: string
-  /** Without erased users. */
+  /** Excludes erased users. */
   readonly #members: readonly string[]
   readonly #former: readonly string[]
 
@@ -154,8 +154,8 @@ class Preparation {
       part === 0 ? [name, other, unique] : [other, `${other}-${part}`, `${unique}-${part}`]
     for (const chosen of names) {
       if (!isUid(prefix + chosen) || directory.prefixOf(prefix + chosen) !== prefix) continue
-      // With a stable id, the retry of a creation also reports a change. It sends no digest,
-      // because a later export may have other members.
+      // With a stable id, a retried creation also reports a change. It sends no digest, because a
+      // later export may have other members.
       const identify = changeIds(partKey(this.#origin, part))
       const group = new GroupHandle(prefix + chosen, (kind, fields) => {
         const payload = { ...fields, uid: '', id: identify(fields).id }
@@ -179,7 +179,7 @@ class Preparation {
     throw new RingsetError('GROUP_EXISTS')
   }
 
-  /** Adds each user once, so a user who has left since an earlier run stays outside. */
+  /** Adds each user once, so a user who has left since an earlier run is not re-added. */
   async #addMembers(stored: Stored): Promise<void> {
     const part = this.#partOf(stored)
     const group = this.#context.asBackend().group(part.owner)
@@ -220,7 +220,7 @@ class Preparation {
   }
 }
 
-/** Notes that no export has had the positions between `after` and `before`. */
+/** Records that no export contained the positions between `after` and `before`. */
 function withGap(gaps: Answer['gaps'], after: number, before: number) {
   const earlier = gaps.filter(gap => gap.after < after)
   if (before <= after) return earlier

@@ -33,14 +33,14 @@ type Loss = ApiResponse<'importMessages'>['losses'][number]
 /** See docs/reference/limits.md. */
 export const importLimits = {
   messages: 2_000,
-  /** Reactions and leaving members of one message. */
+  /** The maximum reactions and departing members per message. */
   additions: 2_000,
-  /** One command ends at these limits, so that other messages of the set wait only briefly. */
+  /** Caps one command's size, so that the set's other messages wait only briefly. */
   stepMessages: 400,
   stepBytes: 128 * 1024
 } as const
 
-/** The entries of one record of the index fit into its value. */
+/** This many index entries fit in one record. */
 const indexEntries = 100
 
 /** The content of one IMPORT. */
@@ -84,7 +84,7 @@ export async function importMessages(
     const text = `positions must be ascending, a file can belong to only one message, and a message can have at most ${importLimits.additions} reactions`
     throw new RingsetError('BAD_REQUEST', text)
   }
-  // The members of a released group are no longer the concern of the import.
+  // The import no longer manages the members of a released group.
   const mayRemove = stored.releaseAs !== undefined
   const batch = new Batch(context, new ImportPart(context, key, stored), mayRemove)
   while (await compareAndSet(() => batch.step(messages)));
@@ -171,7 +171,7 @@ class Batch {
       changes
     })
     this.#latest = answer.latest
-    // The answer may be that of a retried packet.
+    // The response may belong to a retried packet.
     if (!answer.isApplied && (await this.#part.progress()).version !== id) return conflict
     for (const [at, msgid] of [...step.index, ...step.roots]) this.#msgids.set(at, msgid)
     this.losses.push(...step.losses)
@@ -252,7 +252,7 @@ class Batch {
     const target = push('message', from, content, { thread: link, files: fileIdsOf(files) })
     if (target === undefined) step.index.set(position, 0)
     else {
-      // Without its root, a thread continues at its first reply.
+      // If the root is missing, the thread's first reply takes its place.
       if (thread && !root) {
         step.losses.push({ position, part: 'thread', code: 'MESSAGE_NOT_FOUND' })
         step.roots.set(thread, target)

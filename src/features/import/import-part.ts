@@ -17,12 +17,12 @@ import { importRecords } from './records.ts'
 const pageMessages = 500
 
 /**
- * A session that receives history. A conversation of the source gets a further part when its last
- * one cannot take more without an effect on what people have. Msgids never change, so history would
+ * A session that receives history. A source conversation gets an additional part when its last one
+ * cannot take more without affecting existing messages. Msgids never change, so history would
  * follow the live messages, and retention by count would delete those first.
  */
 export class ImportPart {
-  /** Names its records. */
+  /** The key of this part's records. */
   readonly key: string
   readonly session: string
   /** The owner of its records, and the name of a group. */
@@ -51,13 +51,13 @@ export class ImportPart {
     return `${this.key}/${`${position}`.padStart(16, '0')}`
   }
 
-  /** Those of these ascending positions that no run has sent to this part. */
+  /** Filters these ascending positions to those that no run has sent to this part. */
   async lacking(positions: readonly number[]): Promise<readonly number[]> {
     const index = this.#context.records.collection(importRecords.index)
     const prefix = `${this.key}/`
     if (positions.length === 0) return positions
     if ((await index.list(this.owner, { prefix, limit: 1 })).items.length === 0) {
-      // An import of 1.1.0 has no index.
+      // An import made by version 1.1.0 has no index.
       const { position: last } = await this.progress()
       return positions.filter(position => position > last)
     }
@@ -71,7 +71,7 @@ export class ImportPart {
     return [...lacking]
   }
 
-  /** Whether a message in this range is from the use of the session, or cannot be examined. */
+  /** Whether a message in this range comes from live use of the session, or cannot be examined. */
   async isUsedBetween(after: number, latest: number): Promise<boolean> {
     if (latest <= after) return false
     const { owner, session } = this
@@ -111,14 +111,14 @@ export class ImportPart {
       await records.write(this.owner, changes.splice(0, recordLimits.changes))
   }
 
-  /** Stops at one more member than an import can have. */
+  /** Lists the current members, stopping once the import limit is exceeded. */
   async present(): Promise<readonly string[]> {
     const parts = parseSession(this.session)
     if (parts.type === 'p2p') return parts.members
     return await this.#members({ limit: groupLimits.listedMembers + 1 })
   }
 
-  /** Those of the users who are members of the group. */
+  /** Filters the users to members of the group. */
   async presentAmong(users: Iterable<string>): Promise<Set<string>> {
     const present = new Set<string>()
     for (const rest = [...users]; rest.length > 0; ) {
@@ -178,7 +178,7 @@ export class ImportPart {
     await this.#progresses.put(owner, this.key, { ...progress, isRead: true }, { version })
   }
 
-  /** Makes it continue at the position of the previous part. */
+  /** Starts this part at the previous part's position. */
   async begin(position: number): Promise<void> {
     const progress = { position, msgid: 0, isRead: true, isOpen: true }
     await this.#progresses.put(this.owner, this.key, progress, { version: 0 })
@@ -214,7 +214,7 @@ const harmlessKinds: readonly number[] = [
 ]
 
 function isUse(message: Message): boolean {
-  // After a restore, every session continues with a break, also a new one.
+  // After a restore, every session continues with a break, even a new one.
   if (isBreak(message)) return isGap(message)
   const { header = plainHeader, body } = message
   if (header.importedAtMs || harmlessKinds.includes(header.kind)) return false

@@ -81,7 +81,7 @@ async function createUser(context: ServiceContext, uid: string, person: Person):
   }
   const guests = new Guests(context)
   const isGuest = becomesGuest(person)
-  // Before the account, so that a crash cannot leave an ordinary member.
+  // Do this before creating the account, so that a crash cannot leave an ordinary member.
   if (isGuest && !(await guests.has(uid))) {
     await guests.create(uid, { untilMs: 0, invitedBy: person.source }, false)
   }

@@ -2,15 +2,15 @@ import { createHash } from 'node:crypto'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import type { ServiceContext } from '@ringset/server/services/foundation/context/context.ts'
 
-/** Names a person or a conversation of another system. */
+/** Identifies a person or conversation in the source system. */
 export interface Origin {
-  /** Of the tenant into which it is imported. */
+  /** The prefix of the target tenant. */
   readonly prefix: string
   readonly source: string
   readonly id: string
 }
 
-/** Names the records of an origin. Throws BAD_REQUEST. */
+/** The record key for an origin. Throws BAD_REQUEST. */
 export function originKey(context: ServiceContext, { prefix, source, id }: Origin): string {
   if (context.directory.prefixOf(prefix) !== prefix)
     throw new RingsetError('BAD_REQUEST', '`prefix` must be the prefix of a tenant')

@@ -16,16 +16,16 @@ const importedConversation = z.object({
 })
 export type ImportedConversation = z.infer<typeof importedConversation>
 
-/** The collections that make an import repeatable. */
+/** The collections that make an import idempotent. */
 export const importRecords = {
-  /** The uid for an id of the source. It outlives an erasure, which an import must not undo. */
+  /** Maps a source id to its uid. It outlives an erasure, which an import must not undo. */
   user: collection({
     atQuota: 'rationed',
     ...kept,
     name: 'import-user',
     schema: z.object({ uid: z.string(), isComplete: z.boolean() })
   }),
-  /** The session for an id of the source. The others belong to its routing key. */
+  /** Maps a source id to its session. The others belong to its routing key. */
   conversation: collection({
     ...kept,
     name: 'import-conversation',
@@ -57,7 +57,10 @@ export const importRecords = {
   }),
   /** By conversation and position of a missing root: the msgid of the reply that replaces it. */
   root: collection({ ...kept, name: 'import-root', schema: z.number() }),
-  /** A task, while an import writes for these users: repeat the erasures that began meanwhile. */
+  /**
+   * A task that exists while an import writes for these users. It reruns erasures that started
+   * meanwhile.
+   */
   write: collection({
     name: 'import-write',
     schema: z.array(z.string()),

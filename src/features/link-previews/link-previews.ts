@@ -11,8 +11,8 @@ import type { PageParser } from './parsers.ts'
 import { rateLimits } from './rate-limits.ts'
 
 /**
- * Adds the preview of a link to a message that is stored, as an edit of its sender. A link in a
- * draft may be secret or valid only once, so only a stored message may cause a request.
+ * Adds a link preview to a stored message, as an edit by its sender. A link in a draft may be
+ * secret or valid only once, so only a stored message may cause a request.
  */
 export class LinkPreviews {
   readonly #context: ServiceContext
@@ -64,7 +64,7 @@ export class LinkPreviews {
     if (!hasLink || ageMs > previewLimits.messageAgeMs || !['text', 'structured'].includes(type))
       return undefined
     const url = /^www\./i.test(link) ? `https://${link}` : link
-    // Another preview would change what readers have seen, without the mark of an edit.
+    // Another preview would change what readers have seen, without marking the message as edited.
     const shown = content.preview
     if (shown && content.text.includes(shown.url.replace(/^https:\/\//, ''))) {
       return shown.url === url ? shown : undefined
@@ -76,7 +76,7 @@ export class LinkPreviews {
     return preview
   }
 
-  /** From the home of the session: a copy may not have the message yet. */
+  /** Reads from the session's home set: a copy may not have the message yet. */
   async #read(uid: string, session: string, msgid: number): Promise<Message | undefined> {
     const read = { uid, session, from: msgid, limit: 1, copy: false }
     const page = await this.#context

@@ -7,7 +7,7 @@ import type { PageParser } from './parsers.ts'
 /** See docs/reference/limits.md. They apply at each entry point. */
 export const previewLimits = {
   requestsPerMinute: 60,
-  /** A preview changes a message without the mark of an edit. */
+  /** A preview changes a message without marking it as edited. */
   messageAgeMs: 600_000,
   pageBytes: 1024 * 1024,
   timeoutMs: 5_000,
@@ -21,7 +21,7 @@ export interface Requester {
   readonly isGuest: boolean
 }
 
-/** Fetches web pages for previews. It keeps no results. */
+/** Fetches web pages for previews. Results are not cached. */
 export class PageFetcher {
   readonly #parser: PageParser
   readonly #http: PublicHttpClient
@@ -39,7 +39,7 @@ export class PageFetcher {
     this.#publicHttp = new PublicHttpClient({ ...config.outbound, allowedNetworks: [] })
   }
 
-  /** All failures of a fetch have the result undefined: their causes would reveal private names. */
+  /** Every fetch failure yields undefined, because the cause could reveal private hostnames. */
   async previewOf({ uid, isGuest }: Requester, url: string): Promise<LinkPreview | undefined> {
     const own = this.#running.filter(user => user === uid)
     if (this.#running.length >= previewLimits.fetches || own.length >= previewLimits.fetchesOfUser)
@@ -65,7 +65,7 @@ export class PageFetcher {
     })
     const type = headers['content-type'] ?? ''
     if (status !== 200 || !/html/i.test(type)) return undefined
-    // Some servers compress although the request does not offer it.
+    // Some servers compress the response even when the request did not ask for it.
     const coding = headers['content-encoding'] ?? ''
     const summary = await this.#parser.parse(uid, 'answerSummary', body, type, coding)
     return summary && { url, ...summary }

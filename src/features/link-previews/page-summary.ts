@@ -24,7 +24,7 @@ interface Head {
   readonly encoding: string | undefined
 }
 
-/** `pageSummary` for the body of an answer, with its `Content-Type` and `Content-Encoding`. */
+/** `pageSummary` for the body of a response, with its `Content-Type` and `Content-Encoding`. */
 export async function answerSummary(body: Buffer, contentType: string, contentEncoding: string) {
   const coding = contentEncoding.trim().toLowerCase()
   const isCompressed = Object.hasOwn(decompressors, coding)
@@ -32,7 +32,7 @@ export async function answerSummary(body: Buffer, contentType: string, contentEn
   return pageSummary(page, contentType)
 }
 
-/** The first `pageBytesMax` bytes. A body that is cut or damaged gives the part before that. */
+/** The first `pageBytesMax` bytes. A truncated or corrupt body yields its readable prefix. */
 function decompressed(body: Buffer, stream: Transform): Promise<Buffer> {
   return new Promise(resolve => {
     const pieces: Buffer[] = []
@@ -103,7 +103,7 @@ function headOf(html: string): Head {
   let attributes: Record<string, string> = {}
   let name = ''
   let value = ''
-  /** The title of a drawing is not that of the page. */
+  /** An SVG title is not the page title. */
   let openDrawings = 0
   const endTag = (isSelfClosing: boolean): void => {
     if (tag === 'svg' && !isSelfClosing) openDrawings++

@@ -2,7 +2,7 @@ import type { ParserThread } from '@ringset/server/services/foundation/parsing/p
 import { serveParsers } from '@ringset/server/services/foundation/parsing/serve-parsers.ts'
 import { answerSummary } from './page-summary.ts'
 
-/** The program of the thread that parses web pages. Import only its type. */
+/** The worker script that parses web pages. Import only its type. */
 const parsers = { answerSummary }
 
 export type PageParser = ParserThread<typeof parsers>

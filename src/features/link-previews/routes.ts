@@ -2,7 +2,7 @@ import { serveMethods } from '@ringset/server/services/foundation/routes/method-
 import type { EntryContext } from '@ringset/server/services/foundation/routes/service.ts'
 import { z } from 'zod'
 
-/** The routes of link previews: see docs/reference/rules.md. */
+/** The link preview routes: see docs/reference/rules.md. */
 export function addPreviewRoutes(entry: EntryContext): void {
   serveMethods(entry, { access: 'guest' }, { addPreview: { fields: ['session', 'msgid', 'link'] } })
   entry.routes.add(

@@ -2,7 +2,7 @@ import type { RingsetError } from '@ringset/core/base/errors.ts'
 import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
 import type { Packet as MqttPacket } from 'mqtt-packet'
 
-/** A connection, as the parts of a session use it. */
+/** The connection interface used by a session's components. */
 export interface ClientWire {
   /** Whether the client speaks MQTT 5. */
   readonly hasReasons: boolean
@@ -14,10 +14,10 @@ export interface ClientWire {
   answer(packet: MqttPacket, error: RingsetError | undefined): void
   /** False when the packet was dropped. */
   toGateway(packet: Packet): boolean
-  /** Charges the conversion of a message for the client to the limit `delivery`. */
+  /** Charges the conversion of a message for the client to the `delivery` limit. */
   debit(workBytes: number): void
   /** Whether that limit allows the next message. Otherwise the connection is flushed later. */
   mayWork(): boolean
-  /** Ends the connection. */
+  /** Closes the connection. */
   fail(error: RingsetError): void
 }

@@ -8,7 +8,7 @@ import { violation } from './reasons.ts'
 
 const tokenBytesMax = 1_024
 
-/** A checked CONNECT of MQTT 3.1.1 or 5. The gateway has yet to verify its token. */
+/** A validated MQTT 3.1.1 or 5 CONNECT packet. The gateway has yet to verify its token. */
 export interface ConnectRequest {
   readonly uid: string
   readonly token: string
@@ -16,7 +16,7 @@ export interface ConnectRequest {
   /** Defined if the client has left the choice to the server. */
   readonly assignedClientId: string | undefined
   readonly cleanStart: boolean
-  /** Lifetime of the session after the connection. */
+  /** How long the session lives after a disconnect. */
   readonly sessionSeconds: number
   /** 0: no limit. */
   readonly keepAliveMs: number
@@ -64,7 +64,7 @@ export function sessionSecondsOf(property: unknown, fallback: number): number {
   return Math.min(numberOf(property, 0, fallback), sessionSecondsMax)
 }
 
-/** A numeric property. The parser makes a list of a repeated one. Throws BAD_PACKET. */
+/** A numeric property. The parser turns a repeated property into a list. Throws BAD_PACKET. */
 export function numberOf<T>(property: unknown, min: number, fallback: T): number | T {
   if (property === undefined) return fallback
   if (typeof property === 'number' && property >= min) return property

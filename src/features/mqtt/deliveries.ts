@@ -13,11 +13,14 @@ import { type Publication, publicationOf, roomPublication } from './payloads.ts'
 import type { Match, Subscriptions } from './subscriptions.ts'
 import { jsonPrefix } from './topics.ts'
 
-/** Limit of the messages without a PUBACK, even if the Receive Maximum of the client is higher. */
+/**
+ * The maximum number of messages awaiting a PUBACK, even if the Receive Maximum of the client is
+ * higher.
+ */
 const inFlightMax = 64
-/** No further message is written while the client has not read this much. */
+/** Writing pauses while the client has this much unread data. */
 const backlogBytesMax = 64 * 1024
-/** A client that takes none of its messages for this time is disconnected. */
+/** A client that accepts none of its messages for this long is disconnected. */
 const stalledMs = 60_000
 const packetIdMax = 65_535
 
@@ -38,8 +41,9 @@ interface Unsent {
 }
 
 /**
- * The messages for a client. The inbox orders them and finds missing ones. Its cursors move when a
- * message is written; those of `takeAcknowledged` stay before each message that lacks its PUBACK.
+ * Delivers messages to a client. The inbox orders them and finds missing ones. Its cursors move
+ * when a message is written; those of `takeAcknowledged` stop before any message still awaiting its
+ * PUBACK.
  */
 export class Deliveries {
   readonly inbox = new Inbox((session, message) => this.#offer(session, message))
@@ -48,7 +52,7 @@ export class Deliveries {
   readonly #waiting = new WaitingMessages()
   /** The packets of one message that are not written yet. */
   readonly #unsent: Unsent[] = []
-  /** By packet identifier. */
+  /** Keyed by packet identifier. */
   readonly #inFlight = new Map<number, Cursor>()
   /** Random, because some clients send the PUBACKs of their previous connection. */
   #packetId = randomInt(packetIdMax)
@@ -57,7 +61,7 @@ export class Deliveries {
   #progressAtMs = 0
   /**
    * Stored cursors lag behind the PUBACKs, so any message that a resumed session finds waiting may
-   * have been sent before. It gets the flag DUP.
+   * have been sent before. It gets the DUP flag.
    */
   #mayRepeat = false
 
@@ -69,14 +73,14 @@ export class Deliveries {
     return this.#inFlight.size === 0 && this.#unsent.length === 0
   }
 
-  /** Continues at the cursors of a stored session. */
+  /** Resumes from a stored session's cursors. */
   restore(cursors: Iterable<Cursor>): void {
     this.inbox.restore(cursors)
     this.inbox.takeChanged()
     this.#mayRepeat = true
   }
 
-  /** The inbox knows all messages that existed when the connection began. */
+  /** Called once the inbox knows all messages that existed when the connection began. */
   caughtUp(): void {
     if (this.#waiting.size === 0) this.#mayRepeat = false
   }
@@ -163,7 +167,7 @@ export class Deliveries {
     return 'done'
   }
 
-  /** The inbox has no messages of its own user, except notes from another device. */
+  /** The inbox omits the user's own messages, except notes from another device. */
   #matchesOf(session: string, message: Message): (readonly [Publication, Match])[] {
     const { uid, deviceId, subscriptions } = this.#parts
     const isOwn =

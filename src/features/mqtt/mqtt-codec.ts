@@ -11,11 +11,11 @@ import { violation } from './reasons.ts'
 // Otherwise the first packet allocates a buffer for each of 65,536 numbers.
 writeToStream.cacheNumbers = false
 
-/** Of a Variable Byte Integer (section 1.5.5). */
+/** The maximum size of a Variable Byte Integer (section 1.5.5). */
 const lengthBytesMax = 4
 /**
- * Limit of a packet without the payload of a PUBLISH. It has room for the most filters of the
- * largest size. Properties and filters take much longer to parse than a payload.
+ * The maximum packet size, excluding a PUBLISH payload. It has room for the maximum number of
+ * maximum-size filters. Properties and filters take much longer to parse than a payload.
  */
 const fieldsBytesMax = 20 * 1024
 const publishType = 3
@@ -27,13 +27,13 @@ export interface ReadPacket {
 }
 
 /**
- * Reads and writes the MQTT packets of one connection. The parser of `mqtt-packet` has no size
- * limit, so it gets only whole packets whose length was checked.
+ * Reads and writes the MQTT packets of one connection. The `mqtt-packet` parser has no size limit,
+ * so it gets only whole packets whose length was checked.
  */
 export class MqttCodec {
-  /** Largest packet that is read. */
+  /** The maximum size of an incoming packet. */
   limitBytes: number
-  /** That of CONNECT: 4 is MQTT 3.1.1. */
+  /** The protocol version from CONNECT; 4 is MQTT 3.1.1. */
   version = 4
   /** Received data after `#partial`. */
   #unread = noBytes
@@ -129,7 +129,7 @@ export class MqttCodec {
 const incomplete = () => violation('malformedPacket', 'the packet is incomplete')
 
 /**
- * The end of data that begins with its length, as a Variable Byte Integer. Undefined while the
+ * The end offset of data that is length-prefixed with a Variable Byte Integer. Undefined while the
  * length is incomplete. Throws BAD_PACKET.
  */
 function endOfSized(bytes: Buffer, start: number): number | undefined {
@@ -143,7 +143,10 @@ function endOfSized(bytes: Buffer, start: number): number | undefined {
   throw violation('malformedPacket', 'a length field exceeds four bytes')
 }
 
-/** The parser makes null of a truncated property, and lets the last one reach into the payload. */
+/**
+ * The parser turns a truncated property into null, and lets the last property overrun into the
+ * payload.
+ */
 function isComplete(packet: MqttPacket, payloadBytes: number): boolean {
   if (packet.cmd === 'publish' && packet.payload.length !== payloadBytes) return false
   const { userProperties = {}, ...others } = (packet as IPublishPacket).properties ?? {}
@@ -151,8 +154,8 @@ function isComplete(packet: MqttPacket, payloadBytes: number): boolean {
 }
 
 /**
- * The parser puts U+FFFD in the place of bytes that are not UTF-8 (section 1.5.4). Two keys or
- * client ids would then be equal.
+ * The parser replaces invalid UTF-8 with U+FFFD (section 1.5.4). Two keys or client ids would then
+ * be equal.
  */
 function hasReplacedBytes(value: unknown, fields: Buffer): boolean {
   if (typeof value === 'string') return value.includes('\ufffd') && !fields.includes(value)

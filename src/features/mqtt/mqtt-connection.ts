@@ -18,11 +18,11 @@ import { MqttSession, type SessionEnv } from './mqtt-session.ts'
 import { receiveMaximum } from './publishes.ts'
 import { problemOf, reasonOf, reasons, returnCodeOf, violation } from './reasons.ts'
 
-/** What a PUBLISH may have in addition to the largest body. */
+/** The PUBLISH overhead allowed on top of the largest body. */
 const envelopeBytesMax = 4 * 1024
 /** Time from CONNECT to CONNACK. */
 const startTimeoutMs = 30_000
-/** A client that has to leave gets this time to acknowledge its messages. */
+/** The grace period for a departing client to acknowledge its messages. */
 const leaveMs = 1_000
 /** Ticks are frequent for `activeMs` after a message. An idle connection is visited rarely. */
 const tickMs = { active: 100, idle: 5_000 }
@@ -39,24 +39,24 @@ export interface MqttEnv extends SessionEnv {
 export interface MqttLink {
   readonly codec: MqttCodec
   readonly pendingBytes: number
-  /** False while the budget of the user is used up. */
+  /** False while the user's budget is used up. */
   readonly reading: boolean
   toClient(bytes: Buffer): void
   toGateway(packet: Packet): boolean
   charge(sizeBytes: number): void
   /** Hands the connection over to a gateway of the user's set. Rejects if that fails. */
   forward(uid: string): Promise<void>
-  /** Closes after the written packets. */
+  /** Closes the connection after flushing pending packets. */
   close(): void
   /** Something has changed: packets may be read and written again. */
   wake(): void
 }
 
 /**
- * The life of an MQTT connection.
+ * The lifecycle of an MQTT connection.
  * - `starting`: between CONNECT and CONNACK. `forwarded`: another gateway has the session.
  * - `leaving`: the gateway is drained. New publishes are ignored; the client sends them again.
- * - `ending`: the client has left, and its last publishes are still open.
+ * - `ending`: the client has left, and its last publishes are still pending.
  */
 export class MqttConnection implements ClientWire {
   readonly #link: MqttLink
@@ -72,7 +72,7 @@ export class MqttConnection implements ClientWire {
   #isBusy = false
   #wantsProblems = true
   #packetBytesMax = Number.POSITIVE_INFINITY
-  /** Where the gateway has sent the client. */
+  /** The servers to which the gateway redirected the client. */
   #otherServers: readonly string[] = []
   #leaveAtMs = Number.POSITIVE_INFINITY
   #heardAtMs = 0
@@ -98,7 +98,7 @@ export class MqttConnection implements ClientWire {
     return !this.#isBusy && this.#session!.publishes.hasRoom
   }
 
-  /** Runs a step. An error ends this connection, and no other. */
+  /** Runs a step. An error closes only this connection. */
   guarded(step: () => void): void {
     try {
       step()
@@ -168,7 +168,7 @@ export class MqttConnection implements ClientWire {
     else if (received.kind === 'RECONNECT') {
       const { withinMs, addresses } = received.payload
       this.#otherServers = addresses
-      // The other half of the time is for the open publishes.
+      // The other half of the time is for the pending publishes.
       this.#leaveAtMs = this.#env.clock.nowMs() + (withinMs / 2) * this.#env.random.float()
       if (this.#phase === 'forwarded') this.#close()
       else this.#onActivity()
@@ -183,7 +183,7 @@ export class MqttConnection implements ClientWire {
     this.fail(new RingsetError(this.#otherServers.length > 0 ? 'MOVED' : 'UNREACHABLE'))
   }
 
-  /** Continues after packets or time have changed something. */
+  /** Makes progress after a packet or a timer has changed the state. */
   flush(): void {
     const session = this.#session
     if (session === undefined || this.#phase === 'closed') return
@@ -296,7 +296,10 @@ export class MqttConnection implements ClientWire {
     session.deliveries.open()
   }
 
-  /** On an open connection the user has moved, and the gateway ends the connection next. */
+  /**
+   * On an open connection, a redirect means that the user has moved; the gateway closes the
+   * connection next.
+   */
   #redirect(addresses: readonly string[]): void {
     this.#otherServers = addresses
     if (this.#phase !== 'starting') return
@@ -360,7 +363,7 @@ export class MqttConnection implements ClientWire {
     const nowMs = this.#env.clock.nowMs()
     const session = this.#session!
     const { keepAliveMs } = this.#request!
-    // The packets of a client that is not read may be waiting.
+    // While reading is paused, the client's packets may be waiting unread.
     if (this.#isAccepted && !(this.takesPackets && this.#link.reading)) this.#heardAtMs = nowMs
     const limitMs = this.#isAccepted ? keepAliveMs * keepAliveFactor : startTimeoutMs
     if (limitMs > 0 && nowMs - this.#heardAtMs > limitMs) {

@@ -19,14 +19,16 @@ import { Publishes } from './publishes.ts'
 import { reasonOf, reasons, violation } from './reasons.ts'
 import { Subscriptions } from './subscriptions.ts'
 
-/** Acknowledged cursors are stored at this interval. After a crash their messages come again. */
+/**
+ * Acknowledged cursors are stored at this interval. After a crash their messages are redelivered.
+ */
 const saveMs = 1_000
-/** Limit of the topic filters in one packet. */
+/** The maximum number of topic filters in one packet. */
 const filtersMax = 64
 const lastAcksMax = 1_000
 /** The value of Retain Handling for "send no retained messages". */
 const withoutRetained = 2
-/** The only failure in a SUBACK of MQTT 3.1.1. */
+/** The only SUBACK failure code in MQTT 3.1.1. */
 const subscriptionFailed = 0x80
 
 export interface SessionEnv {
@@ -39,7 +41,7 @@ export interface SessionEnv {
 
 /**
  * The session of an MQTT client: a device that uses the SDK's state machine over one connection to
- * its gateway. It never connects again; the MQTT client does that.
+ * its gateway. It never reconnects; the MQTT client does that.
  */
 export class MqttSession {
   readonly publishes: Publishes
@@ -50,7 +52,7 @@ export class MqttSession {
   readonly #core: ClientCore
   readonly #subscriptions: Subscriptions
   #gateway: DialEvents | undefined
-  /** Defined while a new session finds the newest message of each conversation. */
+  /** Defined while a new session finds each conversation's newest message. */
   #onStarted: (() => void) | undefined
   #stored: StoredSession | undefined
   /** Infinite while the session is incomplete, is being saved, or has ended. */
@@ -109,8 +111,8 @@ export class MqttSession {
   }
 
   /**
-   * The gateway has accepted the user. Resolves when no later message can be missed, with whether
-   * a stored session continues. It may not settle after `end`.
+   * Called once the gateway has accepted the user. Resolves when no later message can be missed,
+   * with whether a stored session was resumed. It may not settle after `end`.
    */
   async start(connected: Packet<'CONNECTED'>): Promise<boolean> {
     const stored = await this.#open(connected.payload)
@@ -133,8 +135,8 @@ export class MqttSession {
   }
 
   /**
-   * A session from a backup would repeat all that its client has acknowledged since. It is replaced
-   * by a new one, which MQTT reports as Session Present 0.
+   * A session from a backup would redeliver everything that its client has acknowledged since. It
+   * is replaced by a new one, which MQTT reports as Session Present 0.
    */
   async #open(cluster: ConnectedCluster): Promise<StoredSession | undefined> {
     const { uid, deviceId, assignedClientId, cleanStart, sessionSeconds } = this.#request
@@ -158,7 +160,7 @@ export class MqttSession {
     if (this.#core.isCurrent) this.deliveries.caughtUp()
   }
 
-  /** SUBACK follows the joins of rooms, and the save of a persistent session. */
+  /** SUBACK is sent only after rooms are joined and a persistent session is saved. */
   async subscribe({ messageId = 0, subscriptions, properties }: ISubscribePacket): Promise<void> {
     this.#admitFilters(messageId, subscriptions.length)
     const id = numberOf(properties?.subscriptionIdentifier, 1, undefined)
@@ -188,7 +190,7 @@ export class MqttSession {
     this.#wire.send({ cmd: 'unsuback', messageId, granted })
   }
 
-  /** A DISCONNECT of MQTT 5 may change the lifetime of a persistent session. */
+  /** An MQTT 5 DISCONNECT may change the lifetime of a persistent session. */
   setSeconds(seconds: number): void {
     if (this.#stored !== undefined) this.#stored.seconds = seconds
   }
@@ -211,7 +213,7 @@ export class MqttSession {
       })
   }
 
-  /** The client takes no more messages. Its open publishes continue. Idempotent. */
+  /** Stops delivery to the client. Its pending publishes continue. Idempotent. */
   async end(): Promise<void> {
     const wasStarted = this.#phase === 'started'
     this.#phase = 'ended'
@@ -239,7 +241,7 @@ export class MqttSession {
     await this.#stored?.save(this.#subscriptions.all, isLast)
   }
 
-  /** The stored cursors are older than they could be, which causes only duplicates. */
+  /** A failed save leaves stale cursors, which only causes duplicates. */
   #onSaveFailed(error: unknown): void {
     if (error instanceof RingsetError && error.code === 'DEVICE_REPLACED') this.#wire.fail(error)
     else this.#env.metrics.count('mqtt_save_failures_total')

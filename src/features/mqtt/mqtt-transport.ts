@@ -16,11 +16,13 @@ import { MqttConnection, type MqttEnv, type MqttLink } from './mqtt-connection.t
 
 /** Largest packet before CONNACK. */
 const connectBytesMax = 4 * 1024
-/** Time for a client to read the last packets. */
+/** How long a client has to read the final packets. */
 const closingMs = 1_000
-/** A closing connection discards its input, for which no user pays, up to this number of reads. */
+/**
+ * A closing connection discards its input, which is not charged to any user, up to this many reads.
+ */
 const discardedReadsMax = 64
-/** Time for the gateway of a forwarded client to read the last packets. */
+/** How long a forwarded client's gateway has to read the final packets. */
 const lingerMs = 30_000
 
 interface MqttTransportOptions extends MqttEnv {
@@ -29,9 +31,8 @@ interface MqttTransportOptions extends MqttEnv {
 }
 
 /**
- * Shows the socket of an MQTT client to the gateway as a connection of the client protocol, so
- * that all of its limits and rules apply. The work is done in `#run`, never during a call from the
- * gateway.
+ * Presents an MQTT client's socket to the gateway as a native client connection, so that all of its
+ * limits and rules apply. The work is done in `#run`, never during a call from the gateway.
  */
 export class MqttTransport implements Transport, MqttLink {
   owner!: TransportOwner
@@ -42,24 +43,24 @@ export class MqttTransport implements Transport, MqttLink {
   readonly #socket: Duplex
   readonly #options: MqttTransportOptions
   readonly #frames = new FrameReader(hardLimits.frameBytes)
-  /** From the gateway, and not handled yet. */
+  /** Packets from the gateway that have not been handled yet. */
   #packets: Packet[] = []
   readonly #connection: MqttConnection
   #firstPacket: Buffer | undefined
-  /** To the gateway that serves a forwarded client. */
+  /** The stream to the gateway that serves a forwarded client. */
   #upstream: Duplex | undefined
   #isReading = true
   #isScheduled = false
-  /** The gateway has ended the connection. */
+  /** The gateway has closed the connection. */
   #isEnded = false
-  /** This side has nothing more to say. */
+  /** Whether this side has finished writing. */
   #isClosing = false
   #discardedReads = 0
   #isSocketClosed = false
   #isClosed = false
   #timer: NodeJS.Timeout | undefined
 
-  /** @param charge charges a packet to the budget of the user. */
+  /** @param charge charges a packet to the user's budget. */
   constructor(socket: Duplex, charge: (sizeBytes: number) => void, options: MqttTransportOptions) {
     this.#socket = socket
     this.charge = charge
@@ -84,7 +85,9 @@ export class MqttTransport implements Transport, MqttLink {
     if (reading) this.wake()
   }
 
-  /** Also after the client has left: its last messages still need their acknowledgements. */
+  /**
+   * Stays true even after the client has left: its last messages still need their acknowledgements.
+   */
   get writable(): boolean {
     return !this.#isEnded && !this.#isClosed
   }
@@ -99,7 +102,7 @@ export class MqttTransport implements Transport, MqttLink {
 
   write(bytes: Buffer): void {
     const frames = this.#frames
-    // The packets refer to the buffer, which the gateway uses again.
+    // Copy the bytes, because the packets reference a buffer that the gateway reuses.
     frames.push(Buffer.from(bytes))
     while (frames.next()) {
       this.#packets.push(decodeFrame(frames.buffer, frames.start, frames.end).packet)
@@ -155,7 +158,8 @@ export class MqttTransport implements Transport, MqttLink {
     if (this.#isClosing) return
     this.#isClosing = true
     this.#upstream?.destroy()
-    // Unread data would make the close a reset, and the client might lose the last packets.
+    // Unread data would turn the close into a TCP reset, and the client might lose the last
+    // packets.
     this.#socket.unpipe().end().resume()
     this.#destroyAfter(closingMs)
     this.wake()
@@ -185,7 +189,7 @@ export class MqttTransport implements Transport, MqttLink {
     const { bytesRead } = this
     this.codec.push(chunk)
     this.#run()
-    // Many small pieces of a packet cost more than their bytes.
+    // A heavily fragmented packet costs more than its size suggests.
     if (bytesRead === this.bytesRead && !this.#isClosed) this.charge(0)
   }
 
@@ -196,7 +200,7 @@ export class MqttTransport implements Transport, MqttLink {
     socket.cork()
     this.#connection.guarded(() => this.#exchange())
     socket.uncork()
-    // The last packets of the gateway have the reason.
+    // The gateway's last packets contain the reason.
     if (this.#isEnded && this.#packets.length === 0) {
       this.#connection.onGatewayEnd()
       this.close()

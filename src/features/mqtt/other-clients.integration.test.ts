@@ -61,7 +61,7 @@ it('an MQTT client and a browser chat in a group while the gateway of each is ki
   })
   await client.subscribeAsync('json/inbox/groups/plant/messages', { qos: 1 })
 
-  // The status is read first, so that the kills meet messages that are on their way.
+  // The status is read first, so that the kills hit in-flight messages.
   const gatewayNode = async (setId: string) => {
     const { transfers } = (await cluster.status()).sets.find(({ id }) => id === setId)!
     return transfers.find(({ connections }) => connections > 0)!.node

@@ -23,7 +23,7 @@ const binaryType = 'application/octet-stream'
 /** The fields of the SDK's `Content` as JSON. */
 const structuredType = 'application/vnd.ringset.content+json'
 
-/** A new message is free for its readers, up to its size and this much work. */
+/** Readers are not charged for a new message, up to its size plus this much work. */
 const freeWorkBytes = 1024
 
 /** The body of a PUBLISH, as the SDK takes it. Throws BAD_PACKET and REQUEST_TOO_LARGE. */
@@ -59,7 +59,7 @@ type Update =
   | { readonly kind: string; readonly target: number }
   | { readonly kind: 'gap'; readonly firstMsgid: number; readonly lastMsgid: number }
 
-/** A message, an update or a message of a room, as subscribers get it. */
+/** A message, an update or a room message, as subscribers get it. */
 export class Publication {
   /** Without the prefix for JSON. */
   readonly topic: string
@@ -75,7 +75,7 @@ export class Publication {
     this.#update = update
   }
 
-  /** The work of `render` so far that is not free. */
+  /** The chargeable work that `render` has done so far. */
   get workBytes(): number {
     return Math.max(this.#workBytes - this.#message.body.length - freeWorkBytes, 0)
   }
@@ -121,7 +121,7 @@ function bytesAsBase64(this: Record<string, unknown>, name: string, value: unkno
   return own instanceof Uint8Array ? Buffer.from(own).toString('base64') : value
 }
 
-/** Undefined for a message that MQTT does not show, such as a change of the members. */
+/** Undefined for a message that MQTT does not expose, such as a membership change. */
 export function publicationOf(
   session: string,
   message: Message,

@@ -13,10 +13,10 @@ import { bodyOf, encodedOf } from './payloads.ts'
 import { reasonOf, reasons, violation } from './reasons.ts'
 import { targetOf } from './topics.ts'
 
-/** Limits of the publishes without a result. Above them, the connection is not read. */
+/** Limits on pending publishes. Above them, reading from the connection pauses. */
 export const receiveMaximum = 64
 const openBytesMax = 1024 * 1024
-/** Temporary errors are retried for this time. */
+/** Temporary errors are retried for this long. */
 const publishDeadlineMs = 30_000
 /** The charge of a SEND covers this much of a topic and properties. */
 const envelopeBytes = 256
@@ -37,14 +37,14 @@ interface PublishesParts {
 }
 
 /**
- * The messages that a client publishes. Each gets its PUBACK after its commit, in the order of
- * arrival (MQTT 5, section 4.6).
+ * The messages that a client publishes. Each gets its PUBACK after its commit, in arrival order
+ * (MQTT 5, section 4.6).
  */
 export class Publishes {
   readonly #parts: PublishesParts
   readonly #open: Publish[] = []
   #openBytes = 0
-  /** Rooms have no order on the server: their messages are sent one at a time. */
+  /** The server does not order room messages, so they are sent one at a time. */
   readonly #roomSends: (() => void)[] = []
 
   constructor(parts: PublishesParts) {
@@ -55,13 +55,13 @@ export class Publishes {
     return this.#open.length === 0
   }
 
-  /** Also true at the Receive Maximum, so that a correct client can still send other packets. */
+  /** Also true at the Receive Maximum, so that a compliant client can still send other packets. */
   get hasRoom(): boolean {
     return this.#open.length <= receiveMaximum && this.#openBytes < openBytesMax
   }
 
   /**
-   * Throws for a packet that ends the connection.
+   * Throws for a packet that closes the connection.
    * @returns how many of its bytes the gateway charges, when it gets the message.
    */
   add(packet: IPublishPacket, sizeBytes: number): number {
@@ -94,7 +94,7 @@ export class Publishes {
     const [keyProperty] = [packet.properties?.userProperties?.key].flat()
     const target = targetOf(packet.topic, uid, keyProperty)
     const key = 'key' in target ? target.key : keyProperty
-    // A packet identifier is not a key: clients use it again for other, possibly equal messages.
+    // A packet identifier is not a key: clients reuse it for other, possibly identical messages.
     const id = key === undefined ? freshKeyId() : idOfKey(key)
     if (target.action === 'room') {
       const message = { room: target.room, nonce: id % 2 ** 48, ...encodedOf(packet) }
@@ -123,7 +123,7 @@ export class Publishes {
 
   /**
    * Only MQTT 5 can refuse a message, and only with QoS 1. A client does not retry a refused
-   * message, so a temporary error or an unknown outcome also ends the connection.
+   * message, so a temporary error or an unknown outcome also closes the connection.
    */
   #acknowledge(): void {
     const { wire } = this.#parts
@@ -142,7 +142,7 @@ export class Publishes {
   }
 }
 
-/** CONNACK has told a client of MQTT 5 that these features are missing. */
+/** CONNACK has told an MQTT 5 client that these features are unsupported. */
 function refuseFeatures({ qos, retain, messageId, properties }: IPublishPacket): void {
   if (qos === 2) throw violation('qosUnsupported', 'use QoS 1 with a key instead of QoS 2')
   if (retain) throw violation('retainUnsupported', 'messages cannot be retained')

@@ -1,7 +1,7 @@
 import { type ErrorCode, errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 
-/** Reason codes of MQTT 5 (section 2.4). */
+/** MQTT 5 reason codes (section 2.4). */
 export const reasons = {
   success: 0,
   noSubscription: 0x11,
@@ -36,7 +36,7 @@ export const reasons = {
 export type Reason = keyof typeof reasons
 type ReasonTable = Partial<Record<ErrorCode, Reason>>
 
-/** An error that only MQTT has. It is answered with this reason code. */
+/** An MQTT-specific error. It is answered with this reason code. */
 export function violation(reason: Reason, text: string): RingsetError {
   const isBroken = reason === 'malformedPacket' || reason === 'protocolError'
   return new RingsetError(isBroken ? 'BAD_PACKET' : 'UNSUPPORTED', text, { mqttReason: reason })
@@ -61,7 +61,7 @@ const ofRequests: ReasonTable = {
   ...all('quotaExceeded', 'RATE_LIMITED', 'ROOM_BUSY', 'TOO_MANY_ROOMS', 'TOO_MANY_SUBSCRIPTIONS')
 }
 
-/** Each packet permits other reason codes. */
+/** Each packet type permits different reason codes. */
 const byPacket = {
   connack: {
     ...all('badCredentials', 'BAD_TOKEN', 'TOKEN_EXPIRED', 'TOKEN_REVOKED'),
@@ -116,7 +116,7 @@ const returnCodes: Partial<Record<Reason, number>> = {
 }
 const notAuthorized = 5
 
-/** The return code of a CONNACK of MQTT 3.1.1 (section 3.2.2.3). */
+/** The MQTT 3.1.1 CONNACK return code (section 3.2.2.3). */
 export function returnCodeOf(reason: Reason): number {
   return returnCodes[reason] ?? notAuthorized
 }

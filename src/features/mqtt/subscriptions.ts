@@ -6,11 +6,11 @@ import { Membership, type MembershipEnv } from '@ringset/sdk/client/rooms/member
 import { violation } from './reasons.ts'
 import { TopicFilter } from './topics.ts'
 
-/** Limits of the subscriptions of a session. They are stored in one record. */
+/** Limits on a session's subscriptions. They are stored in one record. */
 const subscriptionsMax = 32
 const subscriptionsBytes = 3 * 1024
 
-/** How the subscriptions that match a topic want its messages. */
+/** The delivery options of the subscriptions that match a topic. */
 export interface Match {
   readonly isJson: boolean
   readonly qos: 0 | 1
@@ -40,7 +40,7 @@ export class Subscriptions {
     return [...this.#byFilter.values()].map(([subscription]) => subscription)
   }
 
-  /** Continues the subscriptions of a stored session. */
+  /** Restores the subscriptions of a stored session. */
   restore(subscriptions: readonly MqttSubscription[]): void {
     for (const subscription of subscriptions) {
       const filter = new TopicFilter(subscription.filter)
@@ -50,7 +50,7 @@ export class Subscriptions {
   }
 
   /**
-   * Adds or replaces a subscription. Resolves with its QoS: rooms have only 0. Rejects with
+   * Adds or replaces a subscription. Resolves with its QoS: rooms support only QoS 0. Rejects with
    * BAD_TOPIC, UNSUPPORTED, TOO_MANY_SUBSCRIPTIONS, and the errors of a room.
    */
   async add(wanted: MqttSubscription, wantsKept: boolean): Promise<0 | 1> {
@@ -80,7 +80,7 @@ export class Subscriptions {
     return true
   }
 
-  /** At most one match for the plain topic, and one for that with JSON. */
+  /** At most one match for the plain topic, and one for the JSON topic. */
   matches(topic: string, isOwn: boolean): Match[] {
     return [false, true].flatMap(isJson => {
       const found = [...this.#byFilter.values()].flatMap(([subscription, filter]) =>
@@ -100,7 +100,7 @@ export class Subscriptions {
     for (const membership of this.#rooms.values()) membership.tick()
   }
 
-  /** Also resolves after a temporary error: the membership then tries again. */
+  /** Also resolves after a temporary error: the membership then retries. */
   #join(room: string | undefined, wantsKept: boolean): Promise<void> {
     if (room === undefined || this.#rooms.has(room)) return Promise.resolve()
     return new Promise((resolve, reject) => {

@@ -15,11 +15,11 @@ const keyBytesMax = 128
 
 /**
  * Separators and wildcards, and characters that MQTT clients refuse or that replace invalid UTF-8.
- * A user with such a name must not be able to end the connections of others.
+ * A user with such a name must not be able to close the connections of others.
  */
 const reserved = /[%/+#\uFFFD\p{Noncharacter_Code_Point}]/gu
 
-/** A uid or the name of a group or room as one level of a topic. */
+/** Escapes a uid, group name or room name as one topic level. */
 export function escapeLevel(name: string): string {
   return name.replace(reserved, encodeURIComponent)
 }
@@ -45,7 +45,7 @@ const publishTopic =
 
 /**
  * Throws BAD_TOPIC.
- * @param uid of the sender.
+ * @param uid the uid of the sender.
  * @param keyProperty the user property `key`, for a topic without a key.
  */
 export function targetOf(topic: string, uid: string, keyProperty?: string): Target {
@@ -79,13 +79,13 @@ export function roomTopic(room: string): string {
 /** A topic filter that can match a topic. */
 export class TopicFilter {
   readonly text: string
-  /** Undefined for a filter of the inbox. */
+  /** Undefined for an inbox filter. */
   readonly room: string | undefined
   readonly #isJson: boolean
   /** Without `jsonPrefix`. */
   readonly #levels: readonly string[]
 
-  /** Throws BAD_TOPIC, also for a valid filter that no message would ever match. */
+  /** Throws BAD_TOPIC, even for a valid filter that no message would ever match. */
   constructor(text: string) {
     if (Buffer.byteLength(text) > filterBytesMax) {
       throw new RingsetError('BAD_TOPIC', `a filter must be at most ${filterBytesMax} bytes`)

@@ -29,11 +29,13 @@ import {
 } from '@ringset/server/services/foundation/events/event-format.ts'
 import { streamFault, streamProblem } from './nats-stream.ts'
 
-/** A stream that the sink creates ignores a repeated id for this time. */
+/** The deduplication window of a stream that the sink creates. */
 const duplicateWindowMs = 600_000
 /** Reserved for the headers of a message. */
 const headerBytes = 512
-/** With a lower limit for messages, NATS refuses ordinary events, so none is dead-lettered. */
+/**
+ * If its message size limit is below this, NATS refuses ordinary events, so none is dead-lettered.
+ */
 const ordinaryEventBytes = 1_024
 /** Error codes of JetStream. */
 const natsCodes = { tooLarge: 10_054, otherStream: 10_060 } as const
@@ -41,7 +43,7 @@ const natsCodes = { tooLarge: 10_054, otherStream: 10_060 } as const
 interface Link {
   readonly connection: NatsConnection
   readonly client: JetStreamClient
-  /** At the time of the connection. */
+  /** The stream's state at connection time. */
   readonly stream: StreamInfo
 }
 
@@ -86,7 +88,7 @@ export class NatsSink implements Sink {
     return `stored in stream ${stream} as message ${seq}`
   }
 
-  /** Uses a connection of its own, so that it sees the present stream and disturbs no delivery. */
+  /** Uses a connection of its own, so that it sees the current stream and disturbs no delivery. */
   async check(eventBytes: number): Promise<void> {
     const { id: sink, stream: name, subject, types } = this.#config
     const subjects = [
@@ -100,7 +102,8 @@ export class NatsSink implements Sink {
       if (problem !== undefined) throw failure(`stream ${name} ${problem}`)
       if (connection.info!.max_payload < sizeBytes)
         throw failure(`the server needs a max_payload of ${sizeBytes} bytes`)
-      // Only a publication shows the permission for a subject. The stream refuses to store these.
+      // The only way to test permission for a subject is to publish to it. The stream refuses to
+      // store these.
       const payload = JSON.stringify(testEvent({ sink }))
       const expect = { streamName: `not-${name}` }
       const probes = subjects.map(subject =>
@@ -120,7 +123,7 @@ export class NatsSink implements Sink {
     await (await link?.catch(() => undefined))?.connection.close()
   }
 
-  /** After a failure the connection is closed, so that nothing of that batch is sent later. */
+  /** After a failure the connection is closed, so that nothing from that batch is sent later. */
   async #use<T>(work: (link: Link) => Promise<T>): Promise<T> {
     this.#link ??= this.#connect()
     const link = this.#link

@@ -3,7 +3,7 @@ import type { StreamInfo } from '@nats-io/jetstream'
 /** An exporter retries a batch within this time, unless NATS is down for longer. */
 const duplicateWindowMinMs = 60_000
 
-/** Why a stream cannot take any event, or would confirm and drop it. */
+/** Why a stream cannot take any event, or would acknowledge and drop it. */
 export function streamFault({ config, state }: StreamInfo): string | undefined {
   if (config.sealed) return 'is sealed'
   if (config.no_ack) return 'has no_ack, so it does not acknowledge messages'
@@ -11,7 +11,7 @@ export function streamFault({ config, state }: StreamInfo): string | undefined {
   return drops ? 'has the retention `interest` and no consumer, so it drops all events' : undefined
 }
 
-/** Why a stream would refuse, lose or repeat some events. */
+/** Why a stream would refuse, lose or duplicate some events. */
 export function streamProblem(
   { config, state }: StreamInfo,
   subjects: readonly string[],

@@ -33,7 +33,7 @@ export class ApnsClient implements PushClient {
   readonly #token = new BearerToken(() => this.#sign())
   #session: Promise<ClientHttp2Session> | undefined
 
-  /** @param config changes in place. */
+  /** @param config is updated in place. */
   constructor(config: ClusterConfig['push'], clock: Clock) {
     this.#config = config
     this.#clock = clock
@@ -62,7 +62,7 @@ export class ApnsClient implements PushClient {
     }
     const answer = await this.#request(headers, JSON.stringify(message))
     const reason = wordIn(answer, 'reason')
-    // `BadDeviceToken` ends nothing: with a wrong `url`, every token gets it.
+    // `BadDeviceToken` does not remove the subscription: a wrong `url` causes it for every token.
     const delivery = deliveryOf(answer, answer.status === 410, reason)
     if (answer.status !== 403 || !reason.endsWith('ProviderToken')) return delivery
     this.#token.discard(token)
@@ -100,7 +100,7 @@ export class ApnsClient implements PushClient {
       }
       return { status: headers[':status'], headers, body: answer }
     } catch (cause) {
-      // The connection may be lost without a notice.
+      // The connection may have been dropped silently.
       if (this.#session === used) this.close()
       throw new RingsetError('HTTP_FAILED', reasonOf(cause))
     }

@@ -39,7 +39,7 @@ export class FcmClient implements PushClient {
   readonly #token = new BearerToken(() => this.#authenticate())
   #project = ''
 
-  /** @param config changes in place. */
+  /** @param config is updated in place. */
   constructor(config: ClusterConfig['push'], clock: Clock) {
     this.#config = config
     this.#clock = clock
@@ -71,7 +71,7 @@ export class FcmClient implements PushClient {
       JSON.stringify({ message: { token: address, ...message } })
     )
     const reason = wordIn(answer, 'errorCode') || wordIn(answer, 'status')
-    // Status 404 alone ends nothing: it may mean the project.
+    // A 404 alone does not remove the subscription: it may refer to the project.
     const delivery = deliveryOf(answer, reason === 'UNREGISTERED', reason)
     if (reason !== 'UNAUTHENTICATED') return delivery
     this.#token.discard(token)

@@ -14,7 +14,7 @@ export const pushApi: ApiExtension<PushService> = {
     getPushKey: onBehalf(async (_, __, service) => ({ key: await service.key() })),
     subscribePush: onBehalf(({ uid, deviceId, ...target }, { caller, clock }, service) => {
       inRange('the size of deviceId', Buffer.byteLength(deviceId), 1, hardLimits.deviceIdBytes)
-      // A subscription that a key makes ends like that of a token issued now.
+      // A subscription created with a key is treated like one created with a token issued now.
       const signInId = caller.signInId ?? Math.floor(clock.wallMs())
       return service.subscribe({ uid, signInId }, deviceId, target)
     }, 'Subscribe to push notifications'),

@@ -15,9 +15,9 @@ export interface Delivery extends Outcome {
 
 /** The protocol of one kind of push service. */
 export interface PushClient {
-  /** Limit of the JSON of a payload for `send`. */
+  /** The maximum JSON size of a payload for `send`. */
   readonly payloadBytes: number
-  /** Rejects with HTTP_FAILED, ADDRESS_FORBIDDEN, CONFIG_INVALID, and the errors of the routers. */
+  /** Rejects with HTTP_FAILED, ADDRESS_FORBIDDEN, CONFIG_INVALID, and router errors. */
   send(subscription: Subscription, payload: PushPayload): Promise<Delivery>
   close?(): void
 }
@@ -25,7 +25,10 @@ export interface PushClient {
 /** Undefined for a service whose notifications become events. */
 export type PushClients = Record<Subscription['service'], PushClient | undefined>
 
-/** @param hasEnded the service no longer knows the address. @param reason a word of the service. */
+/**
+ * @param hasEnded the service no longer knows the address. @param reason the service's one-word
+ * error code.
+ */
 export function deliveryOf(
   { status, headers }: HttpAnswer,
   hasEnded: boolean,
@@ -39,7 +42,9 @@ export function deliveryOf(
   return { ...answered, result: 'failed', retryAfterMs, isTooLarge: status === 413 }
 }
 
-/** The first value of a field of a JSON answer, at any depth, if it is a word. Otherwise empty. */
+/**
+ * The first value of a field of a JSON response, at any depth, if it is a word. Otherwise empty.
+ */
 export function wordIn({ body }: HttpAnswer, field: string): string {
   return new RegExp(`"${field}"\\s*:\\s*"(\\w{1,64})"`).exec(body.toString())?.[1] ?? ''
 }

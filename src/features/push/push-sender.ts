@@ -12,7 +12,9 @@ import type { Delivery, PushClients } from './push-client.ts'
 import { type Outcome, SendQueue } from './send-queue.ts'
 import type { Subscriptions } from './subscriptions.ts'
 
-/** A notification that has waited longer is read again: its message may have been recalled. */
+/**
+ * A notification that has waited longer than this is reread: its message may have been recalled.
+ */
 const freshMs = 1_000
 /** After this many failed requests in a row, `doctor` warns. */
 const failuresToWarn = 3
@@ -24,7 +26,7 @@ export interface SenderOptions extends Instruments {
   readonly subscriptions: Pick<Subscriptions, 'remove'>
   /** NOTIFICATION_READ. */
   reread(ref: NotificationRef): Promise<Notification | undefined>
-  /** Other clusters drop their notifications. */
+  /** Non-production clusters drop their notifications. */
   isProduction(): boolean
   /** Never rejects. */
   nameOf(uid: string): Promise<string>
@@ -34,7 +36,7 @@ export interface SenderOptions extends Instruments {
 const hostOf = ({ service, address }: Subscription): string =>
   service === 'web' ? new URL(address).host : service
 
-/** Sends the notifications of the leaders to the push services. */
+/** Sends the leaders' notifications to the push services. */
 export class PushSender {
   readonly #options: SenderOptions
   readonly #queue: SendQueue<Notification>
@@ -73,7 +75,7 @@ export class PushSender {
   }
 
   /**
-   * Sends without the queue. Rejects only with the errors of the routers.
+   * Sends directly, bypassing the queue. Rejects only with router errors.
    * @param shortened is sent if the service refuses `payload` as too large.
    */
   async deliver(

@@ -52,7 +52,7 @@ export function serviceOf(context: ServiceContext): PushService {
   return service
 }
 
-/** Receives the notifications of the leaders, and serves the methods at each entry point. */
+/** Receives the leaders' notifications, and serves the methods at each entry point. */
 export function pushService(context: ServiceContext, node: NodeContext): EntryService {
   const service = serviceOf(context)
   node.serve(pushEndpoint(node.nodeId), (from, received) => {

@@ -18,10 +18,10 @@ import { rateLimits } from './rate-limits.ts'
 import { Subscriptions } from './subscriptions.ts'
 import { WebPushClient } from './web-push-client.ts'
 
-/** A subscription expires after this time unless its device renews it. */
+/** A subscription expires after this long unless its device renews it. */
 const subscriptionMs = 30 * 86_400_000
 
-/** Of an endpoint, or a token of APNs or FCM. */
+/** The maximum length of a Web Push endpoint, or of an APNs or FCM token. */
 export const addressLength = 2_048
 export const testsPerMinute = 6
 
@@ -67,12 +67,12 @@ export interface PushOptions
   extends Pick<SenderOptions, 'reread' | 'isProduction' | 'nameOf' | 'clock' | 'log' | 'metrics'> {
   readonly config: Pick<ClusterConfig, 'push' | 'cluster' | 'outbound' | 'events'>
   readonly records: Records
-  /** Resolves with a test for whether a sign-in of this user is still valid. */
+  /** Resolves with a predicate for whether a sign-in of this user is still valid. */
   validSignIns(uid: string): Promise<(signInId: number) => boolean>
 }
 
 /**
- * The subscriptions of devices and their sender, once for each node: see
+ * Manages device subscriptions and their sender, one instance per node: see
  * docs/reference/rules.md.
  */
 export class PushService {
@@ -102,7 +102,7 @@ export class PushService {
     this.#tests = new Limiter(rateLimits.pushTests, limiterEnv(options), () => testsPerMinute)
   }
 
-  /** Takes the items of a WEB_PUSH, and returns the `backlog` of its answer. */
+  /** Takes the items of a WEB_PUSH, and returns the `backlog` of its response. */
   notify(notifications: readonly Notification[]): number {
     for (const notification of notifications) this.#sender.add(notification)
     return this.#sender.backlog

@@ -18,7 +18,7 @@ export const senderRecords = {
     erasure: 'service',
     export: 'operational'
   }),
-  /** By device: its address has yet to be taken from its previous user. */
+  /** Pending claims by device, for addresses not yet removed from their previous user. */
   claim: collection({
     name: 'push-claim',
     schema: claim,
@@ -28,7 +28,7 @@ export const senderRecords = {
   }),
   /** The key pair with which the cluster signs its requests (RFC 8292). */
   keys: collection({ name: 'push-keys', schema: keyPair, erasure: 'kept', export: 'operational' }),
-  /** A copy of it in each set. */
+  /** A copy of the key pair in each set. */
   keyCopies: collection({
     name: 'local-push-keys',
     schema: keyPair,

@@ -1,26 +1,29 @@
 import type { Metrics } from '@ringset/core/base/ports.ts'
 
-/** Limits of the sender of a node: see docs/reference/limits.md. */
+/** Limits on a node's sender: see docs/reference/limits.md. */
 export const queueLimits = {
-  /** Notifications that wait. Above it, the oldest one of the host with the most is dropped. */
+  /**
+   * The queue capacity. When it is full, the oldest notification of the host with the longest queue
+   * is dropped.
+   */
   waiting: 16_384,
-  /** Requests in progress: to all hosts, and to one host. */
+  /** The maximum concurrent requests, in total and per host. */
   requests: 384,
   requestsPerHost: 128,
   /** The same for hosts whose last request has failed or was slow, and for new ones. */
   doubtfulRequests: 128,
   requestsPerDoubtfulHost: 2,
-  /** A notification is dropped after this time. */
+  /** A notification is dropped after this long. */
   ageMs: 300_000
 } as const
 const retryDelaysMs = [2_000, 10_000, 60_000]
 const slowMs = 3_000
-/** Hosts without notifications that are remembered as working. */
+/** The maximum number of idle hosts remembered as healthy. */
 const idleHostsMax = 64
 
 /**
  * The result of an attempt.
- * - `isHostFault`: no answer, or status 5xx.
+ * - `isHostFault`: no response, or status 5xx.
  * - `retryAfterMs`: defined if another attempt may succeed; the minimum pause.
  */
 export interface Outcome {
@@ -54,8 +57,8 @@ export interface SendQueueOptions<T> {
 }
 
 /**
- * Sends items to hosts, with retries. Hosts take turns, and those that are not known to work share
- * a third of the requests. So a host that hangs delays only its own items.
+ * Sends items to hosts, with retries. Hosts are served round-robin, and those that are not known to
+ * be healthy share a third of the requests. So a host that hangs delays only its own items.
  */
 export class SendQueue<T> {
   readonly #options: SendQueueOptions<T>
@@ -71,14 +74,14 @@ export class SendQueue<T> {
     this.#options = options
   }
 
-  /** Items that wait for their turn. A host that hangs must not slow down the leaders. */
+  /** Items waiting for their turn. A host that hangs must not slow down the leaders. */
   get backlog(): number {
     let count = 0
     for (const { ready, isDoubtful } of this.#turns) if (!isDoubtful) count += ready.size
     return count
   }
 
-  /** Replaces a waiting item with the same key, and follows one that is being sent. */
+  /** Replaces a waiting item with the same key, and queues behind one that is being sent. */
   add(hostName: string, key: string, item: T): void {
     const fresh = { item, addedAtMs: this.#options.nowMs(), attempts: 0 }
     const known = this.#jobs.get(key)
@@ -119,7 +122,7 @@ export class SendQueue<T> {
     this.#schedule()
   }
 
-  /** One job in each turn of the event loop: the encryption takes about a millisecond. */
+  /** One job per event loop turn, because encryption takes about a millisecond. */
   #schedule(): void {
     if (this.#isScheduled || this.#turns.size === 0) return
     this.#isScheduled = true

@@ -12,10 +12,10 @@ import { ignoreUnavailable } from '@ringset/server/services/foundation/records/s
 import { SharedIndex } from '@ringset/server/services/foundation/records/shared-index.ts'
 import { senderRecords } from './records.ts'
 
-/** A further subscription of a user replaces the one that expires first. */
+/** Beyond this limit, a new subscription replaces the one that expires first. */
 export const subscriptionsPerUser = 10
 
-/** A claim that its request has not completed is due after this time. */
+/** A claim that its request did not complete becomes due after this long. */
 const claimMs = 5_000
 
 type Filter = (subscription: Subscription) => boolean
@@ -31,7 +31,7 @@ export class Subscriptions {
   readonly #devices: Collection<Subscription>
   readonly #holders: Collection<ValueOfCollection<typeof senderRecords.holder>>
   readonly #index: SharedIndex<ValueOfCollection<typeof senderRecords.holder>>
-  /** By device: its address has yet to be taken from its previous user. */
+  /** Pending claims by device, for addresses not yet removed from their previous user. */
   readonly #claims: Collection<ValueOfCollection<typeof senderRecords.claim>>
   readonly #wallMs: () => number
 
@@ -71,13 +71,14 @@ export class Subscriptions {
       },
       [task]
     )
-    // After the write above: of two users who register at the same time, the later one finds it.
+    // Do this after the write above, so that if two users register concurrently, the later one sees
+    // it.
     try {
       await this.#claim(uid, added, atMs, false)
       const done = await this.#claims.get(uid, deviceId)
       if (done?.value.address === address) await this.#claims.delete(uid, deviceId, done.version)
     } catch (error) {
-      // A set that is down notifies no one. The task takes the address from its user later.
+      // An unavailable set notifies no one. The task takes the address from its user later.
       ignoreUnavailable(error)
       for (const { owner } of (await this.#index.copies(ownerOf(address))).items) {
         if (owner !== uid) await this.#withdraw(owner, address)
@@ -114,11 +115,11 @@ export class Subscriptions {
     await this.#change(uid, all => all.filter(one => one.address !== address))
   }
 
-  /** A record in a set that is down remains until it expires. It has no effect. */
+  /** A record in an unavailable set remains until it expires. It has no effect. */
   async #release(uid: string, removed: readonly Subscription[]): Promise<void> {
     for (const { address, expiresAtMs } of removed) {
       const found = await this.#holders.get(ownerOf(address)).catch(ignoreUnavailable)
-      // With another time, the user has registered the address again.
+      // A different timestamp means that the user has re-registered the address.
       if (found?.value.uid !== uid || found.dueAtMs !== expiresAtMs) continue
       await this.#holders.delete(found.owner, '', found.version)
     }

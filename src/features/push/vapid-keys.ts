@@ -7,8 +7,8 @@ import { type KeyPair, senderRecords } from './records.ts'
 const keysOwner = 'push/keys'
 
 /**
- * The VAPID keys of the cluster. They are a record, and do not depend on the cluster secret: a
- * browser accepts only the key with which it has subscribed. Each set has a copy.
+ * The VAPID keys of the cluster. They are stored as a record, and do not depend on the cluster
+ * secret: a browser accepts only the key with which it has subscribed. Each set has a copy.
  */
 export class VapidKeys {
   readonly #stored: Collection<KeyPair>
@@ -23,7 +23,7 @@ export class VapidKeys {
     records.onLayout(async sets => this.#distribute(sets, await this.#read()))
   }
 
-  /** The first call creates them. Rejects with the errors of the routers. */
+  /** The first call creates them. Rejects with router errors. */
   async get(): Promise<KeyPair> {
     const keys = await this.#read()
     const { sets } = this.#records
@@ -56,7 +56,7 @@ export class VapidKeys {
   }
 }
 
-/** Without the library for Web Push, which only entry points that send need to load. */
+/** Avoids the Web Push library, which only sending entry points need to load. */
 function newKeys(): KeyPair {
   const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
   const point = publicKey.export({ type: 'spki', format: 'der' }).subarray(-65)

@@ -12,7 +12,7 @@ import { type Delivery, deliveryOf, type PushClient, requestLimits } from './pus
 import type { KeyPair } from './records.ts'
 import { VapidKeys } from './vapid-keys.ts'
 
-/** A signature is valid for 12 hours. Apple asks not to make one more often than hourly. */
+/** A signature is valid for 12 hours. Apple asks senders to renew it at most once an hour. */
 const signatureMs = 3_600_000
 const signaturesMax = 1_000
 /** Apple refuses a request without a subject, or with `localhost` in it. */
@@ -25,9 +25,9 @@ export interface WebPushOptions {
   readonly clock: Clock
 }
 
-/** Encrypts, signs and sends requests of Web Push (RFC 8030, 8291 and 8292). */
+/** Encrypts, signs and sends Web Push requests (RFC 8030, 8291 and 8292). */
 export class WebPushClient implements PushClient {
-  /** The encryption of RFC 8291 adds 103 bytes. */
+  /** RFC 8291 encryption adds 103 bytes. */
   readonly payloadBytes = notificationLimits.payloadBytes - 103
   readonly #options: WebPushOptions
   readonly #stored: VapidKeys

@@ -20,7 +20,7 @@ const methods: ServedMethods = {
     viaAlias: async call => scheduledItems(await call({}))
   }
 }
-/** JSON needs up to six bytes for one byte of a text. */
+/** JSON needs up to six bytes per byte of text. */
 const options = { bodyLimit: 8 * scheduleLimits.bodyBytes }
 
 /** Reminders and scheduled messages: see docs/reference/rules.md. */

@@ -23,11 +23,11 @@ export type Confirmation = Pick<
   'clusterId' | 'recoveryEra' | 'slotEpoch' | 'takeoverEpoch' | 'signInId' | 'accountId'
 >
 
-/** A permit is examined at this interval, and is deleted once its item no longer has it. */
+/** A permit is checked at this interval, and is deleted once its item no longer references it. */
 const permitMs = 600_000
-/** The `msgid` of a permit that no message may use any more. */
+/** The `msgid` of a permit that no message may use anymore. */
 const revoked = -1
-/** Base64 has four characters for three bytes. */
+/** Base64 encodes three bytes as four characters. */
 const partLength = (scheduleLimits.partBytes / 3) * 4
 
 export const hasEnded = ({ state }: ScheduledRecord): boolean =>
@@ -37,14 +37,14 @@ export const hasEnded = ({ state }: ScheduledRecord): boolean =>
 export const turnOf = ({ atMs, after }: ScheduledRecord): number =>
   atMs + (after?.count ?? 0) * duePollMs
 
-/** The notice of a failure goes to the user's own notes, whose routing key is the uid. */
+/** A failure notice goes to the user's own notes, whose routing key is the uid. */
 const permitOwnerOf = ({ owner, value }: StoredItem): string =>
   value.state === 'failed' ? owner : parseSession(value.session).routingKey
 
 const partKey = (id: string, value: ScheduledRecord, index: number): string =>
   partsPrefix(id, value) + `${index}`.padStart(2, '0')
 
-/** Waits for the budget of the present call, and charges it for the values of the content. */
+/** Waits for the budget of the current call, and charges it for the values of the content. */
 async function decodePaced(encoded: Encoded): Promise<Content> {
   const work = currentWork()
   await work?.pace()
@@ -92,7 +92,7 @@ export class ScheduleStore {
     })
   }
 
-  /** The items of a user that have not ended. */
+  /** A user's unfinished items. */
   async openItems(uid: string): Promise<StoredItem[]> {
     const items: StoredItem[] = []
     for await (const item of this.items.all(uid)) if (!hasEnded(item.value)) items.push(item)
@@ -100,8 +100,8 @@ export class ScheduleStore {
   }
 
   /**
-   * Resolves with a test for whether an open item other than `exceptId` may have a file. An item
-   * without content is being changed, so it may have any.
+   * Resolves with a predicate for whether an open item other than `exceptId` may reference a file.
+   * An item without content is being changed, so it may reference any.
    */
   async fileUse(uid: string, session: string, exceptId?: string): Promise<(id: string) => boolean> {
     const items = await this.openItems(uid)
@@ -111,7 +111,7 @@ export class ScheduleStore {
     return id => contents.some(content => !content || fileIdsOf(content.files ?? []).includes(id))
   }
 
-  /** The contents of items of one user. That of an item which has changed may be undefined. */
+  /** The contents of one user's items. An item that has changed may yield undefined. */
   async contents(items: readonly StoredItem[]): Promise<(Content | undefined)[]> {
     const [first] = items
     if (first === undefined) return []
@@ -128,8 +128,8 @@ export class ScheduleStore {
   }
 
   /**
-   * Stores an item with a new content. False if `before` is outdated.
-   * Rejects with STORAGE_QUOTA_EXCEEDED.
+   * Stores an item with new content. False if `before` is outdated. Rejects with
+   * STORAGE_QUOTA_EXCEEDED.
    */
   write(
     { owner, key }: Pick<StoredItem, 'owner' | 'key'>,
@@ -140,7 +140,8 @@ export class ScheduleStore {
   ): Promise<boolean> {
     const text = body.toString('base64')
     const values = workOfDecoding({ type, body }) / prices.value
-    // A content with many small values ends in empty parts, which only count for the quota.
+    // Content with many small values is padded with empty parts, which exist only to count against
+    // the quota.
     const parts = Math.ceil(
       Math.max(text.length / partLength, values / scheduleLimits.partValues, 1)
     )
@@ -198,8 +199,8 @@ export class ScheduleStore {
   }
 
   /**
-   * Decides the attempt of an item. The result is the msgid if the message was stored. Otherwise it
-   * is 0, and the attempt can no longer store the message.
+   * Settles the outcome of an item's send attempt. The result is the msgid if the message was
+   * stored. Otherwise it is 0, and the attempt can no longer store the message.
    */
   async settle(item: StoredItem): Promise<number> {
     const { permit } = item.value

@@ -29,14 +29,14 @@ import {
   turnOf
 } from './schedule-store.ts'
 
-/** A message is tried again for this time while the hook fails. */
+/** How long a message is retried while the hook is failing. */
 const hookPatienceMs = 600_000
 /** The longest pause of an item that waits for a takeover, or for the end of a ban. */
 const pauseMaxMs = 86_400_000
-/** The search for an earlier message passes at most this many that have been cancelled. */
+/** The search for an earlier message skips at most this many that have been cancelled. */
 const predecessorsMax = 16
 
-/** The fields with which an item records the state of the cluster in which its user confirms it. */
+/** The fields that record the cluster's state at the time the user confirms an item. */
 export function confirmationOf(uid: string, view: TableView): Confirmation {
   const { clusterId, recovery, lineage } = view.table!
   const { slotEpoch } = view.owner(view.slotOf(uid))!
@@ -47,7 +47,7 @@ export function confirmationOf(uid: string, view: TableView): Confirmation {
 /**
  * Whether a message may come from older data, and so may have been sent, changed or cancelled: from
  * a backup, a resumed set, or the survivor of a lost set. The table does not list the recovered
- * slots, so each slot counts that may have moved after a set was lost.
+ * slots, so this includes every slot that may have moved after a set was lost.
  */
 function mayBeOutdated({ owner, value }: StoredItem, view: TableView): boolean {
   if (value.kind !== 'message' || view.table === undefined) return false
@@ -85,7 +85,7 @@ export async function holdsOf(
     const { accountId } = item.value
     const refusal = credentialRefusal({ uid, issuedAtMs, accountId }, view.table, access)
     if (refusal === 'SET_UNAVAILABLE') throw refusalError(refusal)
-    // The attempt to send reports a ban.
+    // A ban is reported by the send attempt instead.
     const isOver = refusal === 'TOKEN_REVOKED' || refusal === 'TOKEN_EXPIRED'
     return isOver ? 'SCHEDULE_SIGNED_OUT' : undefined
   })
@@ -95,7 +95,7 @@ export async function accessOf({ asBackend }: ServiceContext, uid: string): Prom
   return (await asBackend().request(uid, 'LOOKUP', { uids: [uid] })).users[0]!
 }
 
-/** The notice of a reminder. It names the message, and has none of its text. */
+/** The notice of a reminder. It references the message but includes none of its text. */
 export function reminderContent(
   id: string,
   { about }: Pick<ScheduledRecord, 'about'>,
@@ -113,7 +113,7 @@ function unsentContent({ key: id, value: { session, error = '' } }: StoredItem):
 
 /**
  * Sends the reminders and the scheduled messages that are due (ADR 380). A task may run any number
- * of times, also in several processes at once. Each run first settles the attempt before it.
+ * of times, even in several processes at once. Each run first settles the previous attempt.
  */
 export class ScheduleTasks {
   readonly #context: ServiceContext
@@ -130,7 +130,7 @@ export class ScheduleTasks {
     this.#context.records.onDue(this.#store.items, item => this.#run(item))
   }
 
-  /** An item is deleted if this resolves without a write, which only an ended one must do. */
+  /** Resolving without a write deletes the item, so that must happen only for a finished item. */
   async #run(item: StoredItem): Promise<void> {
     if (hasEnded(item.value)) return
     const msgid = await this.#store.settle(item)
@@ -222,7 +222,7 @@ export class ScheduleTasks {
     })
     const msgid = typeof result === 'string' ? await this.#store.settle(item) : result.msgid
     if (msgid > 0) await this.#finish(item, msgid)
-    // A change or a cancellation has revoked the permit. If it fails, the item is tried again.
+    // A change or a cancellation has revoked the permit. If it fails, the item is retried.
     else if (result !== 'DUPLICATE_EXPIRED') await onRefusal(item, result as ErrorCode)
   }
 

@@ -34,7 +34,7 @@ class World {
   /** The epoch of the table in which the slot of `ann` has last moved. */
   slotEpoch = 1
   readonly stored: { session: string; text: string }[] = []
-  /** By session. */
+  /** Keyed by session. */
   readonly refusals = new Map<string, ErrorCode>()
   readonly schedule: Schedule
   readonly context: ServiceContext
@@ -104,7 +104,7 @@ class World {
     return this.stored.filter(one => one.session === place).map(({ text }) => text)
   }
 
-  /** The rule of the routers. They remember no ids of messages here. */
+  /** Mimics the routers, but without message deduplication. */
   #append(place: string, { text }: Content, permit: number) {
     return this.deliver(async () => {
       const refusal = this.refusals.get(place)
@@ -126,7 +126,7 @@ class World {
 
 const turn = () => new Promise(resolve => setImmediate(resolve))
 
-/** Delays requests by random numbers of turns, and loses some of them and of their answers. */
+/** Delays requests by random numbers of turns, and drops some requests and responses. */
 function disturb(world: World, random: Prng): void {
   world.deliver = async request => {
     for (let left = random.below(8) === 0 ? random.below(80) : 0; left >= 0; left--) await turn()
@@ -169,7 +169,7 @@ it('sends once, and tells the truth about a change or a cancellation that races 
     for (const ms of [hourMs, 25 * hourMs, hourMs]) await world.pass(ms)
     const sent = world.textsIn(session).join()
     const result = await answer
-    // A change that arrives an hour late is refused for its time.
+    // A change that arrives an hour late is refused because its time has passed.
     if (result === 'TIMEOUT' || result === 'BAD_REQUEST')
       expect(sent, `${seed}`).toMatch(/^(old|new|)$/)
     else outcomes.add(`${action} ${result}: ${sent}`)

@@ -25,7 +25,7 @@ export interface TimeFields {
   readonly timeZone?: string | undefined
 }
 
-/** A new item. `body` is a text, or for a message also structured content. */
+/** A new item. `body` is text or, for a message, may be structured content. */
 export type Draft = TimeFields & { readonly body: unknown } & (
     | { readonly kind: 'message'; readonly session: string }
     | { readonly kind: 'reminder'; readonly about: MessageRef | undefined }
@@ -37,13 +37,13 @@ type Place = Pick<StoredItem, 'owner' | 'key'>
 /** Whether the caller may know of an item with these conversations. */
 export type Visibility = (item: Pick<Scheduled, 'session' | 'about'>) => boolean
 
-/** The clock of a device may be behind by this time. */
+/** How far a device's clock may lag. */
 const skewMs = 300_000
 const everything: Visibility = () => true
 
 /**
- * What users do with their reminders and scheduled messages, at any port. `ScheduleTasks` sends
- * them. All methods reject with the errors of the routers.
+ * User operations on reminders and scheduled messages, shared by all ports. `ScheduleTasks` sends
+ * them. All methods reject with router errors.
  */
 export class Schedule {
   readonly #context: ServiceContext
@@ -79,7 +79,7 @@ export class Schedule {
     })
   }
 
-  /** The items that have not ended, the earliest first. */
+  /** The unfinished items, earliest first. */
   list(uid: string, isVisible = everything): Promise<Scheduled[]> {
     return compareAndSet(async () => {
       const items = (await this.#store.openItems(uid))
@@ -102,7 +102,7 @@ export class Schedule {
   }
 
   /**
-   * Changes the time, the content or both. A message that has failed waits again. Rejects with
+   * Changes the time, the content or both. A failed message is rescheduled. Rejects with
    * SCHEDULED_NOT_FOUND, ALREADY_SENT, and like `add`.
    */
   change(
@@ -137,7 +137,7 @@ export class Schedule {
       await this.#stopAttempt(item)
       const [content] = await this.#store.contents([item])
       if (!(await this.#store.end(item, { state: 'cancelled' }))) return conflict
-      // After a failure, the files are deleted at the time that they have.
+      // If this fails, the files are deleted at their existing due time.
       await this.#keepFiles(item.owner, item.value.session, content, 'release').catch(() => {})
       return undefined
     })
@@ -150,7 +150,7 @@ export class Schedule {
     return item
   }
 
-  /** The permit of a failed item is that of its notice. */
+  /** A failed item's permit belongs to its failure notice. */
   async #stopAttempt(item: StoredItem): Promise<void> {
     const msgid = await this.#store.settle(item)
     if (msgid === 0 || item.value.state === 'failed') return
@@ -180,7 +180,7 @@ export class Schedule {
     const limitBytes = Math.min(this.#context.config.limits.bodyBytes, scheduleLimits.bodyBytes)
     if (sent.body.length > limitBytes) throw new RingsetError('BODY_TOO_LARGE')
     const user = this.#context.asUser(owner)
-    // These refusals may have ended by the time of the message.
+    // These errors may no longer apply by the time the message is sent.
     await user.check(session).catch(ignoring('SLOW_MODE', 'MEMBER_MUTED'))
     if (kind === 'message') await user.checkRecipient(session).catch(ignoring('SET_UNAVAILABLE'))
     await this.#keepFiles(owner, session, content, atMs + scheduleLimits.filesMs)
@@ -222,9 +222,9 @@ export class Schedule {
   }
 
   /**
-   * Postpones the deletion of the uploads of a content, which no message has yet. Rejects with
+   * Postpones the deletion of uploads that are not attached to a message yet. Rejects with
    * FILE_NOT_ATTACHABLE.
-   * @param untilMs `release` gives those that no item has the lifetime of a new upload instead.
+   * @param untilMs `release` gives unreferenced uploads the lifetime of a new upload instead.
    */
   async #keepFiles(
     uid: string,

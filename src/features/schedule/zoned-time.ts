@@ -3,9 +3,9 @@ import { RingsetError } from '@ringset/core/base/errors.ts'
 const dayMs = 86_400_000
 
 /**
- * The instant at which the clocks of a zone show a time. It follows the rule `compatible` of
- * Temporal (TC39): a skipped time moves forward by the gap, and of a repeated one the first counts.
- * Throws BAD_REQUEST.
+ * Converts a local time in a time zone to an instant. It follows the `compatible` rule of Temporal
+ * (TC39): a skipped time moves forward by the gap, and an ambiguous time resolves to its first
+ * occurrence. Throws BAD_REQUEST.
  */
 export function zonedTimeMs(localTime: string, timeZone: string): number {
   const shownMs = Date.parse(`${localTime}Z`)

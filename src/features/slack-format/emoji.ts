@@ -1,4 +1,6 @@
-/** The emoji for a name of Slack, such as `+1` or `+1::skin-tone-3`. Undefined for a custom one. */
+/**
+ * The emoji for a Slack shortcode, such as `+1` or `+1::skin-tone-3`. Undefined for a custom one.
+ */
 export type EmojiOf = (name: string) => string | undefined
 
 interface EmojiEntry {
@@ -9,7 +11,7 @@ interface EmojiEntry {
 
 let loading: Promise<EmojiOf> | undefined
 
-/** Loads the names with the first call. */
+/** Loads the names on the first call. */
 export function slackEmoji(): Promise<EmojiOf> {
   loading ??= load()
   return loading
@@ -23,7 +25,7 @@ async function load(): Promise<EmojiOf> {
   const byName = new Map([['simple_smile', '🙂']])
   for (const { emoji, shortcodes = [], skins = [] } of entries) {
     for (const name of shortcodes) {
-      // As the page writes it, so that equal reactions are counted together.
+      // Normalize to the chat page's form, so that identical reactions are counted together.
       byName.set(name, emoji.replace(/^(\p{Emoji_Presentation})\ufe0f$/u, '$1'))
       for (const skin of skins)
         byName.set(`${name}::skin-tone-${Number(skin.tone) + 1}`, skin.emoji)

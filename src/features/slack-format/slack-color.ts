@@ -4,7 +4,7 @@ const named = new Map([
   ['good', '🟢']
 ])
 
-/** Each mark stands for the hues below this angle, in degrees. */
+/** Each emoji covers the hues below this angle, in degrees. */
 const hues = [
   [18, '🔴'],
   [36, '🟠'],

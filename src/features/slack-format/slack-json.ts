@@ -2,8 +2,7 @@ import { parseWithLongNumbers } from '@ringset/core/base/parse-json.ts'
 
 /**
  * Like `parseWithLongNumbers`, but accepts a byte order mark, and raw control characters in
- * strings. Slack does too, and shell scripts rely on it when they insert the output of a
- * command.
+ * strings. Slack does too, and shell scripts rely on it when they insert a command's output.
  */
 export function parseSlackJson(json: string): unknown {
   let isInString = false

@@ -2,16 +2,16 @@ import type { EmojiOf } from './emoji.ts'
 import { colorEmoji } from './slack-color.ts'
 
 // Converts messages of Slack to the Markdown of the chat page. Any JSON value is a valid input, and
-// the time is linear in its size. https://docs.slack.dev/messaging/formatting-message-text
+// the running time is linear in its size. https://docs.slack.dev/messaging/formatting-message-text
 
 export interface SlackNames {
   readonly emoji: EmojiOf
   /** The handle of a user, and the name of a channel, by their ids. */
   user?(id: string): string | undefined
   channel?(id: string): string | undefined
-  /** Gets the type of each block or element that is left out. */
+  /** Called with the type of each block or element that is left out. */
   onUnknown?(type: string): void
-  /** Gets each mention outside code: `@` and the id of a user, or one such as `!channel`. */
+  /** Called with each mention outside code: `@` and the id of a user, or one such as `!channel`. */
   onMention?(target: string): void
 }
 
@@ -38,7 +38,7 @@ const lines = (parts: readonly string[]): string =>
     .join('\n')
 const fenced = (code: string): string => `\`\`\`\n${code.replace(/^\n|\n$/g, '')}\n\`\`\``
 
-/** Marks must touch their text, and cannot span lines. */
+/** Formatting markers must be adjacent to their text and cannot span lines. */
 function styled(text: string, mark: string): string {
   return text
     .split('\n')
@@ -48,7 +48,7 @@ function styled(text: string, mark: string): string {
     .join('\n')
 }
 
-/** Code, quotations and lists must begin their line. */
+/** Code blocks, quotes and lists must start on a new line. */
 function marked(text: string, mark: string | undefined): string {
   if (text === '' || mark === undefined) return text
   return mark + (/^\s*(?:```|>|[-*] |\d+\. )/.test(text) ? '\n' : ' ') + text
@@ -65,11 +65,11 @@ function link(url: string, label = ''): string {
   if (url.startsWith('tel:')) return /\d{3}/.test(label) ? label : `${label} (${url.slice(4)})`
   if (!/^https?:\/\//i.test(url) || label.length > 200) return `${label} (${url})`
   const address = url.replace(/[() ]/g, one => `%${one.charCodeAt(0).toString(16)}`)
-  // The label of a link cannot have brackets.
+  // A link's label cannot have brackets.
   return /[[\]\n]/.test(label) ? `${label} [↗](${address})` : `[${label}](${address})`
 }
 
-/** The text of a message: its `blocks` or else its `text`, and then its `attachments`. */
+/** A message's text: its `blocks` or else its `text`, and then its `attachments`. */
 export function slackMessageText(message: unknown, names: SlackNames): string {
   const { text, blocks, attachments, mrkdwn } = asFields(message)
   const converter = new Converter(names, asText(text))
@@ -84,7 +84,10 @@ export function slackMessageText(message: unknown, names: SlackNames): string {
 
 class Converter {
   readonly #names: SlackNames
-  /** By reference. Blocks have only the ids, but the text of their message may have the names. */
+  /**
+   * Labels, keyed by reference. Blocks have only the ids, but the text of their message may have
+   * the names.
+   */
   readonly #labels = new Map<string, string>()
 
   constructor(names: SlackNames, text: string) {
@@ -158,7 +161,7 @@ class Converter {
       case 'rich_text_section':
         return children().join('')
       case 'rich_text_quote':
-        // The chat page has one level of quotes.
+        // The chat page supports only one level of quotes.
         return children()
           .join('')
           .replace(/^(?:> )?/gm, '> ')
@@ -281,7 +284,7 @@ class Converter {
   }
 }
 
-/** Cuts a text between characters, and marks the cut. */
+/** Truncates text at a character boundary and marks the truncation. */
 export function cutToBytes(text: string, limitBytes: number): string {
   const bytes = Buffer.from(text)
   if (bytes.length <= limitBytes) return bytes.toString()

@@ -2,7 +2,7 @@ import type { NodeFeature } from '@ringset/server/host/node-feature.ts'
 import { smsRecords } from './records.ts'
 import { settings } from './settings.ts'
 
-/** Text messages to telephones, through an HTTP gateway. */
+/** Text messages to phones, through an HTTP gateway. */
 export const sms: NodeFeature = {
   name: 'sms',
   settings,

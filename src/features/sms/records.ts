@@ -2,7 +2,7 @@ import { collection } from '@ringset/core/protocol/records/declaration.ts'
 import { z } from 'zod'
 
 export const smsRecords = {
-  /** By day: the parts of text messages that one caller has sent. */
+  /** The SMS segments that one caller has sent, by day. */
   budget: collection({
     name: 'sms-budget',
     schema: z.number(),

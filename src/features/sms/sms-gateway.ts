@@ -9,7 +9,9 @@ import { smsRecords } from './records.ts'
 
 const partsMax = 10
 const dayMs = 86_400_000
-/** While the set of a budget is down, the first of these owners in another set has one. */
+/**
+ * While a budget's set is down, the first of these owners in another set holds a fallback budget.
+ */
 const budgetOwners = 16
 const requestLimits = { timeoutMs: 8_000, answerBytes: 'ignored' } as const
 /**
@@ -18,7 +20,7 @@ const requestLimits = { timeoutMs: 8_000, answerBytes: 'ignored' } as const
 const sevenBitText = /^[ -_a-~\n\r£¥èéùìòÇØøÅåΔΦΓΛΩΠΨΣΘΞÆæßÉ¤¡ÄÖÑÜ§¿äöñüà€]*$/
 const extension = /[[\\\]^{|}~€]/g
 
-/** The number of short messages that a text needs. */
+/** The number of SMS segments that a text needs. */
 export function partsOf(text: string): number {
   const [length, single, chained] = sevenBitText.test(text)
     ? [text.replace(extension, '..').length, 160, 153]
@@ -32,10 +34,10 @@ export class SmsGateway {
   readonly #budgets: Collection<number>
   readonly #wallMs: () => number
   readonly #http = new HttpClient()
-  /** By payer. Concurrent changes of one record would mostly conflict. */
+  /** Keyed by payer. Concurrent updates to one record would mostly conflict. */
   readonly #lastCharges = new Map<string, Promise<unknown>>()
 
-  /** @param config changes in place. */
+  /** @param config is updated in place. */
   constructor(config: Pick<ClusterConfig, 'sms'>, records: Records, wallMs: () => number) {
     this.#config = config
     this.#budgets = records.collection(smsRecords.budget)

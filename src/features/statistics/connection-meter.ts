@@ -2,7 +2,9 @@ import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
 import { timeUnits } from '@ringset/core/base/units/units.ts'
 import { dayOf, type GatewayReport } from '@ringset/core/protocol/statistics/set-stats.ts'
 
-/** All sets note their connections at the end of the same intervals, so the notes can be added. */
+/**
+ * All sets sample their connections at the end of the same intervals, so the samples can be summed.
+ */
 const intervalMs = 5 * timeUnits.min
 
 /** The connections of one set on one day. */
@@ -12,7 +14,7 @@ export interface DayConnections {
   readonly intervals: Map<number, number>
 }
 
-/** The connections by partition. The key undefined has those of all partitions together. */
+/** The connections by partition. The key `undefined` holds the total. */
 type ByPartition = Map<string | undefined, DayConnections>
 
 /**

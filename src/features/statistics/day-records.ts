@@ -4,26 +4,26 @@ import { timeUnits } from '@ringset/core/base/units/units.ts'
 export const statisticsDays = 731
 export const weekDays = 7
 export const monthDays = 30
-/** The monthly active users of the oldest day need the days before it. */
+/** Computing monthly active users for the oldest day needs the preceding month. */
 export const keptDays = statisticsDays + monthDays
 
 /** Stands for all users of the cluster. No tenant can have this name. */
 export const allUsers = '*'
 
-/** The parts of the key of a record of `statisticsRecords.day` or `statisticsRecords.users`. */
+/** The components of a `statisticsRecords.day` or `statisticsRecords.users` key. */
 export interface DayKey {
   /** The id of a tenant, or `allUsers`. */
   readonly tenant: string
   readonly day: number
   readonly setId: string
-  /** The prefix of the tenant. A later tenant with the same id may have other users. */
+  /** The tenant's prefix. A later tenant with the same id may have other users. */
   readonly prefix: string
 }
 
 /** The date of a day, such as `2027-03-31`. @param day a result of `dayOf`. */
 export const dateOf = (day: number): string => new Date(day * timeUnits.d).toJSON().slice(0, 10)
 
-/** The beginning of the keys of one day. Later days have higher keys. */
+/** The key prefix for one day. Later days have higher keys. */
 export const dayPrefix = (tenant: string, day: number): string => `${tenant}/${dateOf(day)}/`
 
 /**

@@ -11,9 +11,9 @@ import {
 import type { Records } from '@ringset/server/services/foundation/records/records.ts'
 import { statisticsRecords } from './records.ts'
 
-/** The leader of the set of this owner runs the census. No request of a user needs it. */
+/** The leader of this owner's set runs the census. No user request depends on it. */
 export const censusOwner = '#file-census'
-/** One step reads this many pages, one after the other. */
+/** The number of pages read sequentially per step. */
 const pagesPerStep = 50
 
 export type ScanRecords = (
@@ -33,9 +33,9 @@ interface Pass {
 const splitsOf = (table: RoutingTable): number => table.splits?.length ?? 0
 
 /**
- * Routers count the files of a user whenever the user's file usage is written. The census writes
- * the usages that are older than the statistics, or than the tenant of their user. It runs once
- * after the upgrade, and once after each split (ADR 391).
+ * Routers count the files of a user whenever the user's file usage is written. The census rewrites
+ * usage records that predate the statistics, or their user's tenant. It runs once after the
+ * upgrade, and once after each split (ADR 391).
  */
 export class FileCensus {
   readonly #records: Records
@@ -48,12 +48,12 @@ export class FileCensus {
     this.#scan = scan
   }
 
-  /** Whether the sums of the routers have all files, as far as `refresh` has learned. */
+  /** Whether the routers' totals include all files, as of the last `refresh`. */
   isComplete(table: RoutingTable): boolean {
     return this.#countedSplits >= splitsOf(table)
   }
 
-  /** Learns whether another process has completed the census. Rejects with the errors of a set. */
+  /** Checks whether another process has completed the census. Rejects with a set's errors. */
   async refresh(table: RoutingTable): Promise<void> {
     if (this.isComplete(table)) return
     const result = await this.#records.collection(statisticsRecords.fileCensus).get(censusOwner)

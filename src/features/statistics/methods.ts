@@ -37,7 +37,7 @@ export const statisticsMethods = {
       if (Number.isNaN(untilDay))
         throw new RingsetError('BAD_REQUEST', '`until` must be a date such as 2027-03-31')
       const askedDay = untilDay - inRange('days', days, 1, statisticsDays) + 1
-      // The days after today count for `days`, and have no rows.
+      // Future days count towards `days` but have no rows.
       const firstDay = Math.min(Math.max(askedDay, today - statisticsDays + 1), today + 1)
       const lastDay = Math.min(untilDay, today)
       call.caller.charge(Math.floor(days / monthDays))

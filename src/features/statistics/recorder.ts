@@ -10,10 +10,10 @@ import { allUsers, dayKey, keptDays } from './day-records.ts'
 import { censusOwner, FileCensus, type ScanRecords } from './file-census.ts'
 import { type SetDay, statisticsRecords } from './records.ts'
 
-/** The records of the present day are brought up to date at this interval. */
+/** The interval at which the current day's records are updated. */
 export const saveEveryMs = timeUnits.min
 const measureEveryMs = timeUnits.h
-/** The owner of the last records of a set that has no slots any more. */
+/** The owner of the last records of a set that has no slots anymore. */
 const ownerWithoutSlots = '#statistics'
 
 export interface RecorderPorts {
@@ -24,7 +24,7 @@ export interface RecorderPorts {
   table(): TableView
   /** The term in which this replica leads; 0 if it does not. */
   ledTerm(): number
-  /** The size of the data of this replica, or of the messages of a tenant in it. */
+  /** The size of this replica's data, or of one tenant's messages in it. */
   databaseBytes(table: RoutingTable, tenant: Tenant | undefined): Promise<number>
 }
 
@@ -34,7 +34,7 @@ interface Scope {
   readonly partitions: readonly string[]
   readonly owner: string
   readonly today: number
-  /** The fields that only the record of the present day gets. */
+  /** The fields that only the record of the current day gets. */
   readonly present: Pick<SetDay, 'layout' | 'sets' | 'databaseBytes' | 'fileBytes'>
 }
 
@@ -42,7 +42,7 @@ const sum = (values: readonly number[]): number => values.reduce((all, one) => a
 
 /**
  * Saves the statistics of one set as records, while this replica leads it (ADR 391). A save only
- * raises counts and merges sketches, so it may be repeated, also by another leader.
+ * raises counts and merges sketches, so it is safe to repeat, even by another leader.
  */
 export class StatisticsRecorder {
   readonly #ports: RecorderPorts
@@ -53,7 +53,7 @@ export class StatisticsRecorder {
   #hadSlots = false
   #isBusy = false
   #hasCensusWork = false
-  /** The input of the last save of each record, by the key of the record. */
+  /** The input to each record's last save, by record key. */
   #saved = new Map<string, string>()
   readonly #sizes = new Map<string, { atMs: number; layout: number; sizeBytes: number }>()
 
@@ -78,7 +78,7 @@ export class StatisticsRecorder {
     this.#meter.measure(stats.gateways(), wallMs)
     if (this.#isBusy) return
     const hasSlots = table.runs.some(run => run.setId === setId)
-    // The nodes of a set are stopped soon after its last slot has left.
+    // A set's nodes are stopped soon after its last slot has left.
     const isLast = this.#hadSlots && !hasSlots
     this.#hadSlots = hasSlots
     this.#isBusy = true
@@ -93,7 +93,7 @@ export class StatisticsRecorder {
   }
 
   /**
-   * Does the next step of the census of files. After a rejection, the census rests until the next
+   * Runs the next step of the file census. After a rejection, the census pauses until the next
    * save.
    */
   async #continueCensus(table: RoutingTable): Promise<void> {
@@ -137,7 +137,7 @@ export class StatisticsRecorder {
   async #sizeOf(table: RoutingTable, tenant: Tenant | undefined, layout: number, atMs: number) {
     const known = this.#sizes.get(tenant?.prefix ?? '')
     const ageMs = known && dayOf(known.atMs) === dayOf(atMs) ? Math.abs(atMs - known.atMs) : -1
-    // The size of a whole set costs one call, and that of a tenant two for each slot.
+    // Measuring a whole set takes one call; measuring a tenant takes two per slot.
     const isValid = ageMs >= 0 && ageMs < measureEveryMs && (tenant || known!.layout === layout)
     if (isValid) return known!.sizeBytes
     const sizeBytes = await this.#ports.databaseBytes(table, tenant)
@@ -156,10 +156,10 @@ export class StatisticsRecorder {
     saved.set(key, input)
     if (this.#saved.get(key) === input) return
     const days = records.collection(statisticsRecords.day)
-    // Older statistics of the partition may be those of a former tenant with this prefix.
+    // Older statistics of the partition may belong to a former tenant with this prefix.
     if (tenant && day < today - 1 && (await days.get(owner, key)) === undefined) return
     const dueAtMs = (day + keptDays) * timeUnits.d
-    // The sketch comes first, so that a day with a record has its users.
+    // Write the sketch first, so that every day with a record also has its user counts.
     const merged = (text = '') => UserSketch.fromText(text).merge(users).toText() || undefined
     await records.collection(statisticsRecords.users).update(owner, key, merged, dueAtMs)
     await days.update(owner, key, stored => withStats(stored, counted), dueAtMs)
@@ -196,7 +196,7 @@ function withStats(stored: SetDay | undefined, stats: DayStats): SetDay {
   for (const [interval, count] of stats.intervals) connections[interval] = count
   const length = connections.findLastIndex(count => count > 0) + 1
   const { layout, sets, databaseBytes, fileBytes } = { ...stored, ...stats.present }
-  // `Collection.update` detects an unchanged value only with the fields in the order of the schema.
+  // `Collection.update` detects an unchanged value only with the fields in schema order.
   return {
     layout: layout ?? 0,
     sets: sets ?? [],

@@ -2,21 +2,21 @@ import { collection } from '@ringset/core/protocol/records/declaration.ts'
 import { z } from 'zod'
 
 const setDay = z.object({
-  /** The value of `Sets.layout` when `sets` and the sizes were noted. */
+  /** The value of `Sets.layout` when `sets` and the sizes were recorded. */
   layout: z.number(),
   /** The sets that had slots of the cluster or the tenant. Each of them writes a record. */
   sets: z.array(z.string()),
   messages: z.number(),
   newUsers: z.number(),
   peakConnections: z.number(),
-  /** The connections at the end of each five minutes of the day. Zeros at the end are omitted. */
+  /** The connection count at the end of each five-minute interval. Trailing zeros are omitted. */
   connections: z.array(z.number()),
   databaseBytes: z.number().optional(),
   fileBytes: z.number().optional()
 })
 export type SetDay = z.output<typeof setDay>
 
-/** The collections of the daily statistics: see ADR 391. */
+/** The record collections for daily statistics: see ADR 391. */
 export const statisticsRecords = {
   /** The statistics of one set on one day, for all users or for one tenant. The key is `dayKey`. */
   day: collection({ name: 'local-day', schema: setDay, erasure: 'kept', export: 'operational' }),
@@ -27,7 +27,7 @@ export const statisticsRecords = {
     erasure: 'kept',
     export: 'operational'
   }),
-  /** A single record with the number of splits by which the files of all users are counted. */
+  /** A single record: the number of tenant splits for which the file census is complete. */
   fileCensus: collection({
     name: 'file-census',
     schema: z.int(),

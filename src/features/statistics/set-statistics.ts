@@ -38,9 +38,8 @@ export function recordStatistics(routers: readonly LocalRouter[], node: NodeCont
 }
 
 /**
- * The size of the messages of a tenant, from the index of the database. The rows of an added tenant
- * stay among those of the original slots (ADR 292), so only the names of the sessions identify
- * them.
+ * The size of a tenant's messages, from the database's index. The rows of an added tenant stay
+ * among those of the original slots (ADR 292), so only the session names identify them.
  */
 export async function messageBytes(
   store: Pick<LocalRouter, 'estimateBytes'>,

@@ -18,15 +18,15 @@ import { type SetDay, statisticsRecords } from './records.ts'
 
 export type DayStatistics = ApiResponse<'getStatistics'>['days'][number]
 
-/** A record has up to 4 KiB, so a page has up to 256 KiB. */
+/** A record is at most 4 KiB, so a page is at most 256 KiB. */
 const pageRecords = 64
-/** Other work of the process continues after this many days, which take about 2 ms. */
+/** Yield to the event loop after processing this many days, which takes about 2 ms. */
 const daysPerTurn = 8
 
 export interface StatisticsQuery {
   readonly firstDay: number
   readonly lastDay: number
-  /** The day that has not ended yet. */
+  /** The current, incomplete day. */
   readonly today: number
   /** The day of the backup from which the cluster was restored. Its later part is lost. */
   readonly restoredDay?: number | undefined
@@ -44,7 +44,7 @@ export interface Statistics {
    * are omitted.
    */
   readonly days: DayStatistics[]
-  /** The sets with records in these days, also removed ones. */
+  /** The sets with records in these days, including removed ones. */
   readonly sets: string[]
   /** A set has not answered, so the records that it stores are missing. */
   readonly isPartial: boolean
@@ -187,7 +187,7 @@ const unknownStats = {
 
 /**
  * The statistics as CSV (RFC 4180), with the names of the JSON fields as the header. An unknown
- * figure is empty.
+ * value is empty.
  */
 export function csvOf(days: readonly DayStatistics[]): string {
   const columns = ['date', ...Object.keys(unknownStats), 'isPartial'] as (keyof DayStatistics)[]

@@ -5,8 +5,8 @@ import type { SinkConfig } from '@ringset/server/config/schema/events-schema.ts'
 import type { NodeContext } from '@ringset/server/host/node-context.ts'
 import { WebhookSink } from './webhook-sink.ts'
 /**
- * A webhook of the console reaches only the addresses that users may reach. A role in the console
- * must not give access to the private network of the machines.
+ * A webhook created in the console can reach only the addresses that users may reach. A role in the
+ * console must not give access to the private network of the machines.
  */
 export function openWebhook(sink: SinkConfig, { config, records }: NodeContext): WebhookSink {
   if (sink.record === undefined) return new WebhookSink(sink)

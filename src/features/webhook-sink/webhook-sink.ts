@@ -22,16 +22,16 @@ import {
   type PublicEvent
 } from '@ringset/server/services/foundation/events/event-format.ts'
 
-/** The pause after status 410, by which a receiver says that it wants no more requests. */
+/** The backoff after status 410, with which a receiver asks for no more requests. */
 const goneMs = 300_000
-/** Larger batches are divided. Many frameworks refuse a body of more than 100 KiB by default. */
+/** Larger batches are split. Many frameworks refuse a body of more than 100 KiB by default. */
 const requestBytes = 96 * 1024
-/** A request without its events. */
+/** The size of a request without its events. */
 const envelopeBytes = 80
-/** After status 413, requests stay smaller for this time. */
+/** After status 413, requests stay smaller for this long. */
 const smallerMs = 600_000
 const tooLarge = 413
-/** The statuses that the content of a request may cause. Firewalls answer 403. */
+/** The statuses that a request's content may cause. Firewalls answer 403. */
 const contentStatuses: ReadonlySet<number> = new Set([400, 403, tooLarge, 422])
 
 interface Encoded {
@@ -42,7 +42,7 @@ interface Encoded {
 /** The address, and the secrets that sign the requests. */
 type Receiver = () => Promise<{ readonly url: string; readonly secret: string }>
 
-/** Sends batches of events as HTTP requests, by the Standard Webhooks specification. */
+/** Sends batches of events as HTTP requests, following the Standard Webhooks specification. */
 export class WebhookSink implements Sink {
   readonly #config: SinkConfig
   readonly #http: HttpClient
@@ -71,7 +71,7 @@ export class WebhookSink implements Sink {
   }
 
   async log(records: readonly PublicEvent[]): Promise<void> {
-    // A refused request is not halved: the search for its cause would take many more.
+    // A rejected request is not bisected, because finding the cause would take many more requests.
     for (const batch of this.#batches(records)) {
       const answer = await this.#post(batch)
       if (!answer.ok) throw failureOf(answer)
@@ -96,7 +96,7 @@ export class WebhookSink implements Sink {
     return `status ${answer.status}`
   }
 
-  /** Compares the answers to two requests without events, one of which has the largest size. */
+  /** Compares the responses to two requests without events, one of which has the largest size. */
   async check(eventBytes: number): Promise<void> {
     const sizeBytes = Math.max(requestBytes, eventBytes + envelopeBytes)
     const [small, large] = await Promise.all([
@@ -122,7 +122,7 @@ export class WebhookSink implements Sink {
     return performance.now() < this.#smaller.untilMs ? this.#smaller.limitBytes : requestBytes
   }
 
-  /** Halves a refused request until it finds the events that cause the refusal. */
+  /** Bisects a rejected batch to find the offending events. */
   async #send(batch: readonly Encoded[], refusals: Map<string, string>): Promise<void> {
     const status = await this.#refusalOf(batch)
     if (status === undefined) return
@@ -144,7 +144,8 @@ export class WebhookSink implements Sink {
   }
 
   /**
-   * The status if the content may be its cause; undefined after a success. Otherwise it rejects.
+   * Returns the status if the content may have caused it, or undefined on success. Otherwise it
+   * rejects.
    */
   async #refusalOf(batch: readonly Encoded[]): Promise<number | undefined> {
     const answer = await this.#post(batch)

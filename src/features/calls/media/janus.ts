@@ -15,7 +15,7 @@ import type {
 type Body = { readonly request: string; readonly [field: string]: unknown }
 type Plugin = 'videoroom' | 'streaming' | 'sip' | 'audiobridge'
 
-/** The used fields of the answers and events of Janus. */
+/** The fields that are used from Janus responses and events. */
 interface Answer {
   readonly janus: string
   readonly transaction?: string
@@ -48,11 +48,11 @@ const pollsMax = 20
 const sessionTimeoutSecondsMax = 60
 /** The static RTP payload types of G.711 (RFC 3551). */
 const payloadTypes = { pcmu: 0, pcma: 8 } as const
-/** The SIP stack of Janus reports this code if the trunk does not accept the password. */
+/** Janus's SIP stack reports this code if the trunk does not accept the password. */
 const authenticationFailed = 904
-/** Janus asks each publisher to stay below it. */
+/** The maximum bitrate that Janus requests from each publisher. */
 const bitsPerSecond = 1_500_000
-/** By the status of SIP. Other failures are `failed`. */
+/** Maps SIP statuses to end reasons. Other failures are `failed`. */
 const phoneEnds: Record<number, EndReason> = {
   200: 'completed',
   408: 'missed',
@@ -72,8 +72,8 @@ const allowing =
   }
 
 /**
- * Janus 1.x, through its HTTP interface. Each link is a session whose id follows from its name, so
- * any entry point can end it.
+ * Janus 1.x, through its HTTP interface. Each link is a session whose id is derived from its name,
+ * so any entry point can close it.
  */
 export class Janus implements MediaServer {
   readonly #url: string
@@ -168,7 +168,7 @@ export class Janus implements MediaServer {
     return { linkTimeoutMs: seconds * 1_000 }
   }
 
-  /** The two plugins exchange sound by a WebRTC connection from Janus to itself. */
+  /** The two plugins exchange audio over a WebRTC connection from Janus to itself. */
   async dialIntoMixer(
     link: MediaLink,
     trunk: Trunk,
@@ -193,7 +193,7 @@ export class Janus implements MediaServer {
   }
 
   async mix(link: MediaLink, handle: number, sdp: string): Promise<void> {
-    // Waiting for the result would consume the events of the call.
+    // Waiting for the result would consume the call's events.
     await this.#post(link, handle, { request: 'configure' }, { type: 'answer', sdp })
   }
 
@@ -235,7 +235,7 @@ export class Janus implements MediaServer {
   }
 
   async progress(link: MediaLink, handle: number): Promise<PhoneProgress> {
-    // A poll blocks without an event, so this causes one: the refusal of an unknown request.
+    // A poll blocks until there is an event, so trigger one by sending an unknown request.
     const mark = await this.#post(link, handle, { request: 'mark' }).catch(
       allowing(codes.noSession)
     )
@@ -298,7 +298,7 @@ export class Janus implements MediaServer {
     )
   }
 
-  /** The answer of a plugin, which may arrive as an event. */
+  /** A plugin's response, which may arrive as an event. */
   async #message(
     link: MediaLink,
     handle: number,
@@ -374,8 +374,8 @@ function withPayloadType(sdp: string, type: number): string {
 }
 
 /**
- * Without candidates, with which a user could make Janus send packets to private addresses. Janus
- * learns the address of a device from its first packet.
+ * Strips ICE candidates, with which a user could make Janus send packets to private addresses.
+ * Janus learns the address of a device from its first packet.
  */
 function jsep(type: 'offer' | 'answer', sdp: string): object {
   const lines = sdp.split(/[\r\n]+/).filter(line => line !== '' && !/candidate/i.test(line))

@@ -13,10 +13,10 @@ import { trunkOf } from './media-servers.ts'
 
 type Request = CallRequest<'media'>
 
-/** New connections of one user to the media servers, at each entry point. */
+/** The rate limit on new media connections, per user and entry point. */
 export const linksPerMinute = 120
 
-/** Passes the requests of devices to the media server of their call, if they are allowed. */
+/** Authorizes device requests and forwards them to the call's media server. */
 export class MediaRequests {
   readonly #config: ServiceContext['config']
   readonly #store: CallStore
@@ -51,7 +51,7 @@ export class MediaRequests {
     }
   }
 
-  /** A removal or the end of the call could not close what was still being opened. */
+  /** A removal or hang-up could not close a link that was still being opened. */
   async #undo(call: StoredCall, link: MediaLink, error: unknown): Promise<never> {
     const server = this.#store.servers.get(call.server)
     await server.close(link)

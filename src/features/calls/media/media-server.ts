@@ -20,13 +20,13 @@ export interface Trunk {
   readonly password: string | undefined
 }
 
-/** The two handles of a telephone in a conference: that of its call, and that at the mixer. */
+/** The two handles of a phone in a conference: one for its SIP call and one for the mixer. */
 export interface PhoneHandles {
   readonly phone: number
   readonly mixer: number
 }
 
-/** What has happened to a call to a telephone since the last request. */
+/** The progress of a phone call since the last request. */
 export interface PhoneProgress {
   sdp?: string | undefined
   isPickedUp?: boolean
@@ -35,7 +35,7 @@ export interface PhoneProgress {
   sipStatus?: number
 }
 
-/** What the INVITE of a telephone in a conference asks for. */
+/** The SIP INVITE options for a phone in a conference. */
 export interface DialOptions {
   readonly codec: 'pcma' | 'pcmu'
   /** The interval of the session timer (RFC 4028); undefined for none. */
@@ -43,28 +43,30 @@ export interface DialOptions {
 }
 
 /**
- * What ringset needs of a media server. An implementation keeps no state, because any entry point
- * may make the next call. It checks no permissions. All methods reject with MEDIA_FAILED.
+ * The media server interface. An implementation keeps no state, because any entry point may make
+ * the next call. It checks no permissions. All methods reject with MEDIA_FAILED.
  */
 export interface MediaServer {
-  /** Resolves if the server works, and refuses callers without its secret. */
+  /** Resolves if the server is healthy and refuses callers without its secret. */
   check(): Promise<void>
   /** Receives a feed from a device. Returns the answer. */
   publish(link: MediaLink, feed: string, offer: string): Promise<OpenLink>
   /** Receives the only feed of a room from an encoder. */
   ingest(link: MediaLink): Promise<Omit<Ingest, 'host'>>
-  /** Sends a feed to a device; by default that of the encoder. Returns the offer. */
+  /** Sends a feed to a device; by default the encoder's feed. Returns the offer. */
   subscribe(link: MediaLink, feed: string | undefined): Promise<OpenLink>
   /** Completes `subscribe`. */
   accept(link: MediaLink, handle: number, answer: string): Promise<void>
   dial(link: MediaLink, trunk: Trunk, number: string, offer: string): Promise<OpenLink>
-  /** A link that no longer exists has the end `lost`. */
+  /** A link that no longer exists reports the end reason `lost`. */
   progress(link: MediaLink, handle: number): Promise<PhoneProgress>
-  /** Restarts ICE for a call to a telephone. `progress` has the answer. */
+  /** Restarts ICE for a call to a phone. `progress` has the answer. */
   redirect(link: MediaLink, handle: number, offer: string): Promise<void>
-  /** Resolves if the server can mix sound, and ends a link within a minute after its last use. */
+  /**
+   * Resolves if the server can mix audio, and expires a link within a minute after its last use.
+   */
   checkMixer(): Promise<{ linkTimeoutMs: number }>
-  /** Calls a telephone for the mixer of the link's room. `progress` has the answer for `mix`. */
+  /** Calls a phone for the mixer of the link's room. `progress` has the answer for `mix`. */
   dialIntoMixer(
     link: MediaLink,
     trunk: Trunk,
@@ -74,11 +76,11 @@ export interface MediaServer {
   /** Completes `dialIntoMixer`. */
   mix(link: MediaLink, handle: number, answer: string): Promise<void>
   /**
-   * Whether the mixer is connected to each telephone, for links of one room. Undefined if the mixer
-   * does not exist. This is no use of the links, so it does not postpone their end.
+   * Whether the mixer is connected to each phone, for links of one room. Undefined if the mixer
+   * does not exist. This does not count as using the links, so it does not delay their expiry.
    */
   areMixed(links: readonly MediaLink[]): Promise<boolean[] | undefined>
-  /** A link ends a minute after the last call for it. */
+  /** Keeps a link alive. It expires a minute after its last use. */
   keep(link: MediaLink): Promise<void>
   /** `close`, `closeRoom` and `closeMixer` ignore what does not exist. */
   close(link: MediaLink): Promise<void>

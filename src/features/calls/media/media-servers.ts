@@ -9,7 +9,7 @@ import { RecentAnswers } from '@ringset/server/services/foundation/callers/recen
 import { Janus } from './janus.ts'
 import type { MediaServer, Trunk } from './media-server.ts'
 
-/** The configured media servers, and which of them work. */
+/** The configured media servers, and their health. */
 export class MediaServers {
   readonly #config: ClusterConfig['calls']['mediaServers']
   readonly #http = new HttpClient()
@@ -42,7 +42,7 @@ export class MediaServers {
     return server
   }
 
-  /** Empty if the server works. The result may be a second old. */
+  /** Empty if the server is healthy. The result may be a second old. */
   problemOf(id: string): Promise<string> {
     const check = async () => await this.get(id).check()
     return this.#problems.get(id, () =>
@@ -59,7 +59,7 @@ export class MediaServers {
     )
   }
 
-  /** A server that works, by rendezvous hashing. */
+  /** Chooses a healthy server by rendezvous hashing. */
   async choose(call: {
     id: string
     hasEncoder?: boolean | undefined

@@ -3,10 +3,13 @@ import type { IceServer } from '@ringset/core/protocol/calls/call-types.ts'
 import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
 import { readKeyFile } from '@ringset/server/config/secrets.ts'
 
-/** How long a credential can create allocations. It must exceed the skew between the clocks. */
+/** How long a credential can create allocations. It must exceed the clock skew. */
 const credentialMs = 600_000
 
-/** Makes credentials for the `use-auth-secret` of coturn. The result throws CONFIG_INVALID. */
+/**
+ * Generates credentials for coturn's `use-auth-secret` mode. The returned function throws
+ * CONFIG_INVALID.
+ */
 export function turnCredentials({ urls, secretFile }: ClusterConfig['calls']['turn']) {
   let secret: string | undefined
   return (uid: string, wallMs: number): IceServer[] => {

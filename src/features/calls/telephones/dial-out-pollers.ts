@@ -10,13 +10,13 @@ import { trunkOf } from '../media/media-servers.ts'
 import type { Telephone } from '../records.ts'
 import { type DialOut, isDialOut, type LegReport, lastUseMs } from './dial-out-rules.ts'
 
-/** A telephone that has answered hears nothing until the next poll. */
+/** A phone that has answered hears nothing until the next poll. */
 const pollMs = { ringing: 250, answered: 1_000 } as const
 /**
  * A session timer asks the trunk to probe the call, and so to end it after a crash of the media
  * server (RFC 4028). The first interval is the shortest that the standard allows. Janus does not
  * pass on the minimum of a trunk that refuses it, so the usual ones are tried in turn, and finally
- * no timer. A telephone does not ring for a refused attempt.
+ * no timer. A phone does not ring for a refused attempt.
  */
 const sessionTimersSeconds = [90, 120, 600, 1_800]
 const sessionIntervalTooSmall = 422
@@ -24,7 +24,7 @@ const sessionIntervalTooSmall = 422
 const isRinging = ({ answeredAtMs, end }: Telephone): boolean => answeredAtMs === undefined && !end
 
 /**
- * Runs a loop for each dial-out whose lease this process has. The loop polls the media server,
+ * Runs a loop for each dial-out whose lease this process holds. The loop polls the media server,
  * which also keeps the links alive, and stores what it learns. It does not poll while it cannot
  * reach the record, so a call that cannot be ended expires.
  */
@@ -50,7 +50,7 @@ export class DialOutPollers {
     }).catch(error => this.#warn(call, error))
   }
 
-  /** Takes the lease of a call, and polls in the background. No telephone rings again. */
+  /** Takes the lease of a call, and polls in the background. No phone rings again. */
   async takeOver(call: DialOut): Promise<void> {
     const poller = randomBytes(8).toString('hex')
     const event = { type: 'poll', id: call.id, poller, takesOver: true, reports: [] } as const
@@ -113,7 +113,7 @@ export class DialOutPollers {
       hasFailed = true
       this.#warn(call, error)
     }
-    // The mixer is asked first, so that a leg that has left it also has the reason of its end.
+    // Query the mixer first, so that the end reason is available for any leg that has left it.
     const mixed = await this.#mixedOf(call, legs).catch(fail)
     const reports = await Promise.all(
       legs.map(async leg => ({ leg, ...mixed?.get(leg), ...(await this.#ask(call, leg, fail)) }))
@@ -130,9 +130,7 @@ export class DialOutPollers {
     return new Map(answered.map((leg, i) => [leg, mixed ? { isMixed: mixed[i] } : { end: 'lost' }]))
   }
 
-  /**
-   * Asks the media server about a leg. Only this method uses the link of a leg after the dialing.
-   */
+  /** Asks the media server about a leg. Only this method uses the link of a leg after dialing. */
   async #ask(
     call: DialOut,
     leg: number,

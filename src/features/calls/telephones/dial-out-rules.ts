@@ -2,21 +2,23 @@ import { callLimits, type EndReason } from '@ringset/core/protocol/calls/call-ty
 import type { StoredCall, Telephone } from '../records.ts'
 
 /*
- * The rules of a dial-out: a conference of telephones that the cluster has dialed. They are a pure
- * state machine, like those of call-rules.ts. A leg is named by its index.
+ * The rules of a dial-out: a phone conference that the cluster has dialed. They are a pure state
+ * machine, like those of call-rules.ts. A leg is identified by its index.
  */
 
 export type DialOut = StoredCall & { dialOut: NonNullable<StoredCall['dialOut']> }
 
 /** The process that polls the media server renews its lease at this interval. */
 const renewalMs = 3_000
-/** The task of the call takes over this long after the last renewal. */
+/** The call's task takes over this long after the last renewal. */
 export const leaseMs = 10_000
 /**
  * Janus looks for expired links every two seconds. The rest is for the last request and the BYE.
  */
 const expirySlackMs = 5_000
-/** A telephone that has answered has failed if its sound takes longer to reach the mixer. */
+/**
+ * An answered phone is considered failed if its audio takes longer than this to reach the mixer.
+ */
 const mixingMs = 15_000
 
 /** What the media server has reported about one leg. */
@@ -43,7 +45,7 @@ export const isDialOut = (call: StoredCall): call is DialOut => call.dialOut !==
 
 /**
  * No request may use a link of the call from this time on. The media server then hangs up before
- * the limit, even if no node runs.
+ * the limit, even if no node is running.
  */
 export const lastUseMs = ({ dialOut }: DialOut): number =>
   dialOut.limitAtMs - dialOut.linkTimeoutMs - expirySlackMs
@@ -66,7 +68,10 @@ export function applyDialOutTimeouts(call: DialOut, nowMs: number): DialOut {
   return endDialOut(rest, endMs === hangUpAtMs ? 'stopped' : 'lost', endMs)
 }
 
-/** Reports count also from a poller that has lost its lease: the server gives each only once. */
+/**
+ * Reports are accepted even from a poller that lost its lease, because the server delivers each
+ * only once.
+ */
 export function applyPoll(before: DialOut, event: PollEvent, nowMs: number): DialOut {
   const { poller, takesOver, reports } = event
   const call = applyReports(before, reports, nowMs)
@@ -88,7 +93,7 @@ export function endDialOut(
   return { ...call, end: { reason, atMs, sipStatus } }
 }
 
-/** The call ends when fewer than two of its legs are connected or can still be. */
+/** The call ends when fewer than two of its legs are connected or can still connect. */
 function applyReports(before: DialOut, reports: readonly LegReport[], atMs: number): DialOut {
   let call = before
   for (const report of reports) call = applyReport(call, report, atMs)

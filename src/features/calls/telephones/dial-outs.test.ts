@@ -23,7 +23,7 @@ const never = new Promise<never>(() => {})
 
 type Notice = { key: string; body: { customType: string; fields: Record<string, unknown> } }
 
-/** Nodes with one store of records and one media server, on a virtual clock. */
+/** Nodes with one record store and one media server, on a virtual clock. */
 class World {
   readonly startMs = Date.now()
   readonly memory = new MemoryRecords(() => Date.now())
@@ -93,7 +93,7 @@ class World {
     return node.dialOuts.start({ ...request, ...more })
   }
 
-  /** The telephones answer at once. */
+  /** The phones answer at once. */
   async connect(...numbers: string[]) {
     const dialed = await this.dial(numbers)
     await this.pass(1_000)

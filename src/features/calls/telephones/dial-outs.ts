@@ -24,8 +24,7 @@ export interface DialRequest {
   readonly ringMs: number
   readonly limitMs: number
   /**
-   * The ids of the request. `id` is the same in each retry, and `contentId` also depends on the
-   * request.
+   * The request's ids. `id` is the same in each retry, and `contentId` also depends on the request.
    */
   readonly idempotency: { readonly id: string; readonly contentId: string }
 }
@@ -38,7 +37,7 @@ interface Dialed {
 
 const receiptKeptMs = 86_400_000
 
-/** Starts conferences of telephones for the server API: see docs/build/calls.md. */
+/** Starts phone conferences for the server API: see docs/build/calls.md. */
 export class DialOuts {
   readonly #config: ServiceContext['config']
   readonly #store: CallStore
@@ -87,7 +86,8 @@ export class DialOuts {
     const { contentId } = idempotency
     const own = { id: call.id, limitAtMs: call.dialOut.limitAtMs, contentId }
     const receipt = await this.#write(place, call, idempotency.id, own).catch(async error => {
-      // A concurrent retry may have won, or the write may have lost only its answer.
+      // A concurrent retry may have won, or the write may have succeeded and only its response been
+      // lost.
       const stored = await this.#receipts.get(uid, idempotency.id).catch(() => {})
       if (stored) return stored.value
       if (error.code !== 'STORAGE_QUOTA_EXCEEDED') throw error
@@ -138,7 +138,7 @@ export class DialOuts {
   async #write(place: CallTarget, call: DialOut, key: string, receipt: Receipt): Promise<Receipt> {
     const dueAtMs = call.startedAtMs + receiptKeptMs
     const change = this.#receipts.putting(key, receipt, { version: 0, dueAtMs })
-    // The first attempts may only end the previous call, and announce that.
+    // The first attempts may merely end the previous call and announce its end.
     for (let attempt = 0; attempt < 3; attempt++) {
       const { id } = await this.#store.apply(place, { type: 'dial-out', call }, change)
       if (id === call.id) return receipt
@@ -147,7 +147,7 @@ export class DialOuts {
   }
 }
 
-/** The texts have no number, because the audit log stores them. */
+/** The error messages omit the phone number, because the audit log stores them. */
 function checkNumbers(numbers: readonly string[]): void {
   const { length } = numbers
   if (length < 2 || length > callLimits.telephones || new Set(numbers).size < length) {

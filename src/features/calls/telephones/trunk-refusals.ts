@@ -6,12 +6,12 @@ import { callRecords } from '../records.ts'
 
 const owner = 'trunk'
 const keptMs = 3_600_000
-/** These statuses say that a number is wrong, which is no problem of the trunk. */
+/** These statuses indicate a wrong number, not a trunk problem. */
 const wrongNumber = [404, 410, 484, 604]
 
 /**
  * Tells the operator why the SIP trunk refuses calls. The refusals are stored because `doctor` may
- * ask another node than the one that has dialed.
+ * ask a different node than the one that has dialed.
  */
 export class TrunkRefusals {
   readonly #context: ServiceContext

@@ -101,7 +101,7 @@ class Encoder {
   }
 }
 
-/** A viewer waits for a key frame, so there is one in each second. */
+/** Emit a key frame every second, because a new viewer has to wait for one. */
 function outputsOf({ host, audioPort, videoPort, key }: Ingest): string[] {
   const to = (port: number) =>
     `-f rtp -srtp_out_suite AES_CM_128_HMAC_SHA1_80 -srtp_out_params ${key} -rtpflags skip_rtcp srtp://${hostPort(host, port)}?pkt_size=1200`

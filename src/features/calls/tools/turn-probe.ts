@@ -4,7 +4,7 @@ import { on } from 'node:events'
 import { connect, isIP, isIPv6 } from 'node:net'
 import { connect as connectTls } from 'node:tls'
 
-/* The few messages of TURN (RFC 8656) that test a server. */
+/* The minimal subset of TURN (RFC 8656) needed to probe a server. */
 
 const methods = { allocate: 3, refresh: 4, permit: 8 }
 const types = {

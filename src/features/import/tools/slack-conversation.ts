@@ -49,9 +49,12 @@ export interface ImportRun {
   ): Promise<ApiResponse<'importMessages'>>
 }
 
-/** A call ends at one of these. Uploads expire, and are retried after a crash. */
+/**
+ * A batch is sent when it reaches any of these limits. Uploads expire, and are retried after a
+ * crash.
+ */
 const batchLimits = { messages: 1_000, sizeBytes: 512 * 1024, files: 20 }
-/** The parts of a body other than its text: the rest, each mention, and each file. */
+/** Bytes reserved for a body's non-text parts: fixed overhead, each mention, and each file. */
 const reservedBytes = { rest: 100, mention: 70, file: 550 }
 const reactorsMax = 1_000
 const countOfPart: Readonly<Record<string, keyof ImportCounts>> = {
@@ -68,7 +71,7 @@ export function formerMembers(
   const former = new Map<string, number>()
   // No one can join an archived group, and Slack lists no members for it.
   if (kind === 'channel' && isArchived) return former
-  // Two accounts of Slack can be one user.
+  // Two Slack accounts can map to one user.
   for (const [id, position] of lastActivity) {
     const { uid } = users.get(id)!
     former.set(uid, Math.max(position, former.get(uid) ?? 0))
@@ -77,7 +80,7 @@ export function formerMembers(
   return former
 }
 
-/** Converts and sends the messages of one conversation. */
+/** Converts and sends one conversation's messages. */
 export class ConversationImport {
   readonly #run: ImportRun
   readonly #conversation: SlackConversation
@@ -122,7 +125,7 @@ export class ConversationImport {
     }
     if (skipped.length > 0) await this.#confirm(skipped)
     await this.#flush()
-    // This is sent alone, because the answer to a retry would lack the losses.
+    // This is sent alone, because the response to a retry would lack the losses.
     await this.#run.send({
       id: this.#conversation.id,
       session: this.#target.session,
@@ -265,7 +268,7 @@ export class ConversationImport {
       else {
         const name = asText(file.name).slice(0, 200).toWellFormed() || 'file'
         this.#lose(`files converted to links (${copy.refusal})`, position, name)
-        // The address for downloads contains a token for all files of the export.
+        // The download URL contains a token for all files of the export.
         links.push(`📎 ${name} ${asText(file.external_url ?? file.permalink)}`.trim())
       }
     }

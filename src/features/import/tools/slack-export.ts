@@ -23,17 +23,17 @@ const lists = {
 
 export interface SlackConversation {
   readonly id: string
-  /** That of its folder. */
+  /** The name of the conversation's folder. */
   readonly name: string
   readonly kind: (typeof lists)[keyof typeof lists]
   readonly description: string
   readonly isArchived: boolean
-  /** The creator first. */
+  /** The creator is listed first. */
   readonly members: ReadonlySet<string>
   readonly pins: ReadonlySet<number>
   /** The position of the last message or reaction of each user. */
   readonly lastActivity: Map<string, number>
-  /** Ascending by their first position. */
+  /** Sorted by their first position. */
   readonly days: { readonly file: string; readonly first: number }[]
   count: number
   last: number
@@ -47,7 +47,7 @@ export interface SlackMessage {
 }
 
 /**
- * Reports something that is not imported as it was. `what` is one of a few texts.
+ * Reports something that is not imported verbatim. `what` is one of a few fixed strings.
  * @param isDropped history is missing, so the import fails at its end.
  */
 export type OnLoss = (what: string, where: string, isDropped?: boolean) => void
@@ -59,7 +59,7 @@ const waitingMax = 100_000
 const isId = (text: string): boolean => /^[\w-]{1,40}$/.test(text)
 const shortText = (value: unknown): string => asText(value).slice(0, 254).toWellFormed()
 
-/** 0 unless the value is a timestamp of Slack. */
+/** 0 unless the value is a Slack timestamp. */
 export function positionOfTs(ts: unknown): number {
   const [, seconds, fraction = ''] = /^(\d{1,10})(?:\.(\d{1,6}))?$/.exec(asText(ts)) ?? []
   const isPast = Number(seconds) > 0 && Number(seconds) < Date.now() / 1_000 + 86_400
@@ -72,12 +72,12 @@ export const slackFilesOf = ({ files, file, subtype }: JsonFields): JsonFields[]
 export const reactorsOf = (reaction: unknown): string[] =>
   asList(asFields(reaction).users).map(asText).filter(isId)
 
-/** An export of Slack. Only people, conversations and about one day of messages are in memory. */
+/** A Slack export. Only people, conversations and about one day of messages are in memory. */
 export class SlackExport {
   readonly zip: ZipArchive
   readonly users = new Map<string, SlackUser>()
   readonly conversations = new Map<string, SlackConversation>()
-  /** By the id of a file: its name in the archive, where a tool has added it. */
+  /** Maps a file id to its name in the archive, if a tool has added the file. */
   readonly uploads = new Map<string, string>()
   readonly files = { count: 0, sizeBytes: 0 }
   readonly #byBotId = new Map<string, SlackUser>()
@@ -134,7 +134,7 @@ export class SlackExport {
     for (const [list, kind] of Object.entries(lists)) {
       for (const fields of await this.zip.readList(`${root}${list}.json`)) {
         const one = conversationOf(asFields(fields), kind)
-        // A shared folder would give the messages of a private channel to another one.
+        // A shared folder would leak a private channel's messages into another one.
         if (!isId(one.id) || this.conversations.has(one.id) || byFolder.has(one.name)) {
           throw invalidExport(`${list}.json has a conversation without a unique id and name`)
         }
@@ -195,7 +195,7 @@ export class SlackExport {
     return `B-${createHash('sha256').update(`${id}/${name}`).digest('hex').slice(0, 24)}`
   }
 
-  /** users.json lacks integrations, and the people of other organisations. */
+  /** users.json omits integrations and people from other organisations. */
   #noteUser(id: string, message: JsonFields = {}): void {
     const name = shortText(
       (id.startsWith('B-') && message.username) ||

@@ -16,9 +16,9 @@ export interface FileOptions {
   readonly api: ApiCalls
   /** False: all files become links. */
   readonly files: boolean
-  /** A token of Slack with the scope `files:read`. */
+  /** A Slack token with the `files:read` scope. */
   readonly token?: string | undefined
-  /** The only origin from which files are downloaded. Default: that of Slack. */
+  /** The only origin from which files are downloaded. Default: Slack's. */
   readonly fileOrigin?: string
   readonly signal?: AbortSignal | undefined
 }
@@ -38,7 +38,7 @@ export class SlackFiles {
 
   /**
    * Returns the reason if the file can never be copied. Other failures reject with IMPORT_STOPPED,
-   * because a message cannot get its file later.
+   * because a file cannot be attached later.
    */
   async copy(
     file: JsonFields,

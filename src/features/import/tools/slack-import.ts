@@ -19,7 +19,7 @@ import { ZipArchive } from './zip-archive.ts'
 
 export interface SlackImportOptions extends FileOptions {
   readonly path: string
-  /** Of a tenant. */
+  /** The tenant prefix. */
   readonly prefix: string
   /** The uids for some people, by their id or name in Slack. */
   readonly uids: ReadonlyMap<string, string>
@@ -30,7 +30,7 @@ export interface SlackImportOptions extends FileOptions {
 }
 
 export interface ImportPlan {
-  /** Numbers by the `state` of `ImportUsers`, and by the kind of conversation. */
+  /** Counts by the `state` of `ImportUsers`, and by the kind of conversation. */
   readonly people: Record<string, number>
   readonly conversations: Record<string, number>
   readonly messages: number
@@ -40,14 +40,14 @@ export interface ImportPlan {
 
 const usersPerCall = 10
 const conversationsAtOnce = 4
-/** How often a conversation may come into use during its import. */
+/** How many times a conversation's import may restart because people started using it. */
 const restartsMax = 3
 const withRole =
   'these accounts have a role, and will inherit the history of the Slack user with the same ' +
   'e-mail address'
 /** Leaves room for the name of the source. */
 const titleBytes = 100
-/** These concern only one conversation. */
+/** These errors affect only one conversation. */
 const conversationRefusals = [
   'USER_BLOCKED',
   'USER_UNKNOWN',
@@ -58,9 +58,9 @@ const conversationRefusals = [
 ]
 
 /**
- * Imports an export of Slack: see docs/operate/import.md. `counts` is undefined if the plan was not
- * confirmed. `dropped` counts the losses of history. The cluster knows the progress, so a retry
- * continues.
+ * Imports a Slack export: see docs/operate/import.md. `counts` is undefined if the plan was not
+ * confirmed. `dropped` counts the losses of history. The cluster tracks the progress, so a retry
+ * resumes.
  */
 export async function importSlack(given: SlackImportOptions) {
   let dropped = 0
@@ -110,10 +110,10 @@ class SlackImport {
   readonly #source: SlackExport
   readonly #options: SlackImportOptions
   readonly #users = new Map<string, ApiResponse<'importUsers'>['users'][number]>()
-  /** The largest first. */
+  /** Largest first. */
   readonly #conversations: SlackConversation[]
   readonly #total: number
-  /** By conversation: how far earlier runs have come. */
+  /** The position that earlier runs reached in each conversation. */
   readonly #positions = new Map<string, number>()
 
   constructor(source: SlackExport, options: SlackImportOptions) {
@@ -344,7 +344,7 @@ class SlackImport {
   }
 }
 
-/** A direct conversation cannot hold the messages of an integration. */
+/** A direct conversation cannot hold messages from an integration. */
 function isPair({ kind, members, lastActivity }: SlackConversation): boolean {
   const hasOthers = [...lastActivity.keys()].some(id => !members.has(id))
   return kind === 'direct conversation' && members.size <= 2 && !hasOthers

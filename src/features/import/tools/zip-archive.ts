@@ -35,7 +35,7 @@ export class ZipArchive {
     let archive: ZipArchive | undefined
     try {
       const { size } = await stat(path)
-      // Slack writes names in UTF-8 without the flag for that.
+      // Slack writes UTF-8 file names without setting the UTF-8 flag.
       const options = { lazyEntries: true, autoClose: false, decodeStrings: false }
       archive = new ZipArchive(await promisify<string, object, ZipFile>(open)(path, options))
       await archive.#list(zipLimits.expansion * size + zipLimits.jsonBytes)
@@ -89,7 +89,7 @@ export class ZipArchive {
       const items = parseWithLongNumbers(bytes.toString())
       if (Array.isArray(items)) return items
     } catch {
-      // The error of the parser quotes the text.
+      // The parser's error message would quote the text.
     }
     throw invalidExport(`${JSON.stringify(name)} is not a JSON array`)
   }
@@ -107,7 +107,7 @@ export class ZipArchive {
       const next = once(zip, 'entry')
       zip.readEntry()
       const [entry] = (await next) as [Entry]
-      // Some tools of Windows write backslashes.
+      // Some Windows tools write backslashes.
       const name = `${entry.fileName}`.normalize().replaceAll('\\', '/')
       totalBytes += entry.uncompressedSize
       if (totalBytes > limitBytes)
