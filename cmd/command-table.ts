@@ -2,7 +2,7 @@ import { toolFeatures } from '@ringset/features/tool-features.ts'
 import type { CommandEntry } from '@ringset/operations/cli/tool-feature.ts'
 
 interface ListedCommand extends CommandEntry {
-  /** Begins a group of the help text. The following entries without a heading belong to it. */
+  /** Starts a section of the help text. The following entries without a heading belong to it. */
   readonly heading?: string
   /** Runs if its parent gets no subcommand. */
   readonly isDefault?: true

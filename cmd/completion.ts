@@ -2,9 +2,9 @@ import { withExample } from '@ringset/operations/cli/options.ts'
 import type { Argument, Command, Option } from 'commander'
 
 /**
- * The scripts know no commands. They pass the words up to the cursor to `ringset __complete`, which
- * prints one candidate per line, with a description after a tab. Without candidates they complete
- * file names.
+ * The completion scripts contain no command list. They pass the words up to the cursor to
+ * `ringset __complete`, which prints one candidate per line, with a description after a tab.
+ * Without candidates they complete file names.
  */
 const scripts = {
   bash: `_ringset() {

@@ -1,4 +1,4 @@
-/* The commands and options of version 3.0 that have another name now, or are gone. */
+/* Version 3.0 commands and options that have been renamed or removed. */
 
 import { RingsetError } from '@ringset/core/base/errors.ts'
 
@@ -40,7 +40,7 @@ export const movedCommands: Readonly<Record<string, string>> = {
   zone: 'node zone'
 }
 
-/** By the current name of the command. These also still work. */
+/** By the command's current name. These also still work. */
 export const renamedOptions: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   'app canary set': { '--users': '--uids' },
   'app key create': { '--rate': '--rate-limit' },
@@ -63,7 +63,7 @@ export const renamedOptions: Readonly<Record<string, Readonly<Record<string, str
   'user team-links': { '--revoke': '--end' }
 }
 
-/** These fail, because their replacements take other arguments. */
+/** These fail, because their replacements take different arguments. */
 export const removedCommands: Readonly<Record<string, readonly string[]>> = {
   'arbiter recover': ['recover'],
   'backup fetch': ['restore'],
@@ -103,14 +103,14 @@ export const removedCommands: Readonly<Record<string, readonly string[]>> = {
   'user update': ['api update-profile']
 }
 
-/** Whether a command line begins with the words of this command. */
+/** Whether a command line begins with this command's words. */
 export const beginsWith = (words: readonly string[], command: string): boolean =>
   command.split(' ').every((word, i) => words[i] === word)
 
 /**
  * Translates a command line of version 3.0. Throws USAGE, with the replacement, for a removed
  * command.
- * @param onRenamed gets a sentence about each name that was translated.
+ * @param onRenamed receives a notice for each name that was translated.
  */
 export function currentWords(
   given: readonly string[],

@@ -11,8 +11,8 @@ interface UserValue {
 }
 
 /**
- * Replaces `@handle` by the uid in each argument and option whose value is called `uid` or `uids`.
- * `@@name` is the uid `@name`. Rejects with USER_UNKNOWN.
+ * Replaces `@handle` with the uid in each argument and option whose value is called `uid` or
+ * `uids`. `@@name` is the uid `@name`. Rejects with USER_UNKNOWN.
  */
 export async function resolveHandles(command: Command): Promise<void> {
   const values = userValuesOf(command).sort((a, b) => Number(b.isActor) - Number(a.isActor))

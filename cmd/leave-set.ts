@@ -19,9 +19,9 @@ import { secondsSince } from '@ringset/operations/operators/transfer-operator.ts
 /** Context of a command that changes sets. */
 export interface SetScene {
   readonly target: SetTarget
-  /** The sets on the machines, if the data directory is that of a deployment. */
+  /** The sets on the machines, if the data directory belongs to a deployment. */
   readonly deployed?: DeployedSets | undefined
-  /** For reads before the first change. */
+  /** Used for reads before the first change. */
   readonly operator: SetOperator
   /** For changes in progress, with longer timeouts: a slow machine must not interrupt them. */
   readonly slowOperator: SetOperator
@@ -39,7 +39,7 @@ export interface Leaving {
   readonly startMs: number
   /** Undefined if the table no longer lists the set. */
   readonly carried: CarriedSlots | undefined
-  /** Removes the nodes of the set from the machines of a deployment. */
+  /** Removes the nodes of the set from a deployment's machines. */
   readonly uninstall?: (() => Promise<void>) | undefined
 }
 

@@ -5,7 +5,10 @@ import { type ApiCalls, pagesOf } from '@ringset/net/rpc/api-calls.ts'
 import type { Group, GroupInfo, GroupMember } from '@ringset/sdk/client/groups/group-api.ts'
 import { sortedMembers } from '@ringset/sdk/client/groups/group-state.ts'
 
-/** A group through the server API, so that `ringset group` is the same with and without `--as`. */
+/**
+ * Accesses a group through the server API, so that `ringset group` behaves the same with and
+ * without `--as`.
+ */
 export function operatorGroup(
   api: ApiCalls,
   group: string

@@ -9,7 +9,7 @@ import { beginsWith, currentWords } from './former-commands.ts'
 import { resolveHandles } from './handles.ts'
 
 /**
- * The tree of commands.
+ * The command tree.
  * @param words a command line. Only its command is loaded, which keeps the start-up time short; the
  * others have a name and a summary. By default, all are loaded.
  */
@@ -74,7 +74,7 @@ async function listAll(): Promise<void> {
   tableLines(['command', 'summary'], rows).forEach(print)
 }
 
-/** On demand, because the list of commands and the version need no schemas. */
+/** Loaded on demand, because the list of commands and the version need no schemas. */
 async function registerFeatureSettings(): Promise<void> {
   const { nodeFeatures } = await import('@ringset/features/node-features.ts')
   const { registerSettings } = await import('@ringset/server/config/feature-settings.ts')

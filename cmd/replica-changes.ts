@@ -67,7 +67,7 @@ export function addMemberCommands(parent: Command, role: 'router' | 'arbiter'): 
   })
 }
 
-/** Unlike a change of the leader, a change of the members needs the maintenance lease. */
+/** Unlike a leader change, a membership change needs the maintenance lease. */
 const changeMembers: typeof changeReplicas = (options, work, describe) =>
   withControl(options, control =>
     inMaintenance(control, 'a replica change', {}, () => changeReplicas(options, work, describe))

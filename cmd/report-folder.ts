@@ -17,8 +17,8 @@ export function makeReportFolder(path: string): void {
 }
 
 /**
- * Creates one level at a time: the recursive option of Node.js does not return for folders that
- * fail with ENOENT, such as those of /proc.
+ * Creates one level at a time: Node's recursive option hangs for folders that fail with ENOENT,
+ * such as those of /proc.
  */
 function make(path: string): void {
   const found = statSync(path, { throwIfNoEntry: false })

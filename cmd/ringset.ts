@@ -4,7 +4,7 @@ import { note, noteJson, outliveTerminal } from '@ringset/operations/cli/termina
 import { currentWords } from './former-commands.ts'
 import { createProgram } from './program.ts'
 
-/** A command that serves must not resolve before it stops. */
+/** A command that runs a server must not resolve before it stops. */
 async function main(words: readonly string[]): Promise<void> {
   const isCompletion = words[0] === '__complete'
   if (!isCompletion) words.forEach(requireDecoded)
@@ -22,7 +22,7 @@ function warn(warning: string): void {
   else note(`warning: ${warning}`)
 }
 
-/** gRPC cannot cancel an attempt to connect, which lasts for minutes if the machine is gone. */
+/** gRPC cannot cancel a connection attempt, which lasts for minutes if the machine is gone. */
 function abandonConnecting(): void {
   if (process.getActiveResourcesInfo().includes('ConnectWrap')) exitAfterOutput()
 }
@@ -34,7 +34,7 @@ function exitAfterOutput(): void {
 outliveTerminal()
 
 const words = process.argv.slice(2)
-/** Node's exit code for an `await` that never ends. Such a command must not report success. */
+/** Node's exit code for an `await` that never settles. Such a command must not report success. */
 const reportUnfinished = (): void => {
   process.exitCode ??= 13
 }
@@ -42,7 +42,7 @@ process.once('beforeExit', reportUnfinished)
 void main(words)
   .catch(error => {
     process.exitCode = reportFailure(error, words.includes('--json'))
-    // A thread or a socket that the command has left must not keep a failed service active.
+    // A thread or a socket that the command left behind must not keep a failed service active.
     setTimeout(exitAfterOutput, 1_000).unref()
   })
   .finally(() => {

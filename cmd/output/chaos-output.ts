@@ -96,7 +96,7 @@ export function eraseLine(): void {
 
 const findingIndent = ' '.repeat('unknown  '.length)
 
-/** A finding may quote JSON or a program's output, so words that fit no line are broken too. */
+/** A finding may quote JSON or a program's output, so words longer than a line are broken too. */
 function printFinding(head: string, text: string): void {
   const indent = `${findingIndent}  `
   const longWord = new RegExp(`[^ ]{${columnsOf() - indent.length}}(?=[^ ])`, 'gu')
@@ -225,7 +225,10 @@ function timeCell(time: Percentiles): string {
     .replace(/^(\d+)\/\1$/, '$1')
 }
 
-/** Prints a table. Columns that do not fit continue in another one, which repeats the first. */
+/**
+ * Prints a table. Columns that do not fit continue in a second table, which repeats the first
+ * column.
+ */
 function printTable(head: readonly string[], rows: readonly Cells[]): void {
   const linesOf = (count: number) => tableLines(head.slice(0, count), rows)
   let count = head.length

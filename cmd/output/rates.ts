@@ -61,7 +61,7 @@ export function pictureOf(sample: ClusterSample, before?: Picture): Picture {
   }
 }
 
-/** The sum of all sets. */
+/** The rates summed over all sets. */
 export function totalRates({ perSecond }: Pick<Picture, 'perSecond'>): SetRates {
   return [...perSecond.values()].reduce(
     (sum, { acks, pushes, commits }) => ({

@@ -7,7 +7,7 @@ import { drainProgressText } from './drain-progress.ts'
 
 /**
  * Shows the progress of a rolling restart: a line for each completed node and, on a terminal, the
- * present one.
+ * current one.
  */
 export class RollView {
   readonly #view = canRedraw(process.stderr) ? new LiveView(process.stderr) : undefined
@@ -83,7 +83,7 @@ interface RollReport extends Restarted, Omit<Proof, 'ok'> {
   readonly effect: 'none' | 'delays' | 'failures'
 }
 
-/** Users notice a message that takes this long. */
+/** Users notice message latency from this value up. */
 const noticedMs = 1_000
 const noTraffic: Proof = {
   acked: 0,

@@ -3,7 +3,7 @@ import { canRedraw, clean, paint, print } from '@ringset/operations/cli/terminal
 import type { CoveragePoint } from '@ringset/verify/sim/coverage-points.ts'
 import { type SimOptions, type SimVerdict, simulate } from '@ringset/verify/sim/simulate.ts'
 
-/** A seed that broke a rule, and the command that reproduces it. */
+/** A seed that violated an invariant, and the command that reproduces it. */
 export interface SimFailureReport {
   readonly seed: number
   readonly check: string
@@ -18,13 +18,13 @@ export interface SimSummary {
   readonly virtualSeconds: number
   readonly realSeconds: number
   readonly events: number
-  /** Number of runs that reached each rare situation. */
+  /** The number of runs that reached each coverage point. */
   readonly marks: Readonly<Partial<Record<CoveragePoint, number>>>
-  /** The situations that no run reached. */
+  /** The coverage points that no run reached. */
   readonly missing: readonly CoveragePoint[]
 }
 
-/** Only the last events are shown: the broken rule is at the end. */
+/** Only the last events are shown: the violation is at the end. */
 const storyLinesMax = 30
 
 export function printVerdict(verdict: SimVerdict): void {
@@ -69,7 +69,7 @@ function printBroken(check: string, text: string): void {
   for (const line of text.split('\n')) print(`        ${paint(`${check}: ${clean(line)}`, 'red')}`)
 }
 
-/** The events of a run, found by repeating it. */
+/** The events of a run, obtained by replaying it. */
 export function storyOf(options: SimOptions): string[] {
   const lines: string[] = []
   simulate({ ...options, story: line => lines.push(line) })
@@ -85,8 +85,8 @@ export function printSummary(summary: SimSummary): void {
 }
 
 /**
- * The rare situations that the runs reached, and those that they did not reach and therefore did
- * not test.
+ * Prints the coverage points that the runs reached, and those that they missed and so left
+ * untested.
  */
 export function printCoverage({ marks, missing }: SimSummary): void {
   const hit = Object.entries(marks)

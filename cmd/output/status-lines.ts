@@ -29,7 +29,7 @@ import type { Picture, SetRates } from './rates.ts'
 
 /** Below this width, the view with rates omits the columns that change rarely. */
 const wideColumns = 120
-/** Further problems are only counted. */
+/** Problems beyond this many are counted but not listed. */
 const attentionShown = 8
 
 /**

@@ -1,7 +1,7 @@
 import { durationText, paint } from '@ringset/operations/cli/terminal.ts'
 import type { StopReport } from '@ringset/operations/launch/running-cluster.ts'
 
-/** How a node ended, as one line. */
+/** How a node exited, as one line. */
 export function stopText({ id, pid, how, ms }: StopReport): string {
   if (how === 'gone') return `${id} was not running`
   const after = durationText(ms)

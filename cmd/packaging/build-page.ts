@@ -50,10 +50,13 @@ function finish(outDir: string, name: string, sources: Set<string>): string[] {
   return libraries
 }
 
-/** One classic script, which names the files that it keeps for a start without a network. */
+/**
+ * Bundles the service worker as one classic script that lists the files to cache for offline
+ * startup.
+ */
 async function bundleWorker(outDir: string, sources: Set<string>): Promise<void> {
   const { build } = await import('vite')
-  // Without the emoji, and the fonts of other alphabets.
+  // Exclude the emoji and the fonts for other alphabets.
   const assets = readdirSync(join(outDir, 'assets')).filter(name =>
     /\.(js|css)$|^font-subset/.test(name)
   )
@@ -120,10 +123,11 @@ async function bundle(
       rolldownOptions: {
         // A busy machine would get a warning about slow plugins.
         checks: { bundlerTimings: false },
-        // Otherwise the first view has all that the SDK exports and any part of the page uses.
+        // Otherwise the first view would include everything that the SDK exports and any part of
+        // the page uses.
         treeshake: { moduleSideEffects: [{ test: /src\/sdk\/client\//, sideEffects: false }] },
         output: {
-          // One file for the first view: several small ones compress less well.
+          // One file for the first view: several small ones compress worse.
           codeSplitting: { groups: [{ name: 'page', tags: ['$initial'] }] }
         }
       }

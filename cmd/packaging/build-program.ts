@@ -10,10 +10,10 @@ const root = join(import.meta.dirname, '../..')
 
 const unused = ['@grpc/proto-loader', 'bufferutil', 'kerberos', 'supports-color', 'utf-8-validate']
 const external = [
-  // They find native code by their own location.
+  // These packages locate native code relative to their own path.
   'level',
   'pg',
-  // Large, and only the renewal of certificates loads it.
+  // Large, and only certificate renewal loads it.
   'acme-client',
   ...unused
 ]
@@ -21,11 +21,11 @@ const searching = [
   // These modules load the sources when there is no build, or a file of the build.
   'src/operations/launch/entry.ts',
   'src/server/services/foundation/parsing/parser-thread.ts',
-  // This module reads the version of the installed binding of LevelDB.
+  // This module reads the version of the installed LevelDB binding.
   'src/server/storage/level.ts',
   // This module loads the SDK of another version, for a comparison.
   'src/verify/bench/counts/chatting-users.ts',
-  // These modules search for files only for features that ringset does not use: transports of logs,
+  // These modules search for files only for features that ringset does not use: log transports,
   // channelz, ORCA, a default title.
   'node_modules/pino/lib/transport.js',
   'node_modules/thread-stream/index.js',
@@ -50,8 +50,8 @@ const plainExports: Plugin = {
 }
 
 /**
- * Joins the modules of the program, and those of its libraries, into files that are loaded on
- * demand. They have the CommonJS format, for which Node 20 can cache code. Bundling shortens each
+ * Bundles the modules of the program, and those of its libraries, into files that are loaded on
+ * demand. They use the CommonJS format, for which Node 20 can cache code. Bundling shortens each
  * start, because Node takes longer to find hundreds of modules than to compile them. Returns the
  * folders of the libraries.
  */

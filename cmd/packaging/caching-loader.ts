@@ -9,7 +9,7 @@ const { crc32 } = process.getBuiltinModule('node:zlib')
 const checksumBytes = 4
 
 /**
- * Loads the CommonJS files of one folder, and keeps the code that V8 has compiled for the next
+ * Loads the CommonJS files of one folder, and caches the code that V8 has compiled for the next
  * process. A missing, damaged or read-only cache only costs time. The cache holds executable code,
  * so other users must not be able to write to it.
  */
@@ -37,7 +37,7 @@ export class CachingLoader {
     this.#require = Object.assign(require, outer)
   }
 
-  /** Returns the exports of a file. */
+  /** Returns a file's exports. */
   load(name: string): unknown {
     const known = this.#modules.get(name)
     if (known !== undefined) return known.exports
@@ -76,7 +76,7 @@ export class CachingLoader {
     }
   }
 
-  /** V8 checks neither the content of its cache nor that of the source. */
+  /** V8 verifies neither the cache's content nor the source's. */
   #read(name: string, key: number): Buffer | undefined {
     try {
       const file = fs.readFileSync(this.#pathOf(name))

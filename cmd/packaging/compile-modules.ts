@@ -19,10 +19,10 @@ function sourceOf(specifier: string): string {
 }
 
 /**
- * Replaces the names of workspace packages by relative paths, because these packages are not
+ * Replaces the names of workspace packages with relative paths, because these packages are not
  * installed with the compiled files.
  *
- * @param path of the compiled file, relative to the output folder
+ * @param path the path of the compiled file, relative to the output folder
  */
 function withRelativeImports(path: string, code: string): string {
   const [top = '', name = ''] = path.split(sep)

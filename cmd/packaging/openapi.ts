@@ -59,7 +59,7 @@ const json = (message: DescMessage) => ({
   'application/json': { schema: ref('schemas', message.name) }
 })
 
-/** The comment above the element with this path in the descriptor of the file. */
+/** The comment above the element with this path in the file's descriptor. */
 type Comments = (...path: number[]) => string
 
 /** The text of docs/openapi.json. */
@@ -166,7 +166,7 @@ function eventsOperation(): object {
   }
 }
 
-/** Answers always have the fields that are not `optional`, and may get further ones later. */
+/** Responses always have the fields that are not `optional`, and may gain more later. */
 function schemaOf(
   message: DescMessage,
   isInput: boolean,

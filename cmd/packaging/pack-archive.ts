@@ -1,5 +1,5 @@
 /**
- * Makes the archive of the program for this platform, with the Node.js that runs this script:
+ * Builds the release archive for this platform, with the Node.js that runs this script:
  * `npm run pack:archive [FOLDER]` (ADR 216). Needs the output of `npm run build`. Prints its path.
  */
 
@@ -72,7 +72,7 @@ function copyNode(folder: string): Component {
 }
 
 /**
- * The options of tar that make root the owner of all files. When root unpacks an archive, tar keeps
+ * The tar options that make root the owner of all files. When root unpacks an archive, tar keeps
  * the owners, and a user with the id of the builder could then replace the program.
  */
 function ownedByRoot(): string[] {

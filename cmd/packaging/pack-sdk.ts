@@ -1,6 +1,6 @@
 /**
- * Makes the package `ringset-sdk`, which has the exports of `ringset` without the cluster: `npm run
- * pack:sdk [FOLDER]`. Needs the output of `npm run build`. Prints the path of the file.
+ * Builds the `ringset-sdk` package, which has the exports of `ringset` without the cluster:
+ * `npm run pack:sdk [FOLDER]`. Needs the output of `npm run build`. Prints the file's path.
  */
 
 import { execFileSync } from 'node:child_process'
@@ -59,7 +59,7 @@ const withoutRequire: Plugin = {
       return { path: name, namespace: namespace === 'required' ? 'imported' : 'required' }
     })
     const contents = {
-      // The library for WebSocket works without its native add-ons.
+      // The WebSocket library works without its native add-ons.
       optional: (name: string) => `throw new Error('${name} is not part of the SDK')`,
       required: (name: string) => `module.exports = require('${name}').default`,
       imported: (name: string) => `export { default } from 'node:${name}'`
@@ -81,7 +81,7 @@ async function bundle(folder: string): Promise<void> {
   const [backend, client, browser, calls, testing] = Object.values(entries).map(
     path => `./${path}.js`
   )
-  // These parts share the class of their errors.
+  // These entry points share one error class.
   const node = { backend: backend!, client: client!, testing: testing! }
   const forNode = await build({
     ...common,

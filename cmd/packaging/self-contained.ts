@@ -1,11 +1,11 @@
 /**
- * Keeps the built program independent of the clone. The clone has all libraries, so a module that
- * the bundle lacks is missed only after an installation.
+ * Keeps the built program independent of the clone. The clone has all libraries, so a module
+ * missing from the bundle would go unnoticed until installation.
  */
 import { isBuiltin } from 'node:module'
 import type { Plugin } from 'rolldown'
 
-/** A source file declares this to load a library late and synchronously. */
+/** A source file declares this to load a library lazily and synchronously. */
 const ownRequire = /^const require = createRequire\(import\.meta\.url\)$/m
 /**
  * Matches a load of a module by a literal name. A backtick before the load marks code that a
@@ -20,7 +20,7 @@ export interface Outside {
   readonly installed: readonly string[]
   /** The packages that libraries name for features which the program does not use. */
   readonly unused: readonly string[]
-  /** Parts of the paths of the modules that may search for files themselves. */
+  /** Path fragments of the modules that may search for files themselves. */
   readonly searching: readonly string[]
 }
 

@@ -33,7 +33,7 @@ interface Manifest {
 const manifestName = 'build.json'
 /** A sibling of `dist`: on the same file system, with the same relative paths to the sources. */
 const stagingPrefix = '.ringset-build-'
-/** They name the other files, so they are replaced last. */
+/** Entry files reference the other files, so they are replaced last. */
 const entryFile = /(^|\/)(ringset\.js|index\.html|service-worker\.js)$/
 const lockRetryMs = 100
 
@@ -78,7 +78,7 @@ function isCurrent(dist: string, fingerprint: string): boolean {
   }
 }
 
-/** Uses contents, because a checkout or a copy changes the times of files. */
+/** Hashes file contents, because a checkout or copy changes modification times. */
 function fingerprintOf(root: string, inputs: readonly string[]): string {
   const hash = createHash('sha256')
   for (const path of filesOf(root, inputs)) {

@@ -10,13 +10,13 @@ import type { DataFolder } from '@ringset/server/config/data-folder.ts'
 
 const mebibyte = 1024 * 1024
 
-/** @param folder that of the cluster, if the backup was just made from it. */
+/** @param folder the cluster's folder, if the backup was just made from it. */
 export function reportOf(directory: string, manifest: Manifest, folder?: DataFolder): object {
   const keep = filesToKeep(manifest, folder)
   return { directory, ...manifest, lacks: exclusionsOf(manifest), keep }
 }
 
-/** The folder with the secrets of the cluster; undefined if the options name a remote one. */
+/** The folder with the cluster's secrets; undefined if the options name a remote one. */
 export function clusterFolderOf({ connect, data }: TargetOptions): DataFolder | undefined {
   return connect === undefined ? secretsFolder(data) : undefined
 }

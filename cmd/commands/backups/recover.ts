@@ -31,7 +31,7 @@ interface RecoverOptions extends ReplayOptions, Omit<Choices, 'from'>, MovePace 
   readonly export?: string
 }
 
-/** The repair of one group can reveal that another one is stale, but not without end. */
+/** Repairing one group can reveal that another is stale, so replan, up to this many times. */
 const plansMax = 5
 
 export function configureRecover(command: Command): void {

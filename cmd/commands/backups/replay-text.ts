@@ -17,7 +17,7 @@ import type { RevocationReplay } from '@ringset/operations/backup/revocations/re
 
 type Lists = Readonly<Record<string, readonly string[]>>
 
-/** A longer list is cut. The JSON output has all items. */
+/** A longer list is truncated. The JSON output has all items. */
 const shownItemsMax = 30
 
 /** The heading and the item with which a plan lists a change. */

@@ -49,7 +49,7 @@ export interface Replay {
   /** Call this after the operator has confirmed the plan, and before anything is changed. */
   confirm(): Promise<void>
   /**
-   * Call this when all groups serve. It may be repeated after a failure.
+   * Call this when all groups are serving. It may be retried after a failure.
    * @param stopped the data directories of a cluster that was still running during the plan.
    */
   run(control: ClusterControl, stopped?: readonly string[]): Promise<void>
@@ -88,7 +88,7 @@ function parseTime(text: string): number {
 }
 
 /**
- * Plans the replay, and changes nothing.
+ * Plans the replay without making changes.
  * @param found sources that the command has found itself. Unusable ones are ignored.
  */
 export async function planReplay(
@@ -151,7 +151,7 @@ async function readNamed(
   }
 }
 
-/** Connects to a source that is running. Any other one stays a path. */
+/** Connects to a source that is running. Any other source is returned as a path. */
 async function openSource(
   name: string,
   { chosen }: RevocationReplay,

@@ -68,7 +68,7 @@ interface RunOptions extends CreateOptions, RepositoryOptions {
   readonly every?: number
 }
 
-/** The pauses of `--every`. A late backup must not reach the limit of `doctor`. */
+/** The intervals for `--every`. A late backup must not reach `doctor`'s age threshold. */
 const pauseMs = { usual: 1_800_000, clusterDown: 10_000 }
 
 /** Adds the options for a repository in S3. */
@@ -78,7 +78,7 @@ export function withBucket(command: Command): Command {
     .option('--s3-region <name>', 'overrides `backup.region`')
 }
 
-/** The subcommands of `ringset backup` for a repository. */
+/** The `ringset backup` subcommands for a repository. */
 export function addRepositoryCommands(command: Command): void {
   const add = (name: string, about: string): Command =>
     withBucket(command.command(name).description(about))
@@ -120,7 +120,7 @@ export function addRepositoryCommands(command: Command): void {
 const isDeployment = ({ data, config }: RepositoryOptions): boolean =>
   config === undefined && existsSync(dataFolder(data).connectFile)
 
-/** The access to the machines of a deployment, if the repository is a folder on them. */
+/** Access to a deployment's machines, if the repository is a folder on them. */
 export function machinesOf(options: RepositoryOptions) {
   const isThere =
     options.repository === undefined &&
@@ -171,11 +171,11 @@ function openRepository(options: RepositoryOptions, mayCreate = false) {
   return { repository, settings, freeBytes, config }
 }
 
-/** Takes the place of a timer in a container. Ends only after a signal. */
+/** Replaces the timer when running in a container. Runs until it receives a signal. */
 async function repeat(options: RunOptions, everyMs: number): Promise<void> {
   const { stop } = new StopSignals()
   while (!stop.aborted) {
-    // With a random pause, machines that share a repository rarely begin together.
+    // Jitter keeps machines that share a repository from starting at the same time.
     let waitMs = Math.min(pauseMs.usual, everyMs / 2) * (0.5 + Math.random() / 2)
     try {
       await runHere({ ...options, unlessWithin: everyMs })

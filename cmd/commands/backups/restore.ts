@@ -119,7 +119,7 @@ export function configureRestore(command: Command): void {
   })
 }
 
-/** The folder to restore into. On a new server, it is that of a deployment. Throws USAGE. */
+/** The folder to restore into. On a new server, it is a deployment folder. Throws USAGE. */
 function folderOf(command: Command, { data, config, label, node }: RestoreOptions): string {
   if (command.getOptionValueSource('connect') === 'cli')
     throw new RingsetError('USAGE', "a restore needs the cluster's directory: use --data")
@@ -169,7 +169,7 @@ async function restore(backup: string, options: RestoreOptions): Promise<void> {
 const backupText = ({ origin }: Journal): string =>
   `the backup of cluster ${origin.clusterId} from ${new Date(origin.backupAtMs).toISOString()}`
 
-/** Shows the plan, and after the confirmation does all remaining steps. */
+/** Shows the plan and, once it is confirmed, runs the remaining steps. */
 async function complete(
   run: RestoreRun,
   { journal, target }: Restore,
@@ -281,7 +281,7 @@ async function restoreMachine(run: RestoreRun, node: string, options: RestoreOpt
   print(`ringset restore ${command}`)
 }
 
-/** Makes a running cluster the owner of its stores again, and puts back what they lack. */
+/** Makes a running cluster the owner of its stores again, and restores their missing data. */
 function restoreStores(
   backupDirectory: string | undefined,
   options: RestoreOptions

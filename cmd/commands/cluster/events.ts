@@ -171,7 +171,7 @@ async function showSinks(options: ClusterOptions): Promise<void> {
   for (const line of sinkLines(sinks)) print(line)
 }
 
-/** The nodes that respond and can export. Throws SINK_UNKNOWN. */
+/** The nodes that are responding and can export. Throws SINK_UNKNOWN. */
 async function exportingNodes(control: ClusterControl, sink: string | undefined) {
   const sample = await sampleOf(control)
   if (sink !== undefined && !clusterStatus(sample).sinks.some(({ id }) => id === sink)) {

@@ -45,7 +45,7 @@ type PkiOptions = DataOptions & JsonOptions
 type IssueOptions = PkiOptions & { readonly days?: number; readonly host?: readonly string[] }
 type RotateOptions = ClusterOptions & { readonly force?: true }
 
-/** Time for all nodes to read changed files. */
+/** How long to wait for all nodes to reload changed files. */
 const reloadWaitMs = 6_000
 
 export function configurePki(command: Command): void {
@@ -207,7 +207,10 @@ async function rotateStep(key: RotatedKey, step: RotationStep, options: RotateOp
     print(`Then: ${withProgram(`ringset deploy pki rotate ${key} ${nextStep(ids)}`)}`)
 }
 
-/** A device that has been offline since the switch has only a renewal secret of the old key. */
+/**
+ * A device that has been offline since the switch has only a renewal secret signed with the old
+ * key.
+ */
 function refuseToSignOut({ folder }: Pki): void {
   const settings = existsSync(folder.configFile) ? loadConfig(folder.configFile).entry : undefined
   const { renewalMs } = settings ?? entry.parse({})

@@ -28,7 +28,7 @@ interface ChangeOptions extends ClusterOptions {
   readonly yes?: boolean
 }
 
-/** Adds the subcommands of `ringset config` for cluster-wide settings. */
+/** Adds the `ringset config` subcommands for cluster-wide settings. */
 export function addSettingsCommands(config: Command): void {
   const changing = (usage: string, summary: string, ...examples: string[]): Command => {
     const command = config.command(usage).description(summary)
@@ -91,7 +91,7 @@ function valuesOf(words: readonly string[]): Record<string, unknown> {
   return Object.fromEntries(values)
 }
 
-/** In a form that `config set` accepts, with blanks at which a line can be wrapped. */
+/** Formats a value as `config set` accepts it, with spaces that allow line wrapping. */
 const valueText = (value: unknown): string =>
   value === null
     ? 'none'

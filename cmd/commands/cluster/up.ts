@@ -211,7 +211,7 @@ function welcome(
         ? ['user invite ann --name "Ann Lee" --role administrator', 'user list']
         : ['listen --as bob', 'send --as ann --to bob "hello"']),
       'status',
-      // The only process cannot be started again by `node start`.
+      // A single-process cluster cannot be restarted with `node start`.
       ...(processes > 1 && leader ? [`node kill ${leader}`] : []),
       'down'
     ].map(words => `  ${program()} ${words}${where}`)

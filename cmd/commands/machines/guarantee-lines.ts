@@ -2,7 +2,7 @@ import { withProgram } from '@ringset/operations/cli/invocation.ts'
 import { paint } from '@ringset/operations/cli/terminal.ts'
 import type { Verdict } from '@ringset/server/config/guarantees/guarantees.ts'
 
-/** What a deployment guarantees, and how to get what it lacks. */
+/** What a deployment guarantees, and how to obtain the missing guarantees. */
 export function guaranteeLines(verdicts: readonly Verdict[]): string[] {
   const lines = verdicts.map(({ level, text, remedy }) =>
     level === 'ok'

@@ -25,7 +25,7 @@ interface InstallOptions extends SiteOptions {
   readonly dryRun?: true
 }
 
-/** The subcommands of `ringset deploy` that change machines. */
+/** The `ringset deploy` subcommands that change machines. */
 export function addInstallCommands(command: Command): void {
   const install = command
     .command('install')

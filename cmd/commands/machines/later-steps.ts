@@ -29,7 +29,7 @@ interface UninstallOptions extends ChangeOptions {
 
 const unchanged = 'Nothing was changed. Add --yes to proceed.'
 
-/** The subcommands of `ringset deploy` for a deployment that is installed. */
+/** The `ringset deploy` subcommands for a deployment that is installed. */
 export function addLaterCommands(command: Command): void {
   const pulling = command
     .command('pull')
@@ -91,7 +91,7 @@ async function remove(site: Site, options: UninstallOptions): Promise<void> {
   const { purge, without = [], json } = options
   const { config, setup } = readDeployment(site.directory)
   const hosts: string[] = []
-  // This program may be one of the files to delete, so its machine is the last.
+  // This program may be one of the files to delete, so its machine goes last.
   for (const host of hostsOf(config, setup).filter(name => !without.includes(name))) {
     if (await isThisMachine(host)) hosts.push(host)
     else hosts.unshift(host)

@@ -85,7 +85,7 @@ export function withPlan(command: Command, example: string): Command {
   return withExample(withSite(command), example)
 }
 
-/** Shows the plan, and follows it once it is confirmed. */
+/** Shows the plan, and executes it once it is confirmed. */
 export function change(words: string, hosts: Request, options: ChangeOptions): Promise<void> {
   const { data, abandon = false, json } = options
   const request = { ...hosts, zone: options.site, store: storeOf(options) }

@@ -63,7 +63,7 @@ export interface Target {
   readonly control: ClusterControl
   /** The processes of `up`, if any. */
   readonly local: RunningCluster | undefined
-  /** Whether `--data` is the folder of a deployment. */
+  /** Whether `--data` is a deployment's folder. */
   readonly isDeployment: boolean
   /** Runs `work` while no other command changes the cluster from this folder. */
   exclusively(work: () => Promise<void>): Promise<void>
@@ -121,7 +121,7 @@ export class RollingRestart {
   /**
    * Shows the plan. Without `--dry-run`, then restarts the nodes, prints the report, and sets the
    * exit code. `roll.check` must have passed.
-   * @param changes the first lines of the plan.
+   * @param changes the plan's first lines.
    * @param install runs before the first restart, under test traffic because users may notice it.
    */
   async run(changes: readonly string[], install?: () => Promise<void>): Promise<void> {
@@ -130,7 +130,7 @@ export class RollingRestart {
     const plan = [...changes, pauseText(this.roll)].map(clean)
     if (dryRun) return json ? printJson({ changes, left, pauseMs }) : plan.forEach(print)
     if (!json) plan.forEach(note)
-    // Scripts on a single server have no other way, so only a person is asked.
+    // Prompt only interactively, because scripts on a single server have no alternative.
     if (pauseMs > 0 && left.length > 0 && isInteractive(this.#options)) {
       await mustConfirm(this.#options, 'This interrupts the service.')
     }

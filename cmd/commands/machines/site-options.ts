@@ -42,7 +42,9 @@ export function hostList(text: string): string[] {
   throw new InvalidArgumentError(`It must list at most ${hostsMax} different hosts.`)
 }
 
-/** Of a data centre. YAML must read it as a text, and it must not be the default zone. */
+/**
+ * Parses a data centre name. YAML must read it as a string, and it must not be the default zone.
+ */
 export function siteName(text: string): string {
   if (/^(?!(default|true|false|null)$)[a-z][a-z0-9-]{0,31}$/.test(text)) return text
   throw new InvalidArgumentError(

@@ -100,7 +100,7 @@ export function configureUpgrade(command: Command): void {
   )
 }
 
-/** Brings the nodes to the version of this program. */
+/** Upgrades the nodes to this program's version. */
 async function upgrade(target: Target, options: UpgradeOptions, site?: Site): Promise<void> {
   const { exec, archive } = options
   const sample = await sampleOf(target.control)
@@ -118,7 +118,7 @@ async function upgrade(target: Target, options: UpgradeOptions, site?: Site): Pr
   const changes = [...(installation?.changes ?? []), ...versionLines(status, roll.left, version)]
   await restart.run(changes, async () => {
     await installation?.run(roll.hosts)
-    // The installation may have brought a configuration that a node refuses.
+    // The installation may have introduced a configuration that a node refuses.
     await roll.check(settleMs)
   })
 }

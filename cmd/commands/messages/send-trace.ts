@@ -17,11 +17,14 @@ import type { ClusterControl } from '@ringset/server/services/control/cluster-co
 import { arrivalText } from '../../output/table-changes.ts'
 
 const traceMs = 60_000
-/** Copies and deliveries follow the acknowledgement. The trace ends when no hop was added. */
+/**
+ * Copies and deliveries follow the acknowledgement. The trace ends once no hop has been added for
+ * this long.
+ */
 const quietMs = 200
 const afterwardsMs = 2_000
 
-/** The hops of the packets of one session, at all nodes and in this process. */
+/** Traces the packet hops of one session, across all nodes and this process. */
 export class SendTrace {
   readonly #control: ClusterControl
   readonly #session: string
@@ -68,7 +71,7 @@ export class SendTrace {
       },
       { table: encodeTable(table), trace: this.#own }
     )
-    // A packet of the link may bring the table before the first answer does.
+    // A link-level packet may deliver the table before the first response does.
     links.events.on('table', arrival => {
       const { hops } = this.#own
       if (hops.some(hop => hop.table === arrival)) return

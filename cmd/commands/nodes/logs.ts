@@ -24,7 +24,7 @@ interface LogsOptions extends DataOptions {
   readonly ssh?: string
 }
 
-/** Returns the last lines of a log, and in each further call the lines added since. */
+/** Returns the last lines of a log, and on each later call the lines added since. */
 type LogReader = () => Promise<string[]>
 
 const pollMs = 1_000

@@ -66,7 +66,7 @@ class Autoscaler {
     const { apply, once } = this.#options
     const { stop: signal } = this.#signals
     if (!apply || once) return await this.#turn()
-    // A wrong option or credential fails at once. Failures of the cluster may pass.
+    // A wrong option or credential fails immediately. Cluster failures may be transient.
     await withSetTarget(this.#options, ({ control }) => sampleOf(control), true).catch(error => {
       if (!['UNREACHABLE', 'TIMEOUT'].includes(error.code)) throw error
     })
@@ -132,7 +132,7 @@ class Autoscaler {
   }
 }
 
-/** The values in force, which may differ from the file. */
+/** The values in effect, which may differ from the file. */
 async function settingsOf(control: ClusterControl): Promise<ScaleSettings> {
   const { settings } = await new SettingsOperator(control).get()
   const section = (prefix: string) =>

@@ -194,7 +194,7 @@ async function runList(options: ClusterOptions): Promise<void> {
   for (const line of warnings(report)) note(line)
 }
 
-/** Whom a version of a handler serves. */
+/** Describes which users a handler version serves. */
 function servedText(
   row: HandlerStatsView,
   all: readonly HandlerStatsView[],
@@ -251,7 +251,7 @@ async function runUndo(given: string | undefined, options: ClusterOptions): Prom
   }
 }
 
-/** Throws USAGE for a version that the cluster does not know, which is probably a typing error. */
+/** Throws USAGE for a version that the cluster does not know, which is probably a typo. */
 async function assertKnown(
   control: ClusterControl,
   version: string,

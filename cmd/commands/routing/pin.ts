@@ -75,7 +75,7 @@ function pinnedOf(uid: string | undefined, { group, tenant, prefix }: PinOptions
     throw new RingsetError('USAGE', 'specify exactly one of: a user, --group, --tenant, --prefix')
   }
   if (uid !== undefined) return { uid }
-  // The name of a group is routed like a uid.
+  // A group's name is routed like a uid.
   if (group !== undefined) return { uid: group }
   return tenant === undefined ? { prefix: prefix! } : { tenant }
 }

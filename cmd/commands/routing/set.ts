@@ -125,7 +125,7 @@ async function run(
   const { DeployedSets } = await import('@ringset/operations/machines/deployed-sets.ts')
   await atSite(data, options, async site => {
     const deployed = new DeployedSets(site)
-    // Each connection is to the nodes that the file has at that time.
+    // Each connection uses the nodes listed in the file at that time.
     const reach: Reach = work => withFile(options, pathsOf(data).config, work)
     await reach(target =>
       leased(target, async () => {
@@ -160,7 +160,7 @@ async function runScene(
   )
 }
 
-/** Adds a set. On a deployment, it first installs the nodes of the set. */
+/** Adds a set. On a deployment, it first installs the set's nodes. */
 function runAdd(asked: string | undefined, options: AddOptions): Promise<void> {
   if (options.rebalance === false && (options.atOnce ?? options.perSecond) !== undefined) {
     const text = '--no-rebalance cannot be combined with --at-once or --per-second'
@@ -276,7 +276,7 @@ interface AddPlan {
   readonly weight: number
   readonly layout: SetLayout | undefined
   readonly moves: readonly PlannedMove[]
-  /** The steps of the change on the machines of a deployment. */
+  /** The steps of the change on a deployment's machines. */
   readonly steps?: readonly string[] | undefined
 }
 

@@ -36,7 +36,7 @@ type TableOptions = ClusterOptions & {
   readonly seconds?: number
 }
 
-/** A watch prints this many changes of an epoch. */
+/** The maximum number of changes that a watch prints per epoch. */
 const changesShown = 5
 
 export function configureTable(command: Command): void {

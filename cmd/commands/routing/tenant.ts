@@ -36,7 +36,7 @@ const suspensionHelp = {
   suspend: "close a tenant's connections, and refuse its users, bots and keys; nothing is deleted",
   resume: 'lift a suspension; sign-ins and keys work again'
 }
-/** A plan names this many groups or users; `--json` has all. */
+/** A plan lists at most this many groups or users; `--json` lists all. */
 const namedMax = 20
 
 export function configureTenant(command: Command): void {

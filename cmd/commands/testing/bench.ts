@@ -35,7 +35,7 @@ interface PopulationFlags extends Omit<PopulationOptions, 'shape'> {
   readonly online: number
 }
 
-/** A generator has one port of its machine for each connection. */
+/** A load generator needs one local port per connection. */
 export const onlineMax = 25_000
 
 export function configureBench(command: Command): void {

@@ -3,8 +3,8 @@ import { writeError } from '@ringset/verify/chaos/report/report-folder.ts'
 import { makeReportFolder } from '../../report-folder.ts'
 
 /**
- * Keeps `junit.xml` true until a drill or suite writes its verdict there. A process that is killed
- * cannot write anything, so the file always says how far the work has come.
+ * Keeps `junit.xml` accurate until a drill or suite writes its verdict there. A process that is
+ * killed cannot write anything, so the file always reflects the progress so far.
  */
 export class PendingJunit {
   readonly #directory: string | undefined
@@ -31,7 +31,7 @@ export class PendingJunit {
     this.#hasVerdict = true
   }
 
-  /** If the work fails, its error becomes the content of the file. */
+  /** If the work fails, its error becomes the file's content. */
   async around(work: () => Promise<void>): Promise<void> {
     try {
       await work()

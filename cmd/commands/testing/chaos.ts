@@ -483,7 +483,9 @@ function drawnSeed(): number {
 const leftBehind =
   'stopped without cleanup. With --attach, faults and test users may be left in the cluster: run ringset chaos undo. Otherwise the next drill removes the remaining nodes and their folder.'
 
-/** The first Ctrl-C stops the work and waits for its cleanup. The second one ends the process. */
+/**
+ * The first Ctrl-C stops the work and waits for its cleanup. The second one terminates the process.
+ */
 async function stoppable<T>(
   work: (signal: AbortSignal) => Promise<T>,
   rest = 'removing faults and cleaning up'

@@ -180,7 +180,7 @@ function simOptions(seed: number, options: SimCommandOptions): SimOptions {
 
 function report(verdict: SimVerdict, options: SimCommandOptions): SimFailureReport {
   const whole = simOptions(verdict.seed, options)
-  // Also before the reduction, which may be interrupted.
+  // Save the failure before shrinking too, since shrinking may be interrupted.
   keepFailure(options, failureOf(whole, verdict), [])
   const { options: smallest, verdict: last } = options.shrink
     ? shrink(whole, verdict, simulate, shrinkRunsMax)

@@ -105,7 +105,7 @@ async function isDeclared(client: BasicClient, session: string, name: string): P
   return commands.some(command => command.name === name)
 }
 
-/** Two slashes before the name of a command stand for one. */
+/** A double slash before a command name escapes a literal slash. */
 function unescaped(line: string): string {
   return line.startsWith('//') && slashCommandIn(line.slice(1)) ? line.slice(1) : line
 }

@@ -36,7 +36,10 @@ export function checkPaths(paths: readonly string[]): void {
   if (wrong !== undefined) throw new RingsetError('USAGE', `${wrong} is not a file`)
 }
 
-/** Uploads the files and runs `send` with them. After a failure, no upload keeps its quota. */
+/**
+ * Uploads the files and runs `send` with them. After a failure, the uploads are discarded to
+ * release their quota.
+ */
 export async function withUploads<T>(
   client: BasicClient,
   session: string,
@@ -113,7 +116,10 @@ export async function saveFile(directory: string, name: string, body: ReadableSt
   return { path, sizeBytes: output.bytesWritten }
 }
 
-/** The sender chooses the name, so it must not leave the folder, hide or replace a file. */
+/**
+ * The sender chooses the name, so it must not escape the directory, create a hidden file or
+ * overwrite one.
+ */
 async function createFile(directory: string, name: string) {
   const plain = safeName(name).replace(/^[.-]/, '_')
   for (let copy = 1; ; copy++) {

@@ -30,7 +30,7 @@ interface LinkOptions extends ClusterOptions {
 
 const roles = ['administrator', 'viewer', 'none']
 
-/** The subcommands of `ringset user` for accounts and their sign-ins. */
+/** The `ringset user` subcommands for accounts and their sign-ins. */
 export function addAccountCommands(command: Command): void {
   const lifetime = (field: string): Option =>
     new Option('--hours <n>', `lifetime of the link (default: entry.accounts.${field})`).argParser(
@@ -215,5 +215,5 @@ async function showSignIns(uid: string, options: ClusterOptions & { end?: number
 
 export const timeOf = (atMs: number): string => new Date(atMs).toISOString()
 
-/** Users choose these texts, which must not control the terminal. */
+/** These strings are user-supplied, so they must not be able to control the terminal. */
 const plain = (text: string): string => text.replace(/[\p{Cc}\p{Bidi_Control}]/gu, '\ufffd') || '-'

@@ -114,7 +114,7 @@ async function fetchFile(
   session: string,
   id: string
 ): Promise<ReadableStream | undefined> {
-  // The answer 429 means that the budget of downloads is used up for the moment.
+  // Status 429 means that the download rate limit is exhausted for now.
   const look = async (): Promise<{ content?: ReadableStream } | false> => {
     const address = await api.getFileAddress({ session, id }).catch(error => {
       if (error?.code !== 'FILE_NOT_FOUND') throw error

@@ -31,7 +31,7 @@ function expiryMs(text: string): number {
 export const untilOption = (): Option =>
   new Option('--until <date>', 'last day of access in UTC, a time, or never').argParser(expiryMs)
 
-/** The subcommands of `ringset user` for guests. `ringset user invite --guest` creates one. */
+/** The `ringset user` subcommands for guests. `ringset user invite --guest` creates one. */
 export function addGuestCommands(command: Command): void {
   const listing = command.command('guests').description('list the guests, with their groups')
   withCluster(listing, 'ringset user guests').action(listGuests)

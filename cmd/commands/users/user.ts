@@ -62,7 +62,7 @@ export function configureUser(command: Command): void {
 }
 
 /**
- * The cluster refuses a change for a mistaken uid. This adds a warning for an unknown one, and
+ * The cluster refuses a change for a mistyped uid. This adds a warning for an unknown one, and
  * covers the commands that only read. Rejects with USER_UNKNOWN.
  */
 async function checkUser(uid: string | undefined, options: UidOptions) {

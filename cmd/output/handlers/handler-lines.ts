@@ -7,13 +7,13 @@ import type {
 const errorOutcomes = ['failed', 'timeout', 'lost', 'overloaded', 'unavailable']
 const busiestRows = 30
 
-/** The handlers that an instance runs now, and how many it may run. */
+/** Formats an instance's in-flight handler count and its concurrency limit. */
 export const runningText = ({ pending, concurrency }: HandlerView): string =>
   concurrency === 0 ? `${pending}` : `${pending} of ${concurrency}`
 
 /**
  * A table with the rate, the errors and the latency of each handler and version in the last 30 s.
- * @param whomOf the text of a further column, which says whom a version serves.
+ * @param whomOf the text of an extra column, which says whom a version serves.
  */
 export function statsLines(
   stats: readonly HandlerStatsView[],

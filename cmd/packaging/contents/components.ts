@@ -1,4 +1,6 @@
-/** Describes the works of others that ringset ships: their versions, licences and notices. */
+/**
+ * Describes the third-party components that ringset ships: their versions, licences and notices.
+ */
 import { readdirSync, readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
@@ -21,13 +23,16 @@ export interface Component {
   readonly folder?: string
 }
 
-/** The licences under which ringset may ship a library. Any other one needs a decision first. */
+/** The licences under which ringset may ship a library. Any other one needs a review first. */
 const accepted = new Set([
   ...['0BSD', 'Apache-2.0', 'BlueOak-1.0.0', 'BSD-2-Clause', 'BSD-3-Clause', 'CC0-1.0', 'ISC'],
   ...['MIT', 'MIT-0', 'MPL-2.0', 'OFL-1.1', 'Python-2.0', 'Unlicense', 'Zlib']
 ])
 
-/** These libraries have a licence file, but their manifests name no licence, or a choice. */
+/**
+ * These libraries have a licence file, but their manifests name no licence, or several
+ * alternatives.
+ */
 const licenses: Readonly<Record<string, string>> = {
   'node-forge': 'BSD-3-Clause',
   'simple-lru-cache': 'MIT'
@@ -35,7 +40,7 @@ const licenses: Readonly<Record<string, string>> = {
 
 type Read = (path: string) => string
 
-/** Notices that the licence files at the top of a library lack. */
+/** Notices that are missing from a library's top-level licence files. */
 const supplements: Readonly<Record<string, (read: Read) => string[]>> = {
   '@bufbuild/protobuf': read =>
     ['index.js', 'wire/varint.js'].map(file => leadingComment(read(`dist/esm/${file}`))),
@@ -58,7 +63,7 @@ const codeFile = /\.([cm]?[jt]s|json|map)$/
 /**
  * The library in this folder, followed by the native libraries that are compiled into it.
  *
- * @throws Error if the licence of the library is unknown or not accepted
+ * @throws Error if the library's licence is unknown or not accepted
  */
 export function componentsOf(folder: string): Component[] {
   const manifest = manifestOf(folder)
@@ -117,7 +122,7 @@ function leadingComment(code: string): string {
     .trim()
 }
 
-/** The binding of LevelDB has the sources of LevelDB and Snappy, from which it was compiled. */
+/** The LevelDB binding includes the LevelDB and Snappy sources from which it was compiled. */
 function nativeLibraries(folder: string, read: Read): Component[] {
   const leveldb = readdirSync(join(folder, 'deps/leveldb')).find(name => /^leveldb-/.test(name))!
   const snappyVersion = /PACKAGE_VERSION "(.+)"/.exec(read('deps/snappy/linux/config.h'))![1]!

@@ -1,7 +1,7 @@
 /**
  * Writes what an artefact contains: `licenses.txt` has the notices, and `sbom.cdx.json` is the list
- * in the format CycloneDX 1.6. Equal contents give equal files. The bundlers report the contents,
- * because the lock file also lists code that is not shipped.
+ * in CycloneDX 1.6 format. The output is reproducible. The bundlers report the contents, because
+ * the lock file also lists code that is not shipped.
  */
 import { createHash } from 'node:crypto'
 import { readFileSync, writeFileSync } from 'node:fs'
@@ -26,7 +26,7 @@ export interface Artefact {
 /**
  * Writes both files into `folder`.
  *
- * @param prefix begins their names, if the artefact shares its folder with others
+ * @param prefix is prepended to their names, if the artefact shares its folder with others
  */
 export function writeContents(folder: string, artefact: Artefact, prefix = ''): void {
   const { name, libraries, others = [], installed = [] } = artefact
@@ -88,7 +88,7 @@ function billOfMaterials(name: string, contained: readonly Component[]): string 
   return `${JSON.stringify(list, undefined, 2)}\n`
 }
 
-/** A UUID of version 8 from the hash of a text (RFC 9562, appendix B.2). */
+/** A version 8 UUID derived from the hash of a string (RFC 9562, appendix B.2). */
 function uuidOf(text: string): string {
   const hash = createHash('sha256').update(text).digest('hex')
   return hash.replace(/^(.{8})(.{4}).(.{3}).(.{3})(.{12}).*/, '$1-$2-8$3-8$4-$5')

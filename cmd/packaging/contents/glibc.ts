@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 
-/** The bytes of an ELF header that name the CPU. */
+/** The bytes of an ELF header that identify the architecture. */
 const machineOf = (binary: Buffer): number => binary.readUInt16LE(18)
 
 /**

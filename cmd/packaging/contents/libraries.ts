@@ -31,8 +31,8 @@ export function librariesOf(paths: Iterable<string>): string[] {
 }
 
 /**
- * A plugin of Rolldown and Vite that adds the sources of the output to `paths`. The sources of
- * assets are included, because a font or a file of data has a licence too.
+ * A Rolldown and Vite plugin that adds the sources of the output to `paths`. The sources of assets
+ * are included, because a font or a data file has a licence too.
  *
  * @param base the folder to which the bundler's paths of assets are relative
  */
@@ -57,8 +57,8 @@ export function sourcesOf({ outputs }: Metafile, base: string): string[] {
 }
 
 /**
- * The libraries that npm installs with the package in `root`, on this platform. The marks `dev` of
- * the lock file cannot tell this, since they do not distinguish bundled libraries from others.
+ * The libraries that npm installs with the package in `root`, on this platform. The lock file's
+ * `dev` flags cannot tell this, since they do not distinguish bundled libraries from others.
  */
 export function installedLibraries(root: string): string[] {
   const found = new Set<string>()

@@ -1,6 +1,6 @@
 /*
- * Routers and SDKs need the error codes and the rules of the collections of all features, but must
- * not import features. So these two tables are generated from the declarations, as plain data.
+ * Routers and SDKs need every feature's error codes and collection rules, but must not import
+ * features. So these two tables are generated from the declarations, as plain data.
  */
 
 import { readFileSync } from 'node:fs'
@@ -54,7 +54,7 @@ ${rows.join('')}]
 `
 }
 
-/** A feature that reused a name would replace the other's error or rules of access. */
+/** A feature that reused a name would replace the other's error or access rules. */
 function refuseDuplicates(features: readonly NodeFeature[]): void {
   const core = {
     name: 'the core',
