@@ -16,7 +16,7 @@ export const secret: Rule<Buffer> = (value, name) => {
     return Buffer.from(value.buffer, value.byteOffset, value.byteLength)
   }
   const digits = value instanceof Uint8Array ? Buffer.from(value).toString('latin1') : value
-  // During a rotation the file has a second line, with a secret that does not sign.
+  // During a rotation the file has a second line, with a secret that is not used for signing.
   const file = /^\s*([0-9a-fA-F]{64})(?:\s*$|\s+(?:next|previous) )/
   const signing = typeof digits === 'string' ? file.exec(digits)?.[1] : undefined
   if (signing !== undefined) return Buffer.from(signing, 'hex')

@@ -30,7 +30,7 @@ export interface RoomSettings {
   readonly banned: readonly string[]
 }
 
-/** Absent values stay as they are. */
+/** Omitted fields are left unchanged. */
 export interface RoomChange {
   readonly keep?: number | undefined
   readonly readOnly?: boolean | undefined

@@ -2,7 +2,7 @@ import * as rules from '@ringset/core/protocol/arguments.ts'
 import { createToken as signToken } from '@ringset/net/clients/token.ts'
 import { secret as secretRule } from './backend-arguments.ts'
 
-/** In the year 2001. Detects times in seconds instead of milliseconds. */
+/** A time in the year 2001. Detects times in seconds instead of milliseconds. */
 const earliestMs = 1e12
 
 /**

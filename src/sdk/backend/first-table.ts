@@ -38,7 +38,7 @@ export class FirstTable {
     })
   }
 
-  /** Ends all waits: the table has arrived, or `error`. */
+  /** Settles all waiters, because the table has arrived or with `error`. */
   end(error?: RingsetError): void {
     for (const end of this.#waiting) end(error)
   }

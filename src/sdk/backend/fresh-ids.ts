@@ -1,8 +1,8 @@
 import { createHash, randomBytes } from 'node:crypto'
 
 /**
- * Random bytes that also differ between the copies of a process which are restored from a snapshot
- * of its memory. The generator of Node is a part of that memory, so the clocks are mixed in.
+ * Random bytes that differ even between processes restored from the same memory snapshot. Node's
+ * generator state is part of the snapshot, so the clocks are mixed in.
  */
 function freshBytes(): Buffer {
   const moment = `${Date.now()} ${process.hrtime()} ${process.pid}`

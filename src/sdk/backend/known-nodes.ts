@@ -100,7 +100,7 @@ export class KnownNodes {
 
   tick(nowMs: number): void {
     if (this.hasLink && !this.#ports.route.lacksLeader) this.#searchAtMs = 0
-    // The first search waits, because a normal election or handshake needs none.
+    // The first search is delayed, because a normal election or handshake does not need one.
     else if (this.#searchAtMs === 0) this.#searchAtMs = nowMs + searchEveryMs
     else if (nowMs >= this.#searchAtMs) {
       this.#searchAtMs = nowMs + searchEveryMs

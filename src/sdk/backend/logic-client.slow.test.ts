@@ -75,8 +75,7 @@ describe('a logic client without a table', () => {
   })
 
   /**
-   * The first error of a client. By default, the timeout of the client is longer than that of the
-   * test.
+   * A client's first error. By default, the timeout of the client is longer than that of the test.
    */
   async function failure(address: string, options: Partial<LogicClientOptions> = {}) {
     const given = { addresses: [address], credential, deadlineMs: 600_000, ...options }

@@ -16,7 +16,7 @@ import type { TracedCall } from './calls/call.ts'
 import { LogicClient } from './logic-client.ts'
 
 const credential = await credentialText('backend', 'test')
-/** Longer than a test, so that only the options of a call can end it. */
+/** Longer than a test, so that only a call's options can end it. */
 const deadlineMs = 600_000
 
 /** A router of s1 that answers only requests for the sequence `served`. */

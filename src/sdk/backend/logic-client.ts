@@ -77,10 +77,10 @@ export interface UserRoutes {
 
 /** Where a logic client sends the requests for a user. */
 export interface UserRoute {
-  /** Of the client's routing table. */
+  /** The epoch of the client's routing table. */
   readonly epoch: number
   readonly slot: number
-  /** The epoch since which the set owns the slot. */
+  /** The epoch at which the set acquired the slot. */
   readonly slotEpoch: number
   readonly set: string
   /** The node of the last known leader of the set. */
@@ -128,7 +128,7 @@ export class BackendCalls {
   /**
    * Adds a message to a session on behalf of a user. Each call sends a new message, unless it has
    * an identity (`AppendOptions.key` or `clientMsgId`). The messages to one session are stored in
-   * the order of the calls, even if the calls are not awaited.
+   * call order, even if the calls are not awaited.
    * @throws BAD_UID, BODY_TOO_LARGE, GROUP_NOT_FOUND, NOT_MEMBER, MESSAGE_ID_REUSED,
    * DUPLICATE_EXPIRED, TOO_MANY_KEYS
    * @example
@@ -146,7 +146,7 @@ export class BackendCalls {
    * Appends any number of messages with bounded memory, and yields their results in order. It reads
    * at most 1,000 messages ahead. The first result with an `error` is the last, and the iteration
    * then throws that error; a replay from there keeps each session in order. Leaving the loop stops
-   * the sending. After an abort or `close`, the iteration throws CANCELLED.
+   * sending. After an abort or `close`, the iteration throws CANCELLED.
    * @example
    * ```ts
    * const messages = ['ann', 'bob'].map(to => ({ uid: 'shop', to, body: 'Sale', key: 'sale-7' }))
@@ -167,7 +167,7 @@ export class BackendCalls {
   }
 
   /**
-   * Replaces the content of a message.
+   * Replaces a message's content.
    * @throws MESSAGE_NOT_FOUND, NOT_AUTHOR, MESSAGE_RECALLED, BODY_TOO_LARGE
    */
   edit(change: EditOptions, options?: CallOptions): Promise<void> {
@@ -182,12 +182,12 @@ export class BackendCalls {
     return this.#amend('recall', change, options)
   }
 
-  /** Adds the reaction of a member. Rejects with MESSAGE_NOT_FOUND and TOO_MANY_REACTIONS. */
+  /** Adds a member's reaction. Rejects with MESSAGE_NOT_FOUND and TOO_MANY_REACTIONS. */
   react(change: ReactionOptions, options?: CallOptions): Promise<void> {
     return this.#amend('react', change, options)
   }
 
-  /** Removes the reaction of a member. Rejects with MESSAGE_NOT_FOUND. */
+  /** Removes a member's reaction. Rejects with MESSAGE_NOT_FOUND. */
   unreact(change: ReactionOptions, options?: CallOptions): Promise<void> {
     return this.#amend('unreact', change, options)
   }
@@ -223,10 +223,10 @@ export class BackendCalls {
   }
 
   /**
-   * The operations on a group: with the permissions of the user `uid`, or else with all. `join` and
-   * `leave` need a user. With `key`, the same sequence of changes takes effect once, even if
-   * several processes make it, and a different one rejects with MESSAGE_ID_REUSED. Throws
-   * BAD_SESSION.
+   * The operations on a group: with the permissions of the user `uid`, or else with full
+   * permissions. `join` and `leave` need a user. With `key`, the same sequence of changes takes
+   * effect once, even if several processes make it, and a different one rejects with
+   * MESSAGE_ID_REUSED. Throws BAD_SESSION.
    */
   group(name: string, options: GroupOptions = {}): Group {
     return backendGroup(this.#link, this.path, name, options)
@@ -241,7 +241,7 @@ export class BackendCalls {
   }
 
   /**
-   * Like `Client.setRetention`, but also where users may not.
+   * Like `Client.setRetention`, but works even where users are not allowed to.
    * @throws BAD_SESSION, CONVERSATION_EMPTY, GROUP_NOT_FOUND, TOO_MANY_TIMERS
    */
   setRetention(
@@ -273,8 +273,8 @@ export class BackendCalls {
   }
 
   /**
-   * The newest msgid of each session; 0 for a session without messages. A session whose set does
-   * not answer has an `error` instead.
+   * Each session's newest msgid; 0 for a session without messages. A session whose set does not
+   * answer has an `error` instead.
    * @throws BAD_SESSION
    */
   latest(
@@ -292,7 +292,7 @@ export class BackendCalls {
   }
 
   /**
-   * The connections of the devices of each user. A user whose set does not answer has an `error`
+   * The connections of each user's devices. A user whose set does not answer has an `error`
    * instead.
    * @throws BAD_UID
    */
@@ -310,7 +310,7 @@ export class BackendCalls {
   }
 
   /**
-   * Closes all connections of a user, who may reconnect. Returns their number.
+   * Closes all connections of a user, who may reconnect. Returns the count.
    * @throws BAD_UID, USER_CHANGED
    */
   kick(uid: string, options?: CallOptions): Promise<number> {
@@ -360,8 +360,8 @@ export class BackendCalls {
   }
 
   /**
-   * Messages of a session from msgid `from`, as the member `uid` may read them. `stale`: the home
-   * set of the session did not respond, and the newest messages may be missing.
+   * Messages of a session from msgid `from`, as the member `uid` may read them. `stale`: the
+   * session's home set did not respond, and the newest messages may be missing.
    * @throws BAD_UID, NOT_MEMBER, ARCHIVE_UNAVAILABLE
    */
   history(
@@ -412,7 +412,8 @@ export class BackendCalls {
 
   /**
    * Like `Client.search`, in the messages that the user `uid` may read.
-   * @param prefix of a tenant: searches only conversations whose group, or both users, have it.
+   * @param prefix a tenant's prefix: searches only conversations whose group, or both users, have
+   * it.
    * @throws BAD_SEARCH
    */
   search(
@@ -430,7 +431,7 @@ export class BackendCalls {
   }
 
   /**
-   * One page of the data of a user, in the format of docs/operate/user-data.md.
+   * One page of a user's data, in the format of docs/operate/user-data.md.
    * @param after `next` of the previous page.
    * @throws BAD_UID, ARCHIVE_UNAVAILABLE
    */
@@ -446,8 +447,8 @@ export class BackendCalls {
   }
 
   /**
-   * Bans a uid permanently, and begins to erase its messages and settings. The cluster continues by
-   * itself, even after a crash: `erasure` shows when it has finished. It cannot be undone.
+   * Bans a uid permanently, and begins to erase its messages and settings. The cluster continues in
+   * the background, even after a crash: `erasure` shows when it has finished. It cannot be undone.
    * @throws BAD_UID, USER_CHANGED
    */
   eraseUser(uid: string, options?: CallOptions): Promise<Erasure> {
@@ -470,8 +471,8 @@ export class BackendCalls {
   }
 
   /**
-   * Sends a message to the listeners of a room, also of a read-only one. Calls that are not awaited
-   * may change their order. Rejects with ROOM_BUSY above the rate of the room.
+   * Sends a message to the listeners of a room, even a read-only one. Calls that are not awaited
+   * may be reordered. Rejects with ROOM_BUSY above the room's rate limit.
    */
   publish(message: rooms.PublishOptions, options?: CallOptions): Promise<RoomSent> {
     return this.path.run('publish', options, call => {
@@ -521,7 +522,7 @@ export class BackendCalls {
     )
   }
 
-  /** Sends no more of the messages that wait for earlier ones. */
+  /** Stops sending the messages that are queued behind earlier ones. */
   protected stopSending(): void {
     this.#appends.close()
     this.#closing.abort(closedError())
@@ -550,12 +551,12 @@ export class BackendCalls {
 }
 
 /**
- * A client for backends. It contains the routing table and sends requests directly to the routers,
- * without a proxy or a look-up call. After a change of the table or of a leader, a request may need
- * one more hop. Every method rejects with a RingsetError whose `outcome` tells whether the call may
- * have taken effect. It is safe to retry an `append` with the same ids. Besides the codes that it
- * names, each can have INVALID_ARGUMENT, TIMEOUT, CANCELLED and OVERLOADED. The last argument of
- * every method takes a `signal`, and a `timeoutMs` for the whole call.
+ * A client for backends. It holds the routing table and sends requests directly to the routers,
+ * without a proxy or a lookup call. After a table or leader change, a request may need one more
+ * hop. Every method rejects with a RingsetError whose `outcome` tells whether the call may have
+ * taken effect. It is safe to retry an `append` with the same ids. Besides the codes that it lists,
+ * each method can fail with INVALID_ARGUMENT, TIMEOUT, CANCELLED and OVERLOADED. The last argument
+ * of every method takes a `signal`, and a `timeoutMs` for the whole call.
  * @example
  * ```ts
  * const credentialFile = '.ringset/credential'
@@ -593,8 +594,8 @@ export class LogicClient extends BackendCalls {
   }
 
   /**
-   * The route of a user by the client's own table. It sends no request, so it may be outdated.
-   * Rejects like `ready`.
+   * The route of a user according to the client's own table. It sends no request, so it may be
+   * outdated. Rejects like `ready`.
    * @throws BAD_UID
    */
   route(uid: string, options?: CallOptions): Promise<UserRoute> {
@@ -640,8 +641,8 @@ export class LogicClient extends BackendCalls {
   }
 
   /**
-   * Ends all calls with CANCELLED and closes the links. An instance first takes no more requests,
-   * and waits for its running handlers until `signal` or `timeoutMs` (default 60 s).
+   * Rejects all calls with CANCELLED and closes the links. An instance first stops accepting
+   * requests, and waits for its running handlers until `signal` or `timeoutMs` (default 60 s).
    */
   async close(options: CallOptions = {}): Promise<void> {
     const drained = this.#links.drain(callOptions(options, 'close.options'))

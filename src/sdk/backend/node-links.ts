@@ -36,8 +36,7 @@ export interface LogicClientOptions {
    */
   readonly addresses: readonly string[]
   /**
-   * The file that `ringset deploy pki issue backend NAME` has written. A changed file is read
-   * again.
+   * The file that `ringset deploy pki issue backend NAME` has written. A changed file is reloaded.
    */
   readonly credentialFile?: string
   /** The content of that file, instead of `credentialFile`. */
@@ -51,12 +50,12 @@ export interface LogicClientOptions {
   readonly caFile?: string
   /** The content of that file, instead of `caFile`. */
   readonly ca?: Uint8Array | string
-  /** Name in the logs of the nodes, and of an instance in `ringset status`. Default: random. */
+  /** The client's name in node logs, and the instance name in `ringset status`. Default: random. */
   readonly name?: string
   readonly log?: Log
   /**
-   * Timeout of each request of a call without `timeoutMs`, including all retries. It does not run
-   * while the request waits behind others that the cluster is serving. Default 10 s.
+   * Timeout for each request of a call without `timeoutMs`, including all retries. The timer is
+   * paused while the request waits behind others that the cluster is serving. Default 10 s.
    */
   readonly deadlineMs?: number
 }
@@ -173,7 +172,10 @@ export class NodeLinks implements BackendLink {
     routeTicker.add(this)
   }
 
-  /** Emits later, so that a listener cannot run between a table and the packet that carried it. */
+  /**
+   * Emits asynchronously, so that a listener cannot run between a table and the packet that carried
+   * it.
+   */
   readonly #emit: Emitter<LogicClientEvents>['emit'] = (event, value) =>
     queueMicrotask(() => this.events.emit(event, value))
 
@@ -198,7 +200,7 @@ export class NodeLinks implements BackendLink {
     if (refusal !== undefined) throw refusal
   }
 
-  /** Why no node accepts this client. After a restore, the nodes are of another cluster. */
+  /** Why no node accepts this client. After a restore, the nodes belong to another cluster. */
   #finalRefusal(): RingsetError | undefined {
     return this.nodes.hasLink ? undefined : this.#firstTable.finalError()
   }
@@ -225,7 +227,7 @@ export class NodeLinks implements BackendLink {
     }
   }
 
-  /** Drains the handlers of this client. Returns undefined if it has none. */
+  /** Drains this client's handlers. Returns undefined if it has none. */
   drain(options: CallOptions): Promise<void> | undefined {
     return this.#host?.drain(options)
   }

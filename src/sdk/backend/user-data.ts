@@ -46,9 +46,9 @@ export interface Erasure {
   readonly state: 'none' | 'running' | 'finished'
   /** While it is running: the number of the user's conversations that are done. */
   readonly conversations: number
-  /** When the last erasure has ended, in ms since 1970. */
+  /** When the last erasure finished, in ms since 1970. */
   readonly finishedAtMs: number | undefined
-  /** The rooms of a set that is down are left. The cluster erases them when the set is back. */
+  /** Whether rooms in an unavailable set remain. The cluster erases them when the set is back. */
   readonly isPartial: boolean
 }
 
@@ -78,7 +78,7 @@ type Listed = PayloadOf<'USER_DATA_OK'>['conversations'][number]
 /** `place`: the index of a conversation or a slot, and a position in it. Undefined at the end. */
 type PartPage = Partial<ExportPage> & { readonly place: string | undefined }
 
-/** A page ends after one of these limits. */
+/** A page ends when it reaches any of these limits. */
 const pageMessages = 1_000
 const pageBytes = 512 * 1024
 const pageRequests = 256
@@ -308,7 +308,9 @@ function bodyJson(encoded: Encoded): JsonObject {
   }
 }
 
-/** Undefined for what the entry of another message shows, and for the edits of other users. */
+/**
+ * Undefined for changes already reflected in another message's entry, and for other users' edits.
+ */
 function messageJson(uid: string, session: string, message: Message): SessionJson | undefined {
   const { msgid, from, header } = message
   const device = from === uid && message.deviceId !== '' && { deviceId: message.deviceId }
@@ -340,7 +342,7 @@ function messageJson(uid: string, session: string, message: Message): SessionJso
   }
 }
 
-/** Attempts of a request that a ban or a kick of the same user has overtaken. */
+/** The maximum attempts for a request that races with a ban or kick of the same user. */
 const attemptsMax = 3
 
 /** See `LogicClient.eraseUser`. */

@@ -15,7 +15,9 @@ export type CallClient = Pick<BasicClient, 'uid' | 'request' | 'on'>
 export interface StartOptions {
   /** Switches the camera on, if there is one. Default: false. */
   readonly video?: boolean | undefined
-  /** Of a telephone, as `+4930123456`. The place is then the session of the user with that user. */
+  /**
+   * A phone number, such as `+4930123456`. The place is then the user's session with themselves.
+   */
   readonly number?: string | undefined
 }
 
@@ -27,8 +29,8 @@ export interface CallTarget {
 }
 
 /**
- * Why a call has ended for this device, unless `info.reason` says it.
- * - `microphone`: a call to a telephone needs one. `refused`: see `error`.
+ * Why a call has ended for this device, unless `info.reason` gives the reason.
+ * - `microphone`: a call to a phone needs one. `refused`: see `error`.
  * - `elsewhere`: it has ended, or continues without this device.
  * - `offline`: neither the cluster nor another device could be reached.
  * - `no-turn`: there is no direct path, and the cluster has no TURN server.
@@ -45,18 +47,21 @@ export type CallProblem =
   | 'peer-unreachable'
   | 'server-unreachable'
 
-/** Another member, or the telephone. */
+/** Another member, or the phone. */
 export interface Participant extends CallMember {
   /** For `srcObject`. It changes when the connection is replaced. */
   readonly stream: MediaStream | undefined
   /** For `getStats`. */
   readonly connection: RTCPeerConnection | undefined
   readonly isConnected: boolean
-  /** Of the sound, from 0 to 1. Its changes cause no event. */
+  /** The audio level, from 0 to 1. Changes do not fire an event. */
   readonly level: number
 }
 
-/** Between two requests: at least, while links connect, in general, and for a viewer. */
+/**
+ * Intervals between requests: the minimum, while links are connecting, the default, and for a
+ * viewer.
+ */
 const pausesMs = { least: 50, connecting: 250, usual: 1_000, viewing: 5_000 }
 const connectTimeoutMs = 30_000
 const requestTimeoutMs = 5_000
@@ -67,7 +72,10 @@ const temporary =
 export const newLeg = (): string =>
   Array.from(crypto.getRandomValues(new Uint8Array(12)), byte => (byte % 16).toString(16)).join('')
 
-/** The part of this device in a call. It dispatches `change`, and reports failures by `problem`. */
+/**
+ * This device's participation in a call. It dispatches `change`, and reports failures through
+ * `problem`.
+ */
 export class Call extends EventTarget {
   readonly place: string
   readonly isViewer: boolean
@@ -83,7 +91,7 @@ export class Call extends EventTarget {
   readonly #links: Links
   readonly #over = new AbortController()
   #iceServers: RTCIceServer[] = []
-  /** Links are replaced, so they cannot tell. */
+  /** Tracked here because links get replaced. */
   #hasConnected = false
   #leaving: Promise<void> | undefined
   #wake = (): void => {}
@@ -139,16 +147,16 @@ export class Call extends EventTarget {
       })
   }
 
-  /** Presses keys of a telephone: digits, `*` and `#`. */
+  /** Sends DTMF tones: digits, `*` and `#`. */
   sendTones(keys: string): void {
     const dtmf = this.#links.of(this.#leg)?.connection.getSenders()[0]?.dtmf
     if (dtmf?.canInsertDTMF) dtmf.insertDTMF(dtmf.toneBuffer + keys)
   }
 
-  /** Microphone and camera stop at once. */
+  /** Leaves the call. The microphone and camera stop immediately. */
   hangUp(): Promise<void> {
     this.#end()
-    // At once, because a page that is closed runs no timers.
+    // Leave immediately, because a closing page runs no timers.
     void this.#leave()
     return this.ended
   }
@@ -178,7 +186,7 @@ export class Call extends EventTarget {
         const { code } = Object(error)
         if (!temporary.test(code) && !(this.info && code === 'RATE_LIMITED')) throw error
         this.#links.restartTimeouts()
-        // The media need no cluster.
+        // Media keeps flowing without the cluster.
         if (this.#links.all.some(link => link.isConnected)) aliveAtMs = performance.now()
         if (performance.now() - aliveAtMs > callLimits.silenceMs) this.#end('offline', error)
       }
@@ -224,7 +232,7 @@ export class Call extends EventTarget {
     this.#iceServers = iceServers
     this.#links.follow(call)
     for (const { channel } of this.#links.channels) channel.onChunks(pieces)
-    // Other members of a conference leave by their own timeouts, if they are the cause.
+    // If other conference members are at fault, their own timeouts make them leave.
     const timeoutMs =
       connectTimeoutMs * (call.kind === 'conference' && call.generation === 0 ? 2 : 1)
     if (this.#links.downMs > timeoutMs) this.#end(this.#diagnosis())
@@ -255,7 +263,7 @@ export class Call extends EventTarget {
     await this.#leaving
   }
 
-  /** If all attempts fail, the cluster notices the silence. */
+  /** If all attempts fail, the cluster times the device out. */
   async #sendLeave(): Promise<void> {
     const hasFailed = this.problem !== undefined && !this.#hasConnected
     await pRetry(() => this.#request('leave', { hasFailed }), {

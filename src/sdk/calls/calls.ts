@@ -13,19 +13,22 @@ export type {
 export type { Call, CallProblem, Participant, StartOptions } from './call.ts'
 export type { LocalMedia } from './local-media.ts'
 
-/** The interval at which a ringing call is checked, in case the message of its end is late. */
+/**
+ * The interval at which a ringing call is checked, in case the message that reports its end is
+ * late.
+ */
 const ringPollMs = 1_000
-/** A call stops ringing after this number of failed checks. */
+/** A call stops ringing after this many failed checks. */
 const failuresMax = 20
 
 /**
- * The calls of a user. The client needs an entry point. A place is a session, or `room/NAME`.
- * Dispatches `change` when `ringing` has changed.
+ * A user's calls. The client needs an entry point. A place is a session, or `room/NAME`. Dispatches
+ * `change` when `ringing` has changed.
  */
 export class Calls extends EventTarget {
   readonly #client: CallClient
   readonly #ringing = new Map<string, CallInfo>()
-  /** Places that are being checked, and whether they need a further check. */
+  /** Places that are being checked, and whether they need another check. */
   readonly #checked = new Map<string, boolean>()
   /** The calls that this device has answered or declined. */
   readonly #handled = new Set<string>()
@@ -51,7 +54,7 @@ export class Calls extends EventTarget {
     return this.#client.request('GET', 'calls', { query: { place }, timeoutMs: 3_000 })
   }
 
-  /** Adds the call of a conversation to `ringing` if it rings, for example after a reload. */
+  /** Adds the call of a conversation to `ringing` if it is ringing, for example after a reload. */
   check(session: string): void {
     const isRunning = this.#checked.has(session)
     this.#checked.set(session, true)
@@ -59,14 +62,14 @@ export class Calls extends EventTarget {
   }
 
   /**
-   * Calls the other user, starts or joins the conference of a group, or publishes a stream in a
-   * room. A call of this user in that place moves to this device.
+   * Calls the other user, starts or joins a group conference, or publishes a stream in a room. This
+   * user's existing call in that place moves to this device.
    */
   start(place: string, options: StartOptions = {}): Call {
     return this.#join({ action: 'start', place }, options)
   }
 
-  /** The call ends at once, with the problem `elsewhere`, if another device was faster. */
+  /** The call ends immediately, with the problem `elsewhere`, if another device answered first. */
   answer({ place, id }: CallInfo, options: StartOptions = {}): Call {
     return this.#join({ action: 'answer', place, id }, options)
   }
@@ -76,7 +79,7 @@ export class Calls extends EventTarget {
     return this.#join({ action: 'sync', place, id }, {})
   }
 
-  /** Ends the ringing on all devices. */
+  /** Declines the call, which stops the ringing on all devices. */
   async decline({ place, id }: CallInfo): Promise<void> {
     await this.#client.request('POST', 'calls/decline', {
       body: { place, id, leg: newLeg() },
@@ -101,7 +104,7 @@ export class Calls extends EventTarget {
     if (this.#handled.size < this.#handled.add(id).size) this.dispatchEvent(new Event('change'))
   }
 
-  /** Only the present state of the cluster makes a call ring, never an old message. */
+  /** Only the current state of the cluster makes a call ring, never an old message. */
   async #follow(session: string): Promise<void> {
     for (let failures = 0; this.#checked.get(session) && !this.#isClosed; ) {
       this.#checked.set(session, false)

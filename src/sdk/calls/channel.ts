@@ -1,10 +1,10 @@
 import { callLimits, type SignallingChunk } from '@ringset/core/protocol/calls/call-types.ts'
 
-/** Of a value that is not complete yet. */
+/** The size limit of a partially received value. */
 const bufferedMax = 256 * 1024
 
 /**
- * An ordered stream of JSON values to one other device, and from it. Each value is percent-encoded,
+ * An ordered, bidirectional stream of JSON values to another device. Each value is percent-encoded,
  * and followed by a space.
  */
 export class Channel<T> {
@@ -17,7 +17,7 @@ export class Channel<T> {
   #outgoing = ''
   #incoming = ''
 
-  /** @param onValue gets what the other device has sent, without a check. */
+  /** @param onValue receives what the other device has sent, unvalidated. */
   constructor(leg: string, onValue: (value: T) => void) {
     this.#leg = leg
     this.#onValue = onValue
@@ -42,7 +42,7 @@ export class Channel<T> {
     this.#unstored = this.#unstored.filter(chunk => !pieces.includes(chunk))
   }
 
-  /** @param pieces ascending. Those of other senders are ignored. */
+  /** @param pieces ascending. Pieces from other senders are ignored. */
   onChunks(pieces: readonly SignallingChunk[]): void {
     for (const { leg, number, text } of pieces) {
       if (leg !== this.#leg || number !== this.received + 1) continue

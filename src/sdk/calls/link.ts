@@ -1,6 +1,6 @@
 import type { LocalMedia } from './local-media.ts'
 
-/** What a link uses of its call. */
+/** The parts of the call that a link uses. */
 export interface LinkHost {
   readonly media: LocalMedia
   iceServers(): RTCIceServer[]
@@ -9,21 +9,21 @@ export interface LinkHost {
     action: string
     [field: string]: unknown
   }): Promise<{ handle: number; sdp?: string }>
-  /** Something should be shown or sent. */
+  /** Signals that there is something to display or send. */
   changed(): void
 }
 
-/** A new connection, and each attempt to repair one, gets this time. */
+/** The timeout for a new connection, and for each attempt to repair one. */
 const attemptMs = 10_000
 
 /** One `RTCPeerConnection`. */
 export abstract class Link {
   readonly connection: RTCPeerConnection
-  /** What it receives. */
+  /** The received media. */
   readonly stream = new MediaStream()
   /** Whether a TURN server has given it an address. */
   hasRelay = false
-  /** It must be replaced. */
+  /** Whether the link must be replaced. */
   isBroken = false
   protected readonly host: LinkHost
   #repairAtMs = performance.now() + attemptMs
@@ -46,19 +46,19 @@ export abstract class Link {
     return this.connection.connectionState === 'connected'
   }
 
-  /** Of the sound that it receives, from 0 to 1. */
+  /** The received audio level, from 0 to 1. */
   get level(): number {
     const receiver = this.connection.getReceivers().find(({ track }) => track.kind === 'audio')
     return receiver?.getSynchronizationSources()[0]?.audioLevel ?? 0
   }
 
-  /** Called after each answer of the cluster. */
+  /** Called after each response from the cluster. */
   tick(): void {
     if (this.isConnected) this.#repairAtMs = 0
     else if (performance.now() >= this.#repairAtMs) this.restart()
   }
 
-  /** Looks for a new path, with new credentials for TURN. */
+  /** Restarts ICE with new TURN credentials. */
   restart(): void {
     this.#repairAtMs = performance.now() + attemptMs
     this.inTurn(async () => {
@@ -67,7 +67,7 @@ export abstract class Link {
     })
   }
 
-  /** Sends the present tracks. Both kinds are always negotiated, so this needs no new offer. */
+  /** Sends the current tracks. Both kinds are always negotiated, so this needs no new offer. */
   async sendTracks(): Promise<void> {
     for (const { direction, sender, receiver } of this.connection.getTransceivers()) {
       if (direction.startsWith('send'))

@@ -15,7 +15,10 @@ interface Peer {
 /** The minimum lifetime of a link that has failed. */
 const retryMs = 2_000
 
-/** Keeps the connections that the members of a call need. The local leg names the sending one. */
+/**
+ * Maintains the connections that the members of a call need. The sending link is keyed by the local
+ * leg.
+ */
 export class Links {
   readonly #host: LinkHost
   readonly #leg: string
@@ -42,7 +45,7 @@ export class Links {
     return this.of(this.#leg)?.isConnected ? this.#feed : 0
   }
 
-  /** For how long no link has worked, although one is needed. */
+  /** How long there has been no working link while one was needed. */
   get downMs(): number {
     if (this.#peers.size === 0) return 0
     return performance.now() - Math.max(...[...this.#peers.values()].map(({ upAtMs }) => upAtMs))

@@ -2,15 +2,18 @@ import type { MediaState } from '@ringset/core/protocol/calls/call-types.ts'
 
 type Kind = 'audio' | 'video'
 
-/** The microphone, and the camera or the screen. Methods reject with the errors of the browser. */
+/** The microphone, and the camera or the screen. Methods reject with the browser's errors. */
 export class LocalMedia {
-  /** For a preview. */
+  /** The local preview stream. */
   readonly stream = new MediaStream()
   video: MediaState['video'] = 'off'
   isMuted = false
-  /** It is missing or not allowed, so the user only listens. `setMicrophone` tries again. */
+  /**
+   * The microphone is missing or access was denied, so the user only listens. `setMicrophone`
+   * retries.
+   */
   lacksMicrophone = false
-  /** The chosen camera. Undefined for that of the system. */
+  /** The chosen camera. Undefined for the system default. */
   cameraId: string | undefined
   readonly #onChange: () => void
   /** The number of the newest request for each kind. */
@@ -31,7 +34,7 @@ export class LocalMedia {
     this.#onChange()
   }
 
-  /** @param deviceId from `enumerateDevices`; by default that of the system. */
+  /** @param deviceId from `enumerateDevices`; omit it for the system default. */
   async setMicrophone(deviceId?: string): Promise<void> {
     const audio = deviceId ? { deviceId: { exact: deviceId } } : true
     const track = await this.#replace('audio', navigator.mediaDevices.getUserMedia({ audio }))
@@ -65,7 +68,7 @@ export class LocalMedia {
           ? mediaDevices.getDisplayMedia()
           : mediaDevices.getUserMedia({ video })
     const track = await this.#replace('video', request).catch(error => {
-      // The camera was unplugged. The next attempt uses that of the system.
+      // The camera was unplugged. The next attempt uses the system default.
       if (error.name === 'OverconstrainedError') this.cameraId = undefined
       throw error
     })

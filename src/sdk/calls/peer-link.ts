@@ -8,7 +8,9 @@ export interface PeerSignal {
   readonly restart?: boolean
 }
 
-/** A direct connection to another device. Only one of the two makes offers, so they never cross. */
+/**
+ * A direct connection to another device. Only one of the two makes offers, so offers never collide.
+ */
 export class PeerLink extends Link {
   readonly channel: Channel<PeerSignal>
   readonly #offers: boolean

@@ -1,6 +1,6 @@
 import { Link, type LinkHost } from './link.ts'
 
-/** The media server ends a link after a minute without a request. */
+/** The media server expires a link after a minute without a request. */
 const keepMs = 15_000
 
 /**
@@ -44,7 +44,7 @@ export class ServerLink extends Link {
   }
 }
 
-/** A connection to a telephone, through the media server. It cannot be replaced. */
+/** A connection to a phone, through the media server. It cannot be replaced. */
 export class PhoneLink extends Link {
   #handle = 0
   #isAsking = false

@@ -53,14 +53,14 @@ export interface ConnectionStatus {
   readonly replacedBy?: { readonly deviceId: string; readonly class: DeviceClass } | undefined
 }
 
-/** Up to which message a member has received or read a session. */
+/** The last message that a member has received or read in a session. */
 export interface Position {
   readonly session: string
   readonly uid: string
   readonly msgid: number
 }
 
-/** A short-lived notice of another member, such as `typing`. It is not stored and can be lost. */
+/** A short-lived notice from another member, such as `typing`. It is not stored and can be lost. */
 export interface Signal {
   readonly session: string
   readonly from: string
@@ -76,7 +76,7 @@ export interface Signal {
     | undefined
 }
 
-/** `online`: false also for users who hide it, or who have never written to this user. */
+/** `online`: also false for users who hide it, or who have never written to this user. */
 export interface Presence {
   readonly uid: string
   readonly online: boolean
@@ -90,19 +90,22 @@ export interface Conversation {
   readonly group: GroupSummary | undefined
   /** Undefined if the user has cleared it, or a group has no message yet. */
   readonly latest: Message | undefined
-  /** The time that orders the list; ms since 1970. */
+  /** The list's sort key, in ms since 1970. */
   readonly atMs: number
-  /** Messages of others after `readTo`, except replies that were read in their threads. */
+  /**
+   * The number of messages from others after `readTo`, except replies that were read in their
+   * threads.
+   */
   readonly unread: number
   /** In a group: how many of them mention the user. */
   readonly unreadMentions: number
-  /** Up to which message the user has read, on any device. */
+  /** The last message that the user has read, on any device. */
   readonly readTo: number
-  /** Up to which message the other user has read, and received. */
+  /** The last messages that the other user has read and received. */
   readonly peerReadTo: number
   readonly peerDeliveredTo: number
   readonly settings: ConversationSettings
-  /** The level in force. `notifiedCount` and `notifiedReplies` apply it to the unread counts. */
+  /** The level in effect. `notifiedCount` and `notifiedReplies` apply it to the unread counts. */
   readonly notify: NotifyLevel
   /** The other user has begun the conversation, and this user has not accepted it yet. */
   readonly isRequest: boolean
@@ -113,62 +116,61 @@ export interface Conversation {
 /** The events of a client, and the value that a listener receives. */
 export interface ClientEvents {
   /**
-   * A message of any session of the user, in the order of its session. It is processed when all
+   * A message in any of the user's sessions, delivered in session order. It is processed when all
    * listeners have returned and their promises have resolved. After an exception or a rejection the
    * listener is called again with the same message, first after 1 s, then with growing delays of up
    * to a minute. The session waits meanwhile.
    */
   message: Delivery
   /**
-   * A new message of another user. Among several tabs of a browser, only one emits this event, so
-   * it is the place for sounds and notifications. It omits blocked users, and what the level of
-   * the conversation excludes. Replies in a thread notify only its followers.
+   * A new message from another user. Among several tabs of a browser, only one emits this event, so
+   * it is the place for sounds and notifications. It omits blocked users, and whatever the
+   * conversation's notification level excludes. Replies in a thread notify only its followers.
    */
   notify: Message
   /** All threads that the user follows: once after a listener is added, and after each change. */
   threads: readonly FollowedThread[]
-  /** An edit, a recall, a reaction or a pin, in the order of its session. */
+  /** An edit, a recall, a reaction or a pin, in session order. */
   update: MessageUpdate
-  /** A change of one of the user's groups, in the order of its session. */
+  /** A change to one of the user's groups, in session order. */
   membership: GroupEvent
-  /** Messages have expired. An application that stores messages deletes them too. */
+  /** Messages have expired. An application that stores messages should delete them too. */
   expiry: Expiry
-  /** Messages have disappeared. An application that stores messages deletes them too. */
+  /** Messages have disappeared. An application that stores messages should delete them too. */
   disappearance: Disappearance
   /**
    * A `passive` client has not received these messages. They may have edited or removed earlier
-   * ones, so an application that stores messages reads them again.
+   * ones, so an application that stores messages should reload them.
    */
   skip: { readonly session: string; readonly first: number; readonly last: number }
   /**
    * The device cannot receive these messages: they were deleted, cleared or moved to the archive
-   * before it came for them. `history` has those that still exist.
+   * before it fetched them. `history` has those that still exist.
    */
   gap: { readonly session: string; readonly first: number; readonly last: number }
   state: ConnectionStatus
   /**
-   * The cluster has another history than before. Read again what the application shows.
-   * `restored`: it was restored from a backup or from copies of its folders, and may lack the
-   * newest messages; the device receives all new ones, and none twice. Otherwise it was created
-   * again: the earlier messages are gone, and the msgids of all sessions begin again.
-   * `restoredToMs`: see `LostHistory`.
+   * The cluster's history has changed. Reload whatever the application displays. `restored`: it was
+   * restored from a backup or from copies of its folders, and may lack the newest messages; the
+   * device receives all new ones, and none twice. Otherwise it was recreated: the earlier messages
+   * are gone, and the msgids of all sessions start over. `restoredToMs`: see `LostHistory`.
    */
   reset: { readonly restored: boolean; readonly restoredToMs?: number | undefined }
   /** `StoredState.lost` has changed. */
   lost: LostHistory | undefined
-  /** The store has begun to fail, or works again (`error` is undefined). See `storeError`. */
+  /** The store has started failing, or has recovered (`error` is undefined). See `storeError`. */
   storage: { readonly error: RingsetError | undefined }
-  /** A message of this client was queued, sent, refused or discarded. */
+  /** A message from this client was queued, sent, refused or discarded. */
   outgoing: OutgoingStatus
   /** The user has read a session on any device, or another member has read it. */
   read: Position
   /** A device of another member has all messages up to this one. */
   delivered: Position
   signal: Signal
-  /** A user of `watchPresence`, at first and after each change. */
+  /** The presence of a user passed to `watchPresence`, initially and after each change. */
   presence: Presence
   /**
-   * Whether the contacts of this user see when the user is online. Emitted at first and after each
+   * Whether the contacts of this user see when the user is online. Emitted initially and after each
    * change; for a change on another device within 30 s.
    */
   visibility: { readonly visible: boolean }
@@ -201,18 +203,18 @@ export type HistoryRange =
   /** The oldest messages from this time on. It needs about 20 requests for a million messages. */
   | { readonly sinceMs: number; readonly limit?: number | undefined }
 
-/** Messages of a session, oldest first. None that the user may read is missing between them. */
+/** Messages of a session, oldest first. The range includes every message that the user may read. */
 export interface History {
   /** The oldest and the newest stored msgid; 0 for a session without messages. */
   readonly first: number
   readonly latest: number
   /** Fewer than requested if they are too large for one response. */
   readonly messages: readonly Message[]
-  /** The changes of a group in the same range. They do not count for the limit. */
+  /** The group changes in the same range. They do not count towards the limit. */
   readonly events: readonly GroupEvent[]
   /**
-   * The home set of the session does not respond, and the messages come from a copy. The newest
-   * messages may be missing.
+   * The session's home set does not respond, and the messages come from a copy. The newest messages
+   * may be missing.
    */
   readonly stale: boolean
 }
@@ -227,7 +229,7 @@ export interface ConversationRange {
 /** Conversations: pinned ones first, then the one with the newest message. */
 export interface ConversationPage {
   readonly items: readonly Conversation[]
-  /** For the next page; undefined at the end. */
+  /** The cursor for the next page; undefined on the last page. */
   readonly next: string | undefined
 }
 
@@ -239,7 +241,9 @@ export interface StoreDamage {
   readonly lostUnsent: number | undefined
 }
 
-/** What the server has lost in a restore or a recovery, as far as this device has copies. */
+/**
+ * What the server has lost in a restore or a recovery, to the extent that this device has copies.
+ */
 export interface LostHistory {
   /** The time of the backup, in ms since 1970; undefined if no backup was restored. */
   readonly restoredToMs: number | undefined
@@ -255,7 +259,7 @@ export interface LostHistory {
   discard(): void
 }
 
-/** What a device shows without a network: see the option `messageStoreBytes`. */
+/** What a device shows while offline: see the option `messageStoreBytes`. */
 export interface StoredState {
   /** The stored conversations, in the order in which `Client.conversations` lists them. */
   readonly conversations: readonly Conversation[]
@@ -276,8 +280,8 @@ export type TokenSource = string | (() => string | Promise<string>)
 export type PollingMode = 'fallback' | 'always' | 'never'
 
 /**
- * Sign-in at the entry point, or a token of the application's own service. Without a password or a
- * credential, the session of an earlier run continues.
+ * Credentials for signing in at the entry point, or a token from the application's own service.
+ * Without a password or a credential, the session from an earlier run is resumed.
  */
 export type Credentials =
   | {
@@ -288,11 +292,14 @@ export type Credentials =
       readonly credential?: TokenSource | undefined
       /** Continues a sign-in that has begun with `Onboarding`. */
       readonly renewal?: string | undefined
-      /** In the user's list of devices, at most 64 characters. Default: browser and system. */
+      /**
+       * The name shown in the user's device list, at most 64 characters. Default: browser and
+       * system.
+       */
       readonly deviceName?: string | undefined
       /**
-       * A random secret of 16 to 128 characters, by which entry points know this device while
-       * others guess passwords. By default, the client keeps one in its store.
+       * A random secret of 16 to 128 characters, by which entry points recognize this device during
+       * a password-guessing attack. By default, the client keeps one in its store.
        */
       readonly deviceKey?: string | undefined
     }
@@ -302,13 +309,13 @@ export type Credentials =
 export interface ClientSettings {
   /**
    * URL of the HTTP entry point, which signs users in and selects gateways. It may have a path. In
-   * browsers it may be relative to the page, and the default is the origin of the page. Of several
+   * browsers it may be relative to the page, and the default is the page's origin. With several
    * URLs, the next one is used when one does not respond.
    */
   readonly entry?: string | readonly string[] | undefined
   /**
-   * Gateways, such as `tcp://host:port` or `wss://host/path`. Without `entry`, at least one. With
-   * `entry`, they are used if it does not respond.
+   * Gateways, such as `tcp://host:port` or `wss://host/path`. Without `entry`, at least one is
+   * required. With `entry`, they are used if it does not respond.
    */
   readonly addresses?: readonly string[] | undefined
   /** Addresses of relays to connect through, best first. Default: those that `entry` assigns. */
@@ -338,8 +345,8 @@ export interface ClientSettings {
   readonly keepUnsent?: boolean | undefined
   /**
    * Keeps the listed conversations and their newest messages in the store, up to this size, so that
-   * `stored` and open conversations have them without a network. All of them are also in memory.
-   * Default: 0, which deletes those of an earlier run.
+   * `stored` and open conversations can show them offline. All of them are also in memory. Default:
+   * 0, which deletes those from an earlier run.
    */
   readonly messageStoreBytes?: number | undefined
   /**
@@ -348,9 +355,9 @@ export interface ClientSettings {
    */
   readonly startAt?: 'oldest' | 'newest' | undefined
   /**
-   * Of a group that has had more than 5,000 members, the client gets all messages only while its
+   * For a group that has had more than 5,000 members, the client gets all messages only while its
    * `conversation` is open, or its level is `all` and `notify` has a listener. Otherwise it gets
-   * mentions at once, and the unread count and the preview every few seconds. Joins, leaves and
+   * mentions immediately, and the unread count and the preview every few seconds. Joins, leaves and
    * reactions of others arrive as counts. Default: false, each message is delivered.
    */
   readonly passive?: boolean | undefined
@@ -376,7 +383,7 @@ export type HttpSender = (
 ) => Promise<{
   readonly status: number
   readonly text: string
-  /** The header `Retry-After`. */
+  /** The `Retry-After` header. */
   readonly retryAfter?: string | null
 }>
 
@@ -387,7 +394,7 @@ export interface RequestOptions extends CallOptions {
   /** Sent as JSON, except a `Blob`, which is sent as it is with its type. */
   readonly body?: unknown
   /**
-   * Whether the request may be retried after a lost answer. Default: true, except for POST and
+   * Whether the request may be retried after a lost response. Default: true, except for POST and
    * PATCH.
    */
   readonly idempotent?: boolean | undefined
@@ -401,17 +408,18 @@ export interface RequestOptions extends CallOptions {
 export interface HandlerRequestOptions extends CallOptions {
   /**
    * An idempotency key of up to 255 bytes. With it, the request is retried if its instance fails,
-   * and a further call with this key gets the same result. Without it, no handler sees it twice.
+   * and another call with this key gets the same result. Without it, no handler sees it twice.
    */
   readonly key?: string | undefined
 }
 
-/** The part of a client that calls the services of the entry point. It needs no connection. */
+/** The part of a client that calls the entry point's services. It needs no connection. */
 export interface EntryClient {
   /**
-   * Sends a request as this user, and resolves with the JSON of the answer. `path` is below `/v1/`.
-   * Renews an expired token, and tries the next entry point after a failure. Rejects with the code
-   * of the answer, with NO_ENTRY_POINT, or with TIMEOUT if the request may have had an effect.
+   * Sends a request as this user, and resolves with the JSON of the response. `path` is below
+   * `/v1/`. Renews an expired token, and tries the next entry point after a failure. Rejects with
+   * the code of the response, with NO_ENTRY_POINT, or with TIMEOUT if the request may have had an
+   * effect.
    */
   request<T = unknown>(method: HttpMethod, path: string, options?: RequestOptions): Promise<T>
 
@@ -424,17 +432,16 @@ export interface EntryClient {
 
 /**
  * A client for one device of one user. It stays connected, sends each message once, and delivers
- * each message once and in order.
- * Calls reject with a `RingsetError`. Besides the codes that it names, each can have
- * INVALID_ARGUMENT, TIMEOUT, CANCELLED, OVERLOADED and RATE_LIMITED, and CLIENT_CLOSED after
- * `close`.
+ * each message once and in order. Calls reject with a `RingsetError`. Besides the codes that it
+ * lists, each call can fail with INVALID_ARGUMENT, TIMEOUT, CANCELLED, OVERLOADED and RATE_LIMITED,
+ * and CLIENT_CLOSED after `close`.
  */
 export interface BasicClient extends ConversationCalls, EntryClient, AsyncDisposable {
   /** See `EntryClient`. */
   request<T = unknown>(method: HttpMethod, path: string, options?: RequestOptions): Promise<T>
   /**
-   * Calls a handler of the operator over the connection, and resolves with its result. `data` and
-   * the result are sent as JSON. See docs/build/handlers.md.
+   * Calls an operator-supplied handler over the connection, and resolves with its result. `data`
+   * and the result are sent as JSON. See docs/build/handlers.md.
    * @throws HANDLER_REFUSED with the handler's code in `facts.reason`, NO_HANDLER, HANDLER_FAILED,
    * HANDLER_LOST, HANDLER_CRASHED, IDEMPOTENCY_KEY_REUSED, BODY_TOO_LARGE, REQUEST_TOO_LARGE
    * @example
@@ -452,27 +459,30 @@ export interface BasicClient extends ConversationCalls, EntryClient, AsyncDispos
   readonly gateway: string | undefined
   /** Address of the relay between this client and that gateway, if there is one. */
   readonly relay: string | undefined
-  /** Whether the connection uses HTTP long polling. False in a tab that uses that of another. */
+  /**
+   * Whether the connection uses HTTP long polling. False in a tab that uses another tab's
+   * connection.
+   */
   readonly isPolling: boolean
   /**
    * Size of the largest body that the cluster accepts (`limits.bodyBytes`). Before the first
    * connection, the largest size that any cluster accepts.
    */
   readonly bodyLimitBytes: number
-  /** For how long a user may edit and recall a message. Undefined if unlimited or not known yet. */
+  /** How long a user may edit and recall a message. Undefined if unlimited or not known yet. */
   readonly editWindowMs: number | undefined
-  /** Numbers of the user's own messages that conversations show as `waiting` and `failed`. */
+  /** Counts of the user's own messages that conversations show as `waiting` and `failed`. */
   readonly unsentCounts: { readonly waiting: number; readonly failed: number }
   /**
    * The messages that conversations show as `failed`. With `keepUnsent`, those that were sent by a
-   * `LiveConversation` remain after a restart, until they are sent again or discarded.
+   * `LiveConversation` remain after a restart, until they are resent or discarded.
    */
   readonly failed: readonly OutgoingMessage[]
-  /** Messages without an acknowledgement, oldest first, including those of an earlier run. */
+  /** Messages without an acknowledgement, oldest first, including those from an earlier run. */
   readonly outgoing: readonly OutgoingMessage[]
   /**
-   * Defined while the store fails, for example because the browser blocks it or its quota is used
-   * up. The client then continues in memory: a reload loses unsent messages and the sign-in.
+   * Defined while the store is failing, for example because the browser blocks it or its quota is
+   * used up. The client then continues in memory: a reload loses unsent messages and the sign-in.
    */
   readonly storeError: RingsetError | undefined
   /** Defined if `connect` has found the store damaged, and has repaired it. */
@@ -487,8 +497,8 @@ export interface BasicClient extends ConversationCalls, EntryClient, AsyncDispos
   connect(options?: CallOptions): Promise<void>
 
   /**
-   * Tries to connect at once, without the delay after a failed attempt. If the client is connected,
-   * it checks the connection.
+   * Tries to connect immediately, without the delay after a failed attempt. If the client is
+   * connected, it checks the connection.
    */
   reconnect(): void
 
@@ -524,7 +534,7 @@ export interface BasicClient extends ConversationCalls, EntryClient, AsyncDispos
   /**
    * Resolves when a majority of the message's home set has stored it. Waits for a connection and
    * retries across reconnects. `outcome` of the error tells whether the message may have been sent
-   * (TIMEOUT, CANCELLED) or certainly was not (FORBIDDEN, BODY_TOO_LARGE …).
+   * (TIMEOUT, CANCELLED) or definitely was not (FORBIDDEN, BODY_TOO_LARGE …).
    * @throws BODY_TOO_LARGE, MESSAGE_REFUSED, HOOK_FAILED, USER_UNKNOWN, USER_BLOCKED,
    * GROUP_NOT_FOUND, NOT_MEMBER, MEMBER_MUTED, GROUP_MUTED, SLOW_MODE, GROUP_ARCHIVED,
    * USER_DEACTIVATED,
@@ -539,22 +549,22 @@ export interface BasicClient extends ConversationCalls, EntryClient, AsyncDispos
   send(to: ConversationId, body: Body, options?: SendOptions): Promise<Sent>
 
   /**
-   * Sends many messages and yields their results in the same order. Takes further drafts only while
-   * fewer than 1,000 wait. A refused message does not end the loop. Leaving the loop cancels the
-   * messages that still wait.
+   * Sends many messages and yields their results in the same order. Reads more drafts only while
+   * fewer than 1,000 are pending. A refused message does not end the loop. Leaving the loop cancels
+   * the messages that are still pending.
    */
   sendAll(
     drafts: Iterable<Draft> | AsyncIterable<Draft>,
     options?: CallOptions
   ): AsyncIterableIterator<DraftResult>
 
-  /** Gives up a waiting or failed message, also one of an earlier run. False if there is none. */
+  /** Discards a waiting or failed message, even one from an earlier run. False if there is none. */
   discard(clientMsgId: number): boolean
 
   /**
    * Number of unsent messages that `forget` would delete: those of this client, and in browsers
-   * those of the other tabs with the same database, also of closed ones. Before `connect`, it opens
-   * the store as `stored` does.
+   * those of the other tabs with the same database, including closed ones. Before `connect`, it
+   * opens the store as `stored` does.
    */
   countUnsent(): Promise<number>
 
@@ -587,7 +597,7 @@ export interface BasicClient extends ConversationCalls, EntryClient, AsyncDispos
   stored(): Promise<StoredState>
 
   /**
-   * The user has read the session up to this message. Lower values than before have no effect. The
+   * Marks the session as read up to this message. Lower values than before have no effect. The
    * client retries it until the cluster has stored it, even after a restart. A msgid that does not
    * exist stands for the newest message that this device knows, and never marks later ones.
    */
@@ -601,14 +611,14 @@ export interface BasicClient extends ConversationCalls, EntryClient, AsyncDispos
 
   /**
    * Sends a short-lived notice, such as `typing`, to the devices of the other members that are
-   * online. `name` has 1 to 32 bytes; the meaning is up to the applications. Nothing is stored or
+   * online. `name` is 1 to 32 bytes; the meaning is up to the applications. Nothing is stored or
    * retried: the signal is lost while the client is not connected, when the cluster is busy, and
-   * above two signals a second on average. Throws INVALID_ARGUMENT, BAD_SESSION.
+   * above two signals per second on average. Throws INVALID_ARGUMENT, BAD_SESSION.
    */
   sendSignal(to: ConversationId, name: string): void
 
   /**
-   * The same object for each call with this name. Does not join the room. Throws BAD_ROOM.
+   * Returns the same object for every call with this name. Does not join the room. Throws BAD_ROOM.
    * @example
    * ```ts
    * const lobby = client.room('lobby')
@@ -634,14 +644,14 @@ export interface BasicClient extends ConversationCalls, EntryClient, AsyncDispos
   /**
    * Waits up to 2 s for running listeners, disconnects, rejects unacknowledged messages with
    * CANCELLED and saves the cursors. With `keepUnsent`, the next run sends these messages: their
-   * error has the outcome `unknown` and the fact `kept`.
+   * error has the outcome `unknown` and the `kept` fact.
    */
   close(): Promise<void>
 
   /**
    * Signs the user out, even without a connection: closes the client, and those of other tabs with
    * SIGNED_OUT, and deletes the store with the session and unsent messages. Waits up to 2 s for the
-   * entry point to end the sign-in; without its answer, the sign-in stays in the list of devices.
+   * entry point to end the sign-in; without its response, the sign-in stays in the device list.
    * @throws STORE_OF_OTHER_SERVER, and then deletes nothing
    */
   forget(): Promise<void>

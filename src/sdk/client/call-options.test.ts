@@ -5,7 +5,7 @@ import type { BasicClient } from './api.ts'
 import type { Room } from './rooms/room-api.ts'
 
 const to = 'p2p/ann/bob'
-/** They do not wait for the cluster, or have a test of their own. */
+/** These methods do not wait for the cluster, or have a test of their own. */
 type Others =
   | 'connect'
   | 'messages'

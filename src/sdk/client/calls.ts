@@ -4,7 +4,7 @@ import type { KindName, PayloadOf } from '@ringset/core/protocol/packets/kinds.t
 import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
 import type { CallOptions } from './api.ts'
 
-/** Requests whose answer has the suffix `_OK`. */
+/** Requests whose response has the suffix `_OK`. */
 export type CallKind = {
   [K in KindName]: `${K}_OK` extends KindName ? K : never
 }[KindName]
@@ -12,7 +12,7 @@ export type CallResult<K extends CallKind> = PayloadOf<Extract<`${K}_OK`, KindNa
 
 export type CallAnswer<K extends CallKind> = Exclude<CallResult<K>, RingsetError>
 
-/** Sends a request and resolves with its answer. Rejects with CANCELLED, TIMEOUT … */
+/** Sends a request and resolves with its response. Rejects with CANCELLED, TIMEOUT … */
 export type Call = <K extends CallKind>(
   kind: K,
   payload: PayloadOf<K>,
@@ -24,7 +24,7 @@ interface OpenCall {
   readonly deadlineAtMs: number
   /** Earliest time of the next attempt after a refusal. */
   retryAtMs: number
-  /** An earlier attempt of this change of a group may have had an effect. */
+  /** An earlier attempt at this group change may have taken effect. */
   isInDoubt?: boolean
   /** The call was added while the client was connected. */
   readonly wasSent: boolean
@@ -33,7 +33,7 @@ interface OpenCall {
 
 const doubtRetryMs = 250
 
-/** Requests without a response. Each one ends exactly once, at its deadline at the latest. */
+/** Tracks pending requests. Each one completes exactly once, at its deadline at the latest. */
 export class Calls {
   readonly #sendRequest: (request: Packet) => void
   readonly #calls = new Map<number, OpenCall>()
@@ -59,12 +59,12 @@ export class Calls {
     this.#calls.set(request.sequence, { request, deadlineAtMs, retryAtMs, wasSent, onDone })
   }
 
-  /** Ignores a packet whose kind is not that of the answer. */
+  /** Ignores a packet whose kind does not match the expected response. */
   answered({ kind, sequence, payload }: Packet): void {
     if (kind === `${this.#calls.get(sequence)?.request.kind}_OK`) this.done(sequence, payload)
   }
 
-  /** An answer, or the error that ends the call. Unknown sequences have no effect. */
+  /** A response, or the error that ends the call. Unknown sequences have no effect. */
   done(sequence: number, result: unknown): void {
     const call = this.#calls.get(sequence)
     if (call === undefined) return

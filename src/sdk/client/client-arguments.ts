@@ -36,7 +36,7 @@ const store: rules.Rule<string | false | ClientStore> = (value, name) => {
   return typeof value === 'string' ? text(nameBytes)(value, name) : ownStore(value, name)
 }
 
-/** Returns the absolute URL, without query, fragment and final slash. */
+/** Returns the absolute URL, without query, fragment and trailing slash. */
 function entryUrl(pageUrl: string | undefined): rules.Rule<string> {
   const isUrl = rules.parsed('the URL of an entry point, such as https://host:port', url => {
     if (!/^https?:$/.test(new URL(url, pageUrl).protocol)) throw new Error('not HTTP')
@@ -122,7 +122,7 @@ const noOptions = sendFields({}, 'send.options')
 /**
  * The checked arguments of `send`. Also throws BAD_PACKET when the body of a text message is not
  * valid UTF-8.
- * @param uid of the sender.
+ * @param uid the uid of the sender.
  */
 export function sendArguments(uid: string, to: unknown, body: unknown, options: unknown) {
   const session = sessionOf(uid, to, 'send.to')

@@ -22,14 +22,14 @@ const freshAttemptMs = 1_000
 const redirectsAtOnce = 3
 const acksPerPacket = 1_000
 /**
- * Received messages are acknowledged together after this time, or with the next message that is
- * sent. The gateway repeats them after a second.
+ * Received messages are acknowledged together after this long, or with the next message that is
+ * sent. The gateway retransmits them after a second.
  */
 const ackDelayMs = 200
 /** Groups have no receipts, and acknowledgements are most of the cost of a large one. */
 export const groupAckDelayMs = 500
 const maxCalls = 1_000
-/** After this silence, a visible device asks its gateway for a sign of life. */
+/** After this much silence, a foreground device pings its gateway. */
 export const visibleSilenceMs = 9_000
 
 /**
@@ -50,14 +50,14 @@ export class ClientCore {
   #link: ClientLink | undefined
   /** The last address that was tried. */
   #address: string | undefined
-  /** Distinguishes the events of the present attempt from those of earlier ones. */
+  /** Distinguishes the events of the current attempt from those of earlier ones. */
   #attempt = 0
   #startedAtMs = 0
   readonly #delay: ReconnectDelay
   #redirects = 0
   #tokenRefused = false
   #wasConnected = false
-  /** An attempt to connect has failed. */
+  /** Whether a connection attempt has failed. */
   #hasWaited = false
   #takesDeferred = false
   #editWindowMs: number | undefined
@@ -65,17 +65,19 @@ export class ClientCore {
   #sequence = 0
   #ticksRarely = false
   #isVisible = false
-  /** The start of the next attempt for each need, in the state `waiting`. */
+  /** The start of the next attempt for each need, in the `waiting` state. */
   #attemptAtMs: Record<Need, number> | undefined
-  /** The present attempt waits in the queue of its gateway. `idle`: HURRY would shorten that. */
+  /** The current attempt waits in its gateway's queue. `idle`: HURRY would shorten that. */
   #queuedAs: 'idle' | 'urgent' | undefined
-  /** Whether the CONNECT of the present attempt was urgent. */
+  /** Whether the CONNECT of the current attempt was urgent. */
   #wasUrgent = false
-  /** When the silence of the connection is checked, if the device is visible. */
+  /** When the connection's silence is checked, if the device is visible. */
   #silentAtMs = 0
   /** When received messages are acknowledged. */
   #ackAtMs = Number.POSITIVE_INFINITY
-  /** Deadline of the present state: the end of an attempt, or of the farewell. */
+  /**
+   * Deadline of the current state: when a connection attempt or a graceful disconnect times out.
+   */
   #dueAtMs = Number.POSITIVE_INFINITY
 
   constructor(env: CoreEnv, options: CoreOptions, book: AddressBook, inbox: Inbox, outbox: Outbox) {
@@ -105,7 +107,9 @@ export class ClientCore {
     return this.#state === 'connected' && this.#link?.isPolling === true
   }
 
-  /** Whether the device has, or is processing, all that its set had at the last heartbeat. */
+  /**
+   * Whether the device has, or is processing, everything that its set had at the last heartbeat.
+   */
   get isCurrent(): boolean {
     return this.#state === 'connected' && this.#catchUp.isCompared && !this.#inbox.hasGaps
   }
@@ -114,7 +118,7 @@ export class ClientCore {
     return this.#connSeq
   }
 
-  /** As the last connection has stated it; undefined: no limit. */
+  /** The edit window reported by the last connection; undefined if unlimited. */
   get editWindowMs(): number | undefined {
     return this.#editWindowMs
   }
@@ -123,14 +127,14 @@ export class ClientCore {
     if (this.#state === 'waiting') this.#connect()
   }
 
-  /** A message was added to the outbox. */
+  /** Call after adding a message to the outbox. */
   pump(now = this.#env.nowMs()): void {
     if (this.#state === 'connected') this.#outbox.pump(now, this.#nextSequence, this.#sendOne)
   }
 
   /**
-   * Sends a request, and retries it on further connections until it is answered. Returns a function
-   * that ends it with the given error.
+   * Sends a request, and retries it across reconnects until it is answered. Returns a function that
+   * fails it with the given error.
    */
   request<K extends CallKind>(
     kind: K,
@@ -155,7 +159,7 @@ export class ClientCore {
     this.post(packet('SIGNAL', signal, { priority: priorities.low }))
   }
 
-  /** Sends a packet that has no answer, if the client is connected. */
+  /** Sends a packet that has no response, if the client is connected. */
   post(sent: Packet): void {
     if (this.#state === 'connected') this.#sendRequest(sent)
   }
@@ -188,7 +192,7 @@ export class ClientCore {
 
   /**
    * The application was suspended or the network has changed: the connection may have been lost
-   * without a notice.
+   * without notice.
    */
   wake(): void {
     const nowMs = this.#env.nowMs()
@@ -204,12 +208,15 @@ export class ClientCore {
     }
   }
 
-  /** Whether a user sees the application. It then returns sooner, and notices a failure sooner. */
+  /**
+   * Sets whether the application is in the foreground, where it reconnects and detects failures
+   * sooner.
+   */
   setVisible(isVisible: boolean): void {
     this.#isVisible = isVisible
   }
 
-  /** `CoreEnv.shown` has another result. */
+  /** Call when the result of `CoreEnv.shown` changes. */
   shownChanged(): void {
     this.#catchUp.shownChanged()
   }
@@ -237,8 +244,8 @@ export class ClientCore {
   }
 
   /**
-   * The link closes itself if LINK_PING gets no answer. During a catch-up, PING has that task: its
-   * pages may take long.
+   * The link closes itself if LINK_PING gets no response. During a catch-up, PING serves that
+   * purpose, because its pages may be slow to arrive.
    */
   #checkSilence(nowMs: number): void {
     this.#silentAtMs = nowMs + visibleSilenceMs
@@ -302,8 +309,8 @@ export class ClientCore {
       case 'PUSH':
         this.#inbox.highWaterMark.pushed(received.payload)
         this.#catchUp.pushed(now, this.#inbox.acceptAll(received.payload.pages))
-        // The next tick may be a minute away, and the sender waits for the receipt. By long
-        // polling, the next request for data carries it, which saves a request.
+        // The next tick may be a minute away, and the sender waits for the receipt. With long
+        // polling, the next poll carries it, which saves a request.
         if (this.#ticksRarely || this.#link?.isPolling) this.#acknowledge()
         break
       case 'PONG':
@@ -373,7 +380,7 @@ export class ClientCore {
   }
 
   /**
-   * A client that was never connected replaces the connection of an earlier run: its connSeq is
+   * A client that was never connected replaces the connection from an earlier run: its connSeq is
    * lower only because the clock was set back.
    */
   #onKick(kick: PayloadOf<'KICK'>): void {
@@ -427,7 +434,7 @@ export class ClientCore {
     if (this.#state === 'connected') this.#dueAtMs = this.#env.nowMs() + delayMs
   }
 
-  /** The attempt has failed or the connection has ended. */
+  /** The attempt has failed or the connection has closed. */
   #onConnectionLost(error: RingsetError): void {
     this.#dropConnection()
     if (this.#hasFinalState()) return
@@ -481,7 +488,7 @@ export class ClientCore {
     if (cursors.length > 0) this.#link?.send(packet('PUSH_ACK', { cursors }))
   }
 
-  /** Sends a request of this client. Returns its sequence, 0 when it was dropped. */
+  /** Sends a request from this client. Returns its sequence, 0 when it was dropped. */
   #sendRequest(request: Packet): number {
     const sequence = ++this.#sequence
     request.bootId = this.#bootId
@@ -489,7 +496,7 @@ export class ClientCore {
     return this.#link?.send(request) ? sequence : 0
   }
 
-  /** Sends a request and monitors that a response arrives. Returns false when it was dropped. */
+  /** Sends a request and watches for its response. Returns false when it was dropped. */
   #sendMonitoredRequest(request: Packet, now = this.#env.nowMs()): boolean {
     this.#catchUp.requestSent(now)
     return this.#link?.send(request) ?? false

@@ -1,8 +1,8 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
 
 /**
- * The result of a request that was not sent, or certainly had no effect, when its client ended with
- * `error`.
+ * The result of a request that was not sent, or definitely had no effect, when its client ended
+ * with `error`.
  */
 export function notSent(error: RingsetError): RingsetError {
   if (error.outcome === 'not-done') return error
@@ -22,7 +22,7 @@ export function aborted(signal: AbortSignal): RingsetError {
   return new RingsetError('CANCELLED', 'the call was aborted', {}, signal.reason)
 }
 
-/** For the start of a call, when it certainly has had no effect. Throws CANCELLED. */
+/** Checks the signal at the start of a call, before it can have any effect. Throws CANCELLED. */
 export function refuseIfAborted(signal: AbortSignal | undefined): void {
   if (!signal?.aborted) return
   throw new RingsetError('CANCELLED', 'the call was aborted', { hasEffect: false }, signal.reason)

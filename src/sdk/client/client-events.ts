@@ -30,7 +30,7 @@ export interface EventSources {
   readonly call: Call
   readonly start: Pick<DeviceStart, 'takeEarlyReset'>
   uid(): string
-  /** Whether this tab of a browser emits `notify`. */
+  /** Whether this browser tab emits `notify`. */
   notifies(): boolean
 }
 
@@ -56,7 +56,7 @@ const names: Readonly<Record<keyof ClientEvents, true>> = {
   visibility: true,
   conversation: true
 }
-/** Their listeners get messages even if `message` has none. */
+/** Listeners for these events consume messages even if `message` has no listener. */
 const eventsOfMessages = [
   'notify',
   'threads',
@@ -75,7 +75,7 @@ const listenerRule = callable<(value: never) => unknown>()
 
 /**
  * Adds a listener of the application and returns a function that removes it. Throws
- * INVALID_ARGUMENT, also for an unknown event: its listener would never be called.
+ * INVALID_ARGUMENT, including for an unknown event: its listener would never be called.
  */
 export function listen(
   sources: EventSources,

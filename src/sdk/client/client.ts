@@ -57,7 +57,7 @@ import type { ClientStore } from './store/store.ts'
 import { StoreGuard } from './store/store-guard.ts'
 import { clientTicker } from './ticker.ts'
 
-/** How often the client looks for messages whose timers have ended. */
+/** How often the client looks for messages whose timers have expired. */
 const expiryIntervalMs = 1_000
 
 /** Time that a failed `connect` waits for its store to close, so that another client can use it. */
@@ -276,7 +276,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
   }
 
   send(to: api.ConversationId, body: api.Body, options?: api.SendOptions): Promise<api.Sent> {
-    // `async` would make two more promises for each message.
+    // `async` would allocate two more promises per message.
     try {
       return this.#sender.send(sendArguments(this.uid, to, body, options))
     } catch (error) {
@@ -415,7 +415,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
     this.#saved?.tick(nowMs)
   }
 
-  /** While it is connected, the client shows what the cluster says, whose clock is reliable. */
+  /** While connected, the client defers to the cluster, whose clock is reliable. */
   #expire(): void {
     const wallMs = this.#clock.wallMs()
     this.#expiryDueMs = this.#clock.nowMs() + expiryIntervalMs
@@ -506,7 +506,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
     await ended
   }
 
-  /** The session of an earlier run is in the store, which `connect` opens. */
+  /** The session from an earlier run is in the store, which `connect` opens. */
   async #waitForSession(): Promise<void> {
     if (this.#options.user !== undefined) {
       if (this.#restored === undefined) throw new RingsetError('NOT_CONNECTED')
@@ -515,7 +515,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
     if (this.#closeError) throw notSent(this.#closeError)
   }
 
-  /** Once `connect` is called, it reports the errors of the store. */
+  /** Once `connect` is called, it reports the store's errors. */
   async #openForReading(): Promise<void> {
     if (this.#closeError) return
     this.#restored ??= this.#restore()
@@ -550,7 +550,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
       setVisible: isVisible => core.setVisible(isVisible),
       ticksRarely: rarely => {
         core.ticksRarely(rarely)
-        // A page is hidden before it ends, and may end without another event.
+        // A page is hidden before it unloads, and may unload without another event.
         if (rarely) this.#receiver.flush().catch(() => {})
       },
       adopt: unsent => this.#sender.restore(unsent)
@@ -670,7 +670,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
       this.#store.end()
       this.#sources.threads.end()
     }
-    // Without a listener, the application would not notice that it receives nothing more.
+    // Without a listener, the application would not notice that it has stopped receiving.
     const isUnseen = state === 'closed' && error && this.#core && !this.#events.hasListener('state')
     if (isUnseen) this.#options.log.warn('client_closed', { uid: this.uid, error: `${error}` })
     this.#events.emit('state', this.#status)

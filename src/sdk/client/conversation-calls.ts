@@ -34,7 +34,7 @@ import type {
 import { ReceivedMessage } from './receiving/received-message.ts'
 import type { Sender } from './sending/sender.ts'
 
-/** The parts of a client that its calls about conversations use. */
+/** The parts of a client that its conversation calls use. */
 export interface ConversationParts {
   readonly call: Call
   readonly sender: Sender
@@ -170,7 +170,7 @@ export abstract class ConversationClient implements ConversationCalls {
     const { call } = this.parts
     const session = sessionOf(this.uid, to, 'pinned.to')
     const { msgids, messages } = await call('PINS', { uid: this.uid, session }, options)
-    // Large messages do not fit into one answer.
+    // Large messages do not fit into one response.
     for (const from of msgids.filter(msgid => !messages.some(message => message.msgid === msgid))) {
       const [found] = (await call('HISTORY', { session, from, limit: 1 }, options)).messages
       if (found?.msgid === from) messages.push(found)

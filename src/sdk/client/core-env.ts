@@ -13,7 +13,7 @@ export type ClientState = 'connecting' | 'connected' | 'waiting' | 'kicked' | 'f
 export type Route = string | { readonly relay: string; readonly gateways: readonly string[] }
 
 export interface ClientLink {
-  /** If it differs from the dialed one. */
+  /** The actual address, if it differs from the dialed one. */
   readonly address?: string
   /** Address of the relay, if the connection uses one. */
   readonly relay?: string
@@ -46,13 +46,13 @@ export interface CoreEnv extends Clock {
   /** A packet that is not part of connecting, sending or receiving messages. */
   onNotice?(packet: Packet): void
   /**
-   * Asks for one `tick` after this time, while ticks are rare. Browsers do not delay a timer that
+   * Asks for one `tick` after this long, while ticks are rare. Browsers do not delay a timer that
    * the handler of a received message has set.
    */
   tickIn?(delayMs: number): void
   /**
-   * Read states may have changed without a notice, and must be read again: at the first connection,
-   * and when the set does not know the changes since the position of the device.
+   * Read states may have changed without a notice, and must be reread: at the first connection, and
+   * when the set does not know the changes since the device's position.
    */
   onChangesUnknown?(): void
   readonly onStarted?: Start['onStarted']
@@ -82,13 +82,13 @@ export interface Start {
 export interface CoreOptions {
   readonly deviceId: string
   readonly class: DeviceClass
-  /** Sequence of the connection before this run; 0: none. */
+  /** Sequence of the connection before this run; 0 if none. */
   readonly connSeq: number
   /** Whether a new token may be fetched after a rejected one. */
   readonly freshTokens: boolean
   /**
-   * Whether the client can wait in the queue of sign-ins. It is false if the owner gives up after a
-   * few seconds, however long the queue is. Default: true.
+   * Whether the client can wait in the sign-in queue. It is false if the owner gives up after a few
+   * seconds, however long the queue is. Default: true.
    */
   readonly canWait?: boolean
 }

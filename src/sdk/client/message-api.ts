@@ -12,9 +12,9 @@ export interface Reaction {
   readonly uids: readonly string[]
 }
 
-/** What a user has set for one conversation. It is the same on all devices of the user. */
+/** What a user has set for one conversation. It is the same on all the user's devices. */
 export interface ConversationSettings {
-  /** The level that the user has chosen. `Conversation.notify` is the one in force. */
+  /** The level that the user has chosen. `Conversation.notify` is the one in effect. */
   readonly notify: NotifyLevel | 'default'
   /** `notify` is `mentions` or `nothing`. True sets `mentions`, and false `default`. */
   readonly muted: boolean
@@ -39,7 +39,7 @@ export interface Privacy {
 /** Some fields of `T`. */
 export type Patch<T> = { readonly [K in keyof T]?: T[K] | undefined }
 
-/** A message of a session, including the user's own messages. */
+/** A message in a session, including the user's own messages. */
 export interface Message {
   readonly session: string
   /** Position in the session: 1, 2, 3 …, with a large jump after a break. */
@@ -56,44 +56,49 @@ export interface Message {
   /** Has only `text` unless the type is `structured`. */
   readonly content: Content
   /**
-   * A system notice of a back end: show it without a sender. In a group, `from` may be empty. Users
-   * cannot forge, edit or recall one.
+   * A system notice from a back end: show it without a sender. In a group, `from` may be empty.
+   * Users cannot forge, edit or recall one.
    */
   readonly isNotice: boolean
-  /** A notice of `Schedule` in the user's own notes. It is unread, although `from` the user. */
+  /**
+   * A notice of `Schedule` in the user's own notes. It is unread, even though `from` is the user.
+   */
   readonly isReminder?: boolean | undefined
   /**
    * The message was scheduled, or has waited in an outbox. It marks nothing as read for its sender.
    */
   readonly isDeferred?: boolean | undefined
-  /** Set for the history of another system. A program should not answer such a message. */
+  /** Set on messages imported from another system. A program should not reply to such a message. */
   readonly importedAtMs?: number | undefined
-  /** When its timer ends; ms since 1970. An application that stores it deletes it then. */
+  /**
+   * When the message disappears, in ms since 1970. An application that stores it should delete it
+   * then.
+   */
   readonly disappearsAtMs?: number | undefined
-  /** Time at which the home set of the session accepted the message; ms since 1970. */
+  /** Time at which the session's home set accepted the message; ms since 1970. */
   readonly atMs: number
   /**
    * These fields and the body show the updates up to the time of reading. Later ones arrive as the
-   * event `update`.
+   * `update` event.
    */
   readonly editedAtMs: number | undefined
-  /** A recalled message is an empty text. */
+  /** A recalled message has empty text. */
   readonly recalled: boolean
   /** The sender or an admin; empty for a back end without a user. */
   readonly recalledBy: string | undefined
   readonly reactions: readonly Reaction[]
   readonly pinned: boolean
   /**
-   * Of a reply in a thread. `broadcast`: it also belongs to the main timeline. The cluster has
+   * Set on a reply in a thread. `broadcast`: it also belongs to the main timeline. The cluster has
    * checked this field and the next one, unlike those of `content`.
    */
   readonly thread: { readonly root: number; readonly broadcast: boolean } | undefined
   readonly mentionsAll: boolean
-  /** Of the root of a thread. `uids`: the last three senders, the latest first. */
+  /** Set on a thread's root. `uids`: the last three senders, latest first. */
   readonly replies: { readonly count: number; readonly uids: readonly string[] } | undefined
 }
 
-/** A thread that the user follows. It is the same on all devices of the user. */
+/** A thread that the user follows. It is the same on all the user's devices. */
 export interface FollowedThread {
   readonly session: string
   readonly root: number
@@ -104,15 +109,15 @@ export interface FollowedThread {
   /** The replies above `readTo` that were not read in the main timeline, and their mentions. */
   readonly unread: number
   readonly mentions: number
-  /** The parts of these two counts that the conversation counts too. */
+  /** The portions of those two counts that are also included in the conversation's counts. */
   readonly broadcasts: number
   readonly broadcastMentions: number
 }
 
 export interface MentionPage {
-  /** The newest first. */
+  /** Newest first. */
   readonly messages: readonly Message[]
-  /** 0 at the end. */
+  /** The cursor for the next page; 0 on the last page. */
   readonly next: number
 }
 
@@ -124,7 +129,7 @@ export interface SearchRange {
    * user may read it without joining (`GroupSettings.reading`).
    */
   readonly openGroups?: readonly string[] | undefined
-  /** Only the messages of this uid. With it or with `hasFiles`, the words may be empty. */
+  /** Only messages from this uid. With it or with `hasFiles`, the words may be empty. */
   readonly from?: string | undefined
   /** Only messages with files. */
   readonly hasFiles?: boolean | undefined
@@ -139,9 +144,9 @@ export interface SearchRange {
 }
 
 export interface SearchPage {
-  /** The newest first. A search of a long history may return fewer than `limit`, and `next`. */
+  /** Newest first. A search of a long history may return fewer than `limit`, and `next`. */
   readonly messages: readonly Message[]
-  /** Undefined at the end. */
+  /** The cursor for the next page; undefined on the last page. */
   readonly next: string | undefined
   /** The archive or the home of an open group was not available, so messages may be missing. */
   readonly partial: boolean
@@ -153,15 +158,15 @@ export interface Delivery extends Message {
   readonly attempt: number
 }
 
-/** A message of `messages()`. The next message of its session arrives after `ack`. */
+/** A message from `messages()`. The next message of its session arrives after `ack`. */
 export interface AckableDelivery extends Delivery {
-  /** The message is processed. This device does not receive it again. */
+  /** Marks the message as processed. This device does not receive it again. */
   ack(): void
   /** Delivers the message again, first after 1 s, then with growing delays of up to a minute. */
   nack(): void
 }
 
-/** A message of this client that the cluster has not acknowledged yet. */
+/** A message from this client that the cluster has not acknowledged yet. */
 export interface OutgoingMessage {
   /**
    * Equals `clientMsgId` of the delivered message. 0 before the first transmission if the client
@@ -176,7 +181,7 @@ export interface OutgoingMessage {
   /** As in `Message`. */
   readonly text: string
   readonly content: Content
-  /** Time of the call of `send`; ms since 1970. */
+  /** When `send` was called, in ms since 1970. */
   readonly atMs: number
 }
 
@@ -211,7 +216,7 @@ export interface CallOptions {
 export interface SendOptions extends CallOptions {
   /**
    * Idempotency key, at most 1,024 bytes: calls with the same key, from any run or device of the
-   * user, send one message. The cluster remembers the keys of a user in a session for
+   * user, send one message. The cluster remembers a user's keys in a session for
    * `limits.idempotencyWindowMs`, by default a day.
    */
   readonly key?: string | undefined
@@ -228,7 +233,7 @@ export type Recipient =
 /** A `Recipient`, or the id of a session. */
 export type ConversationId = Recipient | string
 
-/** An edit, a recall, a reaction or a pin. It is not an unread message. */
+/** An edit, a recall, a reaction or a pin. It does not count as an unread message. */
 export type MessageUpdate = {
   readonly session: string
   /** Its own position in the session. */
@@ -249,13 +254,13 @@ export type MessageUpdate = {
 
 /** When messages expire. 0 means no limit. */
 export interface RetentionPolicy {
-  /** 0, or at least 1,000. A message may stay up to a tenth longer, but not over an hour. */
+  /** 0, or at least 1,000. A message may stay up to 10% longer, but by no more than an hour. */
   readonly maxAgeMs: number
-  /** This many of the newest messages stay, and at times up to a quarter more. */
+  /** This many of the newest messages are kept, and sometimes up to 25% more. */
   readonly maxCount: number
 }
 
-/** The policy of a conversation. It makes later messages disappear for all members. */
+/** A conversation's policy. It makes later messages disappear for all members. */
 export interface Retention extends RetentionPolicy {
   /**
    * The policy of the cluster or the tenant. If there is an archive, it only moves messages there.
@@ -269,7 +274,9 @@ export interface Expiry {
   readonly first: number
 }
 
-/** The timer of the content messages from the msgid `first` to `last` has ended. */
+/**
+ * The content messages from msgid `first` to `last` have disappeared because their timer expired.
+ */
 export interface Disappearance {
   readonly session: string
   readonly first: number

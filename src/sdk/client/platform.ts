@@ -43,7 +43,7 @@ export interface Platform {
 export interface DeviceEnv {
   readonly network: Network
   readonly store: ClientStore | undefined
-  /** Defined if `store` is the database of a browser, which all tabs share and which may fail. */
+  /** Defined if `store` is a browser database, which all tabs share and which may fail. */
   readonly database?:
     | {
         unsentIds(): Promise<readonly number[]>
@@ -58,23 +58,23 @@ export interface DeviceEnv {
 
 /** Events that a platform reports to a client. */
 export interface NetworkEvents {
-  /** The connection may have been lost without a notice. */
+  /** The connection may have been lost without notice. */
   wake(): void
   /** @param rarely timers run only once a minute. */
   ticksRarely(rarely: boolean): void
-  /** Whether a user sees the application. Without a call, no user does. */
+  /** Sets whether the application is in the foreground. The default is false. */
   setVisible(isVisible: boolean): void
   /** The unsent messages of another client of the same user, which has ended. */
   adopt(values: StoredValues): void
 }
 
-/** The connections of one client. */
+/** One client's connections. */
 export interface Network {
   /** Whether this client is the one among several tabs that notifies the user. */
   readonly primary: boolean
   /** Connects to the first of several routes that responds. */
   dial(routes: readonly Route[], events: DialEvents): void
   start(events: NetworkEvents): void
-  /** May be called again. */
+  /** Idempotent. */
   close(): void
 }

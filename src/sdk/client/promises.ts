@@ -28,7 +28,10 @@ type OnAbort = (error: RingsetError) => void
 /** Thousands of calls may share a signal. A listener for each is slow, and makes Node warn. */
 const watches = new WeakMap<AbortSignal, ReturnType<typeof newWatch>>()
 
-/** Calls `listener` on an abort, at once if it has happened. Returns a function that ends this. */
+/**
+ * Calls `listener` on abort, or immediately if the signal is already aborted. Returns a function
+ * that removes the listener.
+ */
 export function onAbort(signal: AbortSignal | undefined, listener: OnAbort): () => void {
   if (signal?.aborted) listener(aborted(signal))
   if (signal === undefined || signal.aborted) return () => {}

@@ -34,8 +34,8 @@ export function warningLog(write: (event: string, line: string) => void): Log {
 }
 
 /**
- * The log of an application. Its exceptions and rejections are caught: from a callback of a socket
- * or a timer, they would end the process.
+ * An application's log. Its exceptions and rejections are caught: from a callback of a socket or a
+ * timer, they would crash the process.
  */
 export function safeLog(log: Log): Log {
   const guarded =
@@ -60,8 +60,8 @@ export function safeLog(log: Log): Log {
 }
 
 /**
- * The log of the application. Its exceptions are caught: thrown from a callback of a socket or a
- * timer, they would end the process.
+ * The application's log. Its exceptions are caught: thrown from a callback of a socket or a timer,
+ * they would crash the process.
  */
 export const logRule: Rule<Log> = (value, name) =>
   safeLog(instance<Log>('debug', 'info', 'warn', 'error')(value, name))

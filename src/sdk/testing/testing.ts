@@ -1,6 +1,6 @@
 /*
- * `ringset/testing`: a disposable cluster for the tests of an application. The SDK does not contain
- * the cluster, so this module drives the launcher through the command line.
+ * `ringset/testing`: a disposable cluster for application tests. The SDK does not contain the
+ * cluster, so this module drives the launcher through the command line.
  */
 
 import { type ChildProcess, execFile, spawn } from 'node:child_process'
@@ -28,7 +28,7 @@ export interface TestClusterOptions {
 export interface TestCluster extends AsyncDisposable {
   /** The options for `new LogicClient`. */
   readonly backend: { readonly addresses: readonly string[]; readonly credentialFile: string }
-  /** The URL of the entry point, for `connect`. Undefined if the configuration has none. */
+  /** The entry point's URL, for `connect`. Undefined if the configuration has none. */
   readonly entry: string | undefined
   /** Waits until a set has a leader, kills its process with SIGKILL, and returns its node. */
   killLeader(set: string): Promise<string>
@@ -78,7 +78,7 @@ export async function startTestCluster(options: TestClusterOptions = {}): Promis
   }
   const run = async <T>(...words: string[]): Promise<T> => {
     const { stdout } = await promisify(execFile)(file, argumentsOf(words), { env }).catch(error => {
-      // `status` has this exit code while a node is down.
+      // `status` returns this exit code while a node is down.
       if (words[0] === 'status' && error.code === 5) return error
       throw new Error(`ringset ${words.join(' ')}: ${error.stderr}${error.stdout}`, {
         cause: error

@@ -18,8 +18,8 @@ export interface AppendAllOptions extends CallOptions {
 }
 
 /**
- * Iterate it for the result of each message, or await it for their number. Awaiting rejects with
- * the first error. Nothing is sent before either begins.
+ * Iterate it for the result of each message, or await it for the count. Awaiting rejects with the
+ * first error. Nothing is sent before either begins.
  */
 export type AppendStream = AsyncIterableIterator<AppendResult> & PromiseLike<number>
 
@@ -28,8 +28,9 @@ type OnFailure = (error: unknown) => void
 /**
  * See `LogicClient.appendAll`.
  *
- * A router stores a message only after the predecessor that it names. So nothing overtakes a failed
- * message, provided that its successors are aborted before they are resent without that name.
+ * A router stores a message only after the predecessor that it references. So nothing overtakes a
+ * failed message, provided that its successors are aborted before they are resent without that
+ * reference.
  * @param append must therefore call `onFailure` synchronously.
  */
 export function appendStream(

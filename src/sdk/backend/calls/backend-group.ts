@@ -50,7 +50,7 @@ const optionsAt: {
   readBy: 1
 }
 
-/** A group of which each method is one `Call`, however many requests it needs. */
+/** A group handle in which each method is one `Call`, however many requests it needs. */
 export function backendGroup(
   link: BackendLink,
   path: CallPath,

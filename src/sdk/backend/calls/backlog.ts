@@ -7,7 +7,7 @@
  * Invariants:
  * - Requests with the same routing keys start in order, even if their slot moves meanwhile.
  * - Different keys take turns, so one busy session does not starve the others.
- * - A set that is down fills only its own lane.
+ * - An unavailable set fills only its own lane.
  */
 
 import { FairQueue } from '@ringset/core/base/collections/fair-queue.ts'
@@ -19,7 +19,9 @@ import type { RouteEnv } from '@ringset/core/roles/route'
 /** A uid or another name, or a slot. */
 export type RoutingKey = string | number
 
-/** Starts a request, which must call `done` once. `isServed`: a router has decided it. */
+/**
+ * Starts a request, which must call `done` once. `isServed`: a router has given a final response.
+ */
 type Start = (done: (isServed: boolean) => void) => void
 
 const waitingMax = 50_000
@@ -65,7 +67,7 @@ export class Lane {
   }
 
   #startWaiting(): void {
-    // A request that fails at once would otherwise recurse through the whole queue.
+    // A request that fails immediately would otherwise recurse through the whole queue.
     if (this.#isStarting) return
     this.#isStarting = true
     while (this.#waiting.size > 0 && this.#running.size < this.#limit.size) {
@@ -106,7 +108,7 @@ export class Lane {
   }
 }
 
-/** The lanes of a client. */
+/** A client's lanes. */
 export class Backlog {
   readonly #env: RouteEnv
   readonly #timeoutMs: number

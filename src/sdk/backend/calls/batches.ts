@@ -3,14 +3,14 @@ import { RingsetError } from '@ringset/core/base/errors.ts'
 import { slotRefusals } from '@ringset/core/roles/route'
 import type { Call } from './call.ts'
 
-/** One item of a batch: its answer, or only its name (the field `Name`) and an `error`. */
+/** One item of a batch: its response, or only its name (the field `Name`) and an `error`. */
 export type ItemResult<T, Name extends keyof T> =
   | (T & { readonly error?: undefined })
   | (Pick<T, Name> & { readonly error: RingsetError } & {
       readonly [K in Exclude<keyof T, Name>]?: undefined
     })
 
-/** The answers of a batch, for a caller that needs all of them. Throws the first item's error. */
+/** A batch's results, for a caller that needs all of them. Throws the first item's error. */
 export function allAnswered<R extends { readonly error?: RingsetError | undefined }>(
   results: readonly R[]
 ): Exclude<R, { readonly error: RingsetError }>[] {
@@ -22,7 +22,7 @@ export function allAnswered<R extends { readonly error?: RingsetError | undefine
 const requestItemsMax = 250
 
 interface BatchRead<T, Name> {
-  /** The field of an answer that has its name. */
+  /** The field of a response that has its name. */
   readonly field: Name
   keyOf(name: string): string
   read(key: string, names: string[], spansSlots: boolean): Promise<readonly T[]>

@@ -62,7 +62,7 @@ class World {
     return this.view.owner(this.view.slotOf(uid))!.setId
   }
 
-  /** Resolves with the msgid, or the code of the error. */
+  /** Resolves with the msgid, or the error code. */
   note(uid: string, options = {}): Promise<number | ErrorCode> {
     return this.calls.append({ uid, to: uid, body: 'x' }, options).then(
       sent => sent.msgid,

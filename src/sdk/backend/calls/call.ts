@@ -1,12 +1,12 @@
 /*
- * The one path from a method of a back end to the routers. A method can send requests only through
- * the `Call` that `CallPath.run` gives it, so none can ignore `signal` or `timeoutMs`, bypass
+ * The only path from a back-end method to the routers. A method can send requests only through the
+ * `Call` that `CallPath.run` gives it, so none can ignore `signal` or `timeoutMs`, bypass
  * backpressure, or be missing from traces.
  *
- * A request waits for the first routing table, then for its turn (backlog.ts), and then belongs to
- * the route client. `timeoutMs` covers all of that, for all requests of the call. Without it, each
- * request has the client's `deadlineMs`, which does not run while the request waits for a set that
- * is serving earlier ones.
+ * A request waits for the first routing table, then for its turn (backlog.ts), and then is handed
+ * to the route client. `timeoutMs` covers all of that, for all requests of the call. Without it,
+ * each request has the client's `deadlineMs`, which is paused while the request waits for a set
+ * that is serving earlier ones.
  */
 
 import type { TracingChannel } from 'node:diagnostics_channel'
@@ -32,21 +32,21 @@ export interface TracedCall {
   readonly error?: unknown
 }
 
-/** How the calls of a back end reach the routers. */
+/** How a back end's calls reach the routers. */
 export interface BackendLink {
   readonly env: RouteEnv
   readonly route: RouteClient
-  /** Default timeout of a request, including all retries. */
+  /** Default timeout for a request, including all retries. */
   readonly deadlineMs: number
-  /** A node has neither: its services are paced by `charge`, and have metrics. */
+  /** Both are unset on a node, whose services are paced by `charge` and report metrics. */
   readonly backlog?: Backlog
   readonly tracing?: TracingChannel<unknown, TracedCall>
   /** Resolves when there is a routing table. */
   ready(timeoutMs: number): Promise<void>
   isClosed(): boolean
   /**
-   * Charges a request to the caller whom a service serves, and may delay it. Only the link in a
-   * node has this method.
+   * Charges a request to the caller on whose behalf a service acts, and may delay it. Only the link
+   * in a node has this method.
    */
   charge?<T>(isMessage: boolean, send: (meter?: WorkMeter) => Promise<T>): Promise<T>
 }
@@ -54,7 +54,7 @@ export interface BackendLink {
 export type Answer<K extends RequestKind> = PayloadOf<AnswerKind<K>>
 type Send<K extends RequestKind> = (options: RequestOptions<K>) => void
 
-/** Limit of unfinished calls. Above it, calls are rejected with OVERLOADED. */
+/** The maximum number of pending calls. Above it, calls are rejected with OVERLOADED. */
 const maxCalls = 100_000
 /** The route client gets this long to report a timeout itself, because it knows the reason. */
 const graceMs = 50
@@ -64,7 +64,7 @@ export function closedError(): RingsetError {
   return new RingsetError('CANCELLED', 'the client is closed')
 }
 
-/** Runs the calls of one back end. */
+/** Runs one back end's calls. */
 export class CallPath {
   readonly #link: BackendLink
   #calls = 0
@@ -109,7 +109,7 @@ export class Call {
     this.#deadlineAtMs = timeoutMs && performance.now() + timeoutMs
   }
 
-  /** The remaining time of a step of this call. @param sinceMs when the step began. */
+  /** The time remaining for one step of this call. @param sinceMs when the step began. */
   leftMs(sinceMs = performance.now()): number {
     return (this.#deadlineAtMs ?? sinceMs + this.#link.deadlineMs) - performance.now()
   }
@@ -210,7 +210,7 @@ export class Call {
   }
 }
 
-/** Whether an error is a router's final answer, which shows that its set makes progress. */
+/** Whether an error is a router's final response, which shows that its set makes progress. */
 const isDecision = ({ code, outcome }: RingsetError): boolean =>
   outcome === 'not-done' && !errorCodes[code].retry
 

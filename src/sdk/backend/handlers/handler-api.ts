@@ -1,7 +1,7 @@
 import * as rules from '@ringset/core/protocol/arguments.ts'
 import { handlerLimits, isHandlerReason } from '@ringset/core/protocol/handlers/handler-kinds.ts'
 
-/** A request of a client. The cluster has verified `uid`, and has derived `tenant` from it. */
+/** A client request. The cluster has verified `uid`, and has derived `tenant` from it. */
 // biome-ignore lint/suspicious/noExplicitAny: a handler may declare the type of its data.
 export interface HandlerRequest<Data = any> {
   readonly name: string
@@ -14,7 +14,7 @@ export interface HandlerRequest<Data = any> {
   readonly data: Data
   /** The idempotency key, if the client has given one. It is unique only with `uid` and `name`. */
   readonly key: string | undefined
-  /** This signal is aborted when the deadline of the request has passed. */
+  /** This signal is aborted when the request's deadline has passed. */
   readonly signal: AbortSignal
 }
 
@@ -23,21 +23,23 @@ export type Handler = (request: HandlerRequest) => unknown
 
 export interface ServeOptions {
   /**
-   * An API key with the scope `handlers` or `handlers:NAME`. Default: the key of the client. An
-   * `admin` credential needs none.
+   * An API key with the scope `handlers` or `handlers:NAME`. Default: the client's key. An `admin`
+   * credential needs none.
    */
   readonly key?: string | undefined
   /** The version of the handlers, for `ringset app canary set`. Default: `0`. */
   readonly version?: string | undefined
-  /** The sets whose users this instance serves. Default: all, also those that are added later. */
+  /**
+   * The sets whose users this instance serves. Default: all, including those that are added later.
+   */
   readonly sets?: readonly string[] | undefined
   /**
-   * The largest number of handlers that run at the same time. Default: 1,000. One user gets a
-   * quarter of the free places, and at most 32.
+   * The maximum number of concurrent handlers. Default: 1,000. One user gets a quarter of the free
+   * capacity, and at most 32.
    */
   readonly concurrency?: number | undefined
   /**
-   * Whether each user stays at one instance. If false, each request goes to the instance with the
+   * Whether each user sticks to one instance. If false, each request goes to the instance with the
    * least load. Default: true.
    */
   readonly affinity?: boolean | undefined
@@ -45,7 +47,7 @@ export interface ServeOptions {
 
 /**
  * A handler throws this to refuse a request. The client gets HANDLER_REFUSED with `reason` and the
- * text. Of any other error, it learns nothing.
+ * text. The details of any other error are hidden from the client.
  */
 export class HandlerError extends Error {
   readonly reason: string
@@ -65,13 +67,13 @@ export class HandlerError extends Error {
 }
 
 /**
- * A handler throws this if it has done nothing, and the request should be tried again. The instance
+ * A handler throws this if it has done nothing, and the request should be retried. The instance
  * keeps no result. The client retries the request until its deadline, and then gets OVERLOADED.
  */
 export class TryAgain extends Error {
   readonly afterMs: number
 
-  /** @param afterMs the pause before the next attempt. It is clamped to 200 to 60,000. */
+  /** @param afterMs the pause before the next attempt. It is clamped to between 200 and 60,000. */
   constructor(afterMs = 1_000) {
     super('the handler did not process the request')
     this.name = 'TryAgain'

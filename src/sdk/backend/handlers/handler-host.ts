@@ -17,14 +17,17 @@ import { freshId48 } from '../fresh-ids.ts'
 import type { Handler, ServeOptions } from './handler-api.ts'
 import { createRuns, runHandler } from './handler-runner.ts'
 
-/** An instance warns when its event loop was blocked for this time. */
+/** An instance warns when its event loop was blocked for this long. */
 const blockedMs = 1_000
-/** A start and a stop wait this long for a gateway that does not answer. */
+/** How long startup and shutdown wait for an unresponsive gateway. */
 const gatewayWaitMs = 2_000
-/** A stop waits this long for the running handlers, whatever their deadlines are. */
+/** How long shutdown waits for running handlers, regardless of their deadlines. */
 const drainMs = 60_000
 const pollMs = 10
-/** The sequences of offers. The answer repeats it, and so says which state the gateway knows. */
+/**
+ * The sequence numbers of offers. The response echoes the number, which shows what state the
+ * gateway has seen.
+ */
 const offerSequences = { serving: 1, stopping: 2 } as const
 
 const optionFields = rules.fields({
@@ -35,7 +38,7 @@ const optionFields = rules.fields({
   affinity: rules.optional(rules.flag, true)
 })
 
-/** What an instance uses of its logic client. */
+/** The parts of the logic client that an instance uses. */
 export interface HostPorts {
   readonly name: string
   /** The API key of the client, if it has no certificate. */
@@ -48,9 +51,9 @@ export interface HostPorts {
 interface Gateway {
   /** Whether the gateway is up in the routing table. */
   isExpected: boolean
-  /** The last answer of the gateway on the present link. */
+  /** The gateway's last response on the current link. */
   state: keyof typeof offerSequences | RingsetError | undefined
-  /** The value of `peers` in the last answer of the gateway, also on an earlier link. */
+  /** The value of `peers` in the gateway's last response, even on an earlier link. */
   peers: number
 }
 
@@ -65,7 +68,7 @@ function checkedHandlers(handlers: Readonly<Record<string, Handler>>): Map<strin
   return new Map(names.map(name => [name, handler(handlers[name], `serve.handlers.${name}`)]))
 }
 
-/** Without a log of the application, the error of a handler would vanish. */
+/** Fall back to stderr if the application supplies no log, so that handler errors are not lost. */
 const standardError: Log = {
   ...silentLog,
   warn: (event, facts) => console.error(`ringset: ${event}`, facts),
@@ -190,8 +193,8 @@ export class HandlerHost {
   }
 
   /**
-   * Notes whether the nodes refuse the client.
-   * @param refusal why no node accepts the client, such as the end of its key.
+   * Records whether the nodes refuse the client.
+   * @param refusal why no node accepts the client, such as a revoked key.
    */
   onLinksRefused(refusal: RingsetError | undefined): void {
     if (refusal && !this.#areLinksRefused)
@@ -199,7 +202,7 @@ export class HandlerHost {
     this.#areLinksRefused = refusal !== undefined
   }
 
-  /** Takes a packet. Returns false if it is not from a gateway. */
+  /** Handles a packet. Returns false if it is not from a gateway. */
   onPacket(from: EndpointId, received: Packet): boolean {
     if (!isFrom(from, 'transfer')) return false
     const gateway = this.#gateways.get(from)

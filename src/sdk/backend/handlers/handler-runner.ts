@@ -28,7 +28,7 @@ export function createRuns(
   })
 }
 
-/** Runs the function of an application. Never rejects. */
+/** Runs an application's function. Never rejects. */
 export async function runHandler(
   handler: Handler,
   request: Handle,
@@ -58,13 +58,13 @@ export async function runHandler(
   }
 }
 
-/** The result for a refusal. A text above the limit is cut between two characters. */
+/** The result for a refusal. Text over the limit is truncated at a character boundary. */
 export function refusalResult(reason: string, text: string): RunResult {
   const buffer = Buffer.alloc(Math.min(Buffer.byteLength(text || reason), handlerLimits.textBytes))
   return { outcome: 'refused', reason, data: buffer.subarray(0, buffer.write(text || reason)) }
 }
 
-/** A kept result in the shared pool of `Buffer.from` would keep the whole pool in memory. */
+/** A cached result allocated from the shared `Buffer.from` pool would pin the whole pool. */
 export function ownBytes(text: string): Buffer {
   return Buffer.alloc(Buffer.byteLength(text), text)
 }

@@ -5,7 +5,7 @@ import { EntryApi, passwordTimeoutMs } from '../connection/entry-api.ts'
 /** A device on which the user is signed in. Times are ms since 1970. */
 export interface SignedInDevice {
   readonly id: number
-  /** Such as `Firefox, Windows`. Empty if it is unknown, as for the token of a back end. */
+  /** Such as `Firefox, Windows`. Empty if it is unknown, as for a token issued by a back end. */
   readonly name: string
   /** IP address of the last use; empty if it is unknown. */
   readonly address: string
@@ -13,7 +13,7 @@ export interface SignedInDevice {
   /** For a device that is offline: when it last got a token. */
   readonly lastUsedAtMs: number
   readonly isOnline: boolean
-  /** Whether it is the device of this client. */
+  /** Whether it is this client's device. */
   readonly isCurrent: boolean
 }
 
@@ -21,7 +21,7 @@ export interface SignedInDevice {
 export interface Factor {
   readonly id: string
   readonly kind: 'passkey' | 'totp'
-  /** For a passkey: the browser that has added it. */
+  /** For a passkey: the browser that added it. */
   readonly name: string
   readonly createdAtMs: number
 }
@@ -34,10 +34,10 @@ export function randomSecret(): string {
   return Array.from(bytes, byte => byte.toString(16).padStart(2, '0')).join('')
 }
 
-/** The devices, the role and the password of a signed-in user. Calls reject as `request`. */
+/** The devices, the role and the password of a signed-in user. Calls reject like `request`. */
 export class Account {
   readonly #client: Pick<EntryClient, 'request'>
-  /** A change of the password has had no answer. */
+  /** Whether a password change received no response. */
   #mayHaveChanged = false
 
   constructor(client: Pick<EntryClient, 'request'>) {
@@ -48,15 +48,15 @@ export class Account {
     return (await this.#client.request<{ role: UserRole }>('GET', 'me', options)).role
   }
 
-  /** This device first, then by their last use. */
+  /** Lists this device first, then the others by last use. */
   async devices(options?: CallOptions): Promise<SignedInDevice[]> {
     type Answer = { devices: SignedInDevice[] }
     return (await this.#client.request<Answer>('GET', 'devices', options)).devices
   }
 
   /**
-   * Ends the renewal secret, the tokens and the connections of a device, or of all `others`.
-   * Resolves with their number. To sign this device out, call `client.forget`.
+   * Revokes the renewal secret and tokens, and closes the connections, of a device, or of all
+   * `others`. Resolves with the count. To sign this device out, call `client.forget`.
    */
   async signOut(id: number | 'others', options?: CallOptions): Promise<number> {
     const path = `devices/${encodeURIComponent(id)}`
@@ -65,7 +65,7 @@ export class Account {
 
   /**
    * Changes the password of a built-in account. Also signs the other devices out, and resolves with
-   * their number. Rejects with SIGN_IN_REFUSED if `current` is wrong, and with PASSWORD_WEAK. After
+   * the count. Rejects with SIGN_IN_REFUSED if `current` is wrong, and with PASSWORD_WEAK. After
    * TIMEOUT, retry the call on the same object.
    */
   async changePassword(current: string, password: string, options?: CallOptions): Promise<number> {
@@ -74,7 +74,7 @@ export class Account {
       return this.#client.request<{ devices: number }>('POST', 'password', request)
     }
     const { devices } = await change(current).catch((error: RingsetError) => {
-      // The lost answer also had the new renewal secret of this device.
+      // The lost response also contained the new renewal secret of this device.
       if (this.#mayHaveChanged && error.code === 'SIGN_IN_REFUSED') return change(password)
       this.#mayHaveChanged ||= error.outcome === 'unknown'
       throw error
@@ -88,7 +88,10 @@ export class Account {
     return (await this.#client.request<Answer>('GET', 'second-factor', options)).factors
   }
 
-  /** For `SecondFactor`, to change the factors. Rejects with SIGN_IN_REFUSED. */
+  /**
+   * Returns a ticket with which `SecondFactor` can change the factors. Rejects with
+   * SIGN_IN_REFUSED.
+   */
   async factorTicket(password: string, options?: CallOptions): Promise<string> {
     type Answer = { ticket: string }
     const request = { ...options, body: { password } }
@@ -96,7 +99,7 @@ export class Account {
   }
 }
 
-/** The account of a link of `ringset user invite` or `reset`. */
+/** The account behind a link from `ringset user invite` or `reset`. */
 export interface InvitedAccount {
   /** The user name for later sign-ins. */
   readonly uid: string
@@ -115,7 +118,7 @@ export interface BegunSignIn {
   readonly renewal: string
 }
 
-/** The sign-ins that take more than one request. Calls also reject with NO_ENTRY_POINT. */
+/** Multi-step sign-in flows. Calls also reject with NO_ENTRY_POINT. */
 export class Onboarding {
   readonly #entry: EntryApi
 
@@ -128,7 +131,7 @@ export class Onboarding {
   }
 
   /**
-   * Does not use the link up. Rejects with INVITATION_INVALID.
+   * Looks up an invitation without consuming its link. Rejects with INVITATION_INVALID.
    * @param code what follows `#invitation=` in the link.
    */
   invitation(code: string, options?: CallOptions): Promise<InvitedAccount> {
@@ -158,8 +161,8 @@ export class Onboarding {
   }
 
   /**
-   * Creates an account with a team link. Pass the new `code` and the password to `accept` at once.
-   * Rejects with INVITATION_INVALID, BAD_UID, ACCOUNT_EXISTS and PASSWORD_WEAK.
+   * Creates an account with a team link. Pass the new `code` and the password to `accept`
+   * immediately. Rejects with INVITATION_INVALID, BAD_UID, ACCOUNT_EXISTS and PASSWORD_WEAK.
    * @param body `attempt`, from `randomSecret`, lets you retry the call after TIMEOUT.
    */
   joinTeam(
@@ -171,7 +174,7 @@ export class Onboarding {
 
   /**
    * Begins a sign-in with OpenID Connect. Keep `secret`, and send the browser to `url`. It returns
-   * to the address of the chat page, with the response of the provider after `#oidc=`.
+   * to the chat page's URL, with the provider's response after `#oidc=`.
    */
   async startOidc(options?: CallOptions): Promise<{ url: string; secret: string }> {
     const secret = randomSecret()

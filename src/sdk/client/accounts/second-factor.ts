@@ -3,7 +3,7 @@ import type { CallOptions, Fetch } from '../api.ts'
 import { EntryApi } from '../connection/entry-api.ts'
 import { type BegunSignIn, type Factor, randomSecret } from './accounts.ts'
 
-/** The code of an app, a recovery code, or `toJSON()` of a `PublicKeyCredential`. */
+/** An authenticator app code, a recovery code, or `toJSON()` of a `PublicKeyCredential`. */
 export type FactorProof = { readonly code: string } | { readonly passkey: object }
 
 export interface FactorState {
@@ -14,9 +14,9 @@ export interface FactorState {
   /** Whether the account must have a factor. */
   readonly isRequired: boolean
   readonly recoveryCodesLeft: number
-  /** Only those that this call has created. They cannot be read again. */
+  /** The recovery codes created by this call, if any. They cannot be retrieved again. */
   readonly recoveryCodes: readonly string[]
-  /** For a new authenticator app. Show `uri` as a QR code. */
+  /** The setup data for a new authenticator app. Show `uri` as a QR code. */
   readonly totp: { readonly secret: string; readonly uri: string }
   /** The pages on which the passkeys of the user work. */
   readonly passkeyOrigins?: readonly string[]
@@ -27,17 +27,17 @@ export interface FactorState {
 }
 
 /**
- * Proves and changes the second factors of a built-in account, for 15 minutes after its password
- * was given. Calls reject with TICKET_EXPIRED and NO_ENTRY_POINT. After TIMEOUT, retry the call on
- * the same object: it finds out whether the first one has taken effect.
+ * Verifies and manages the second factors of a built-in account, for 15 minutes after its password
+ * was entered. Calls reject with TICKET_EXPIRED and NO_ENTRY_POINT. After TIMEOUT, retry the call
+ * on the same object: it finds out whether the first one has taken effect.
  */
 export class SecondFactor {
   readonly #entry: EntryApi
   readonly #ticket: string
   #attempt = randomSecret()
-  /** The state of the factors in the last answer. */
+  /** The state of the factors in the last response. */
   #known: FactorState | undefined
-  /** The call that may have used its code or passkey up without an answer. */
+  /** The unanswered call that may have consumed its code or passkey. */
   #unanswered: 'prove' | 'add' | undefined
 
   /**
@@ -54,7 +54,7 @@ export class SecondFactor {
   }
 
   /**
-   * The result of a `prove` or an `add` whose answer was lost; undefined unless one has taken
+   * The result of a `prove` or an `add` whose response was lost; undefined unless one has taken
    * effect. Both call it themselves. Call it before you ask the user for a passkey again.
    */
   async recover(options?: CallOptions): Promise<FactorState | undefined> {
@@ -64,7 +64,7 @@ export class SecondFactor {
     const isNew = ({ id, createdAtMs }: Factor): boolean =>
       !before.some(other => other.id === id && other.createdAtMs === createdAtMs)
     const isDone = this.#unanswered === 'prove' ? !state.needsProof : state.factors.some(isNew)
-    // The lost answer had the only copy of the first recovery codes.
+    // The lost response had the only copy of the first recovery codes.
     if (isDone && this.#unanswered === 'add' && before.length === 0)
       state = await this.replaceRecoveryCodes(options)
     this.#unanswered = undefined
@@ -73,16 +73,17 @@ export class SecondFactor {
   }
 
   /**
-   * Proves a second factor. Rejects with CODES_PAUSED and SECOND_FACTOR_REFUSED. For a code of
-   * another time, that has `facts.reason: 'clock'`.
+   * Verifies a second factor. Rejects with CODES_PAUSED and SECOND_FACTOR_REFUSED. For a code from
+   * a skewed clock, the latter has `facts.reason: 'clock'`.
    */
   prove(proof: FactorProof, options?: CallOptions): Promise<FactorState> {
     return this.#spend('prove', proof, options)
   }
 
   /**
-   * Adds a passkey, or the app that has `totp` of the last state. The first factor creates recovery
-   * codes, and signs the other devices out. Rejects with SECOND_FACTOR_REFUSED.
+   * Adds a passkey, or the authenticator app set up with `totp` from the last state. The first
+   * factor creates recovery codes, and signs the other devices out. Rejects with
+   * SECOND_FACTOR_REFUSED.
    */
   add(proof: FactorProof, options?: CallOptions): Promise<FactorState> {
     return this.#spend('add', proof, options)

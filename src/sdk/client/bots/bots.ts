@@ -18,7 +18,9 @@ export interface SlashCommand {
   readonly description: string
 }
 
-/** The name of the command with which a text begins. A path such as `/etc/hosts` is no command. */
+/**
+ * The name of the command with which a text begins. A path such as `/etc/hosts` is not a command.
+ */
 export function slashCommandIn(text: string): string | undefined {
   return /^\s*\/(\p{L}[^\s/]*)(?:\s|$)/u.exec(text)?.[1]
 }
@@ -34,7 +36,7 @@ export interface IncomingWebhook {
   readonly isActive: boolean
 }
 
-/** Signals can be lost, so open streams are read again after this time without a piece. */
+/** Signals can be lost, so open streams are reread after this long without a piece. */
 const silenceMs = 5_000
 
 /**
@@ -58,12 +60,12 @@ export class Bots {
     return this.#list('webhooks', { group })
   }
 
-  /** `url` is a secret that cannot be read again. @param name is shown as the sender. */
+  /** `url` is a secret that cannot be retrieved later. @param name is shown as the sender. */
   createWebhook(group: string, name: string): Promise<{ id: string; url: string }> {
     return this.#post('create-webhook', { group, name }, false)
   }
 
-  /** Its messages stay. */
+  /** Removes a webhook. Its messages are kept. */
   removeWebhook(group: string, id: string): Promise<unknown> {
     return this.#post('remove-webhook', { group, id })
   }

@@ -14,7 +14,7 @@ export const browserPlatform: Platform = {
   log: warningLog((_, line) => console.warn(`ringset: ${line}`)),
   entry: globalThis.location?.origin,
   pageUrl: globalThis.location?.href,
-  // A page that was loaded by HTTPS may not open other connections.
+  // A page loaded over HTTPS may not open insecure connections.
   schemes: globalThis.location?.origin.startsWith('https:') ? ['wss'] : ['ws', 'wss'],
   ...webSocketAddresses,
   open(store, user, onSignOut, polling): DeviceEnv {

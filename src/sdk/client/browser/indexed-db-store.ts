@@ -3,12 +3,10 @@ import { withTimeout } from '../promises.ts'
 import type { ClientStore, StoredValues } from '../store/store.ts'
 
 const table = 'values'
-/** A tab that hangs can delay the opening for ever. */
+/** A hung tab can block opening the database indefinitely. */
 const openTimeoutMs = 5_000
 
-/**
- * Keeps the state of a device in a database of the browser, which may be shared by several tabs.
- */
+/** Keeps the state of a device in a browser database, which may be shared by several tabs. */
 export class IndexedDbStore implements ClientStore {
   readonly #name: string
   #database: Promise<IDBDatabase> | undefined
@@ -48,7 +46,7 @@ export class IndexedDbStore implements ClientStore {
     opened?.close()
   }
 
-  /** Deletes the database, whose name contains that of the user. Other tabs write nothing more. */
+  /** Deletes the database, whose name contains the user's name. Other tabs write nothing more. */
   async destroy(): Promise<void> {
     this.#database ??= this.#open()
     // The browser refuses all storage.
@@ -95,7 +93,7 @@ export class IndexedDbStore implements ClientStore {
           database.close()
           this.#database = undefined
         }
-        // The user has deleted the data of the site.
+        // The user has cleared the site's data.
         database.onclose = forget
         database.onversionchange = () => {
           this.#isDeleted = true

@@ -2,14 +2,14 @@ import type { PollingPlace } from '../connection/long-polling.ts'
 import { openChannel } from './tab-network.ts'
 
 /**
- * The limit of the waiting requests of all tabs. With HTTP/1.1 they share six sockets to a server,
- * and the other sockets are for short requests.
+ * The maximum number of pending long polls across all tabs. With HTTP/1.1 they share six sockets to
+ * a server, and the other sockets are for short requests.
  */
 const waitingMax = 3
 /** The time in which the other tabs answer a new connection. */
 const settleMs = 500
 const announceMs = 5_000
-/** A connection that waits announces itself at least each 25 s. */
+/** A long-polling connection announces itself at least every 25 s. */
 const forgetMs = 45_000
 
 interface Announcement {
@@ -19,7 +19,7 @@ interface Announcement {
 }
 
 /**
- * Lets only the oldest connections of all tabs keep a request waiting. Tabs have their own
+ * Lets only the oldest connections of all tabs hold a long poll open. Tabs have their own
  * connections if they have different users, or no Web Locks. Returns undefined if the browser has
  * no such limit for this URL, or no way to reach the other tabs.
  */

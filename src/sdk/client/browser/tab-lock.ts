@@ -35,7 +35,7 @@ export class TabLock {
     })
   }
 
-  /** Takes the lock from a tab that does not respond. */
+  /** Takes the lock from an unresponsive tab. */
   steal(): void {
     this.#waitController.abort()
     const request = navigator.locks.request(this.#name, { steal: true }, () => this.#holdLock())

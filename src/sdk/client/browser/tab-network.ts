@@ -16,7 +16,8 @@ import { watchFreeze, watchPage } from './watch-page.ts'
 type Dial = Network['dial']
 
 /**
- * From a tab to the one with the connection. Without a packet, the tab asks whether it is there.
+ * A message from a tab to the primary tab, which holds the connection. Without a packet, it is a
+ * liveness check.
  */
 interface Request {
   readonly from: string
@@ -24,11 +25,11 @@ interface Request {
   readonly left?: boolean
 }
 
-/** From the tab with the connection to one or all others. */
+/** A message from the primary tab to one or all of the others. */
 interface Notice {
   readonly to: string | undefined
   readonly packet?: Packet
-  /** The connection has ended. */
+  /** The connection has closed. */
   readonly closed?: { readonly code: ErrorCode; readonly text: string }
 }
 
@@ -41,20 +42,20 @@ const connectionKinds = new Set<KindName>([
   'ERROR'
 ])
 
-/** A tab that does not respond in this time hangs. */
+/** A tab that does not respond within this time is considered hung. */
 const silentMs = 1_000
-/** Lets the other tabs receive the reason of the end before one of them connects. */
+/** Lets the other tabs receive the close reason before one of them connects. */
 const releaseMs = 100
 const checkTabsMs = 5_000
 
 /**
  * The connections of one device that runs in several tabs. The tab that holds a lock is connected
- * to a gateway. To the others it is the gateway: it forwards their packets, the answers to them,
- * and all pushes. Each tab therefore works as if it were alone, including its recovery from lost
- * packets.
+ * to a gateway. To the others it acts as the gateway: it forwards their packets, the responses to
+ * them, and all pushes. Each tab therefore works as if it were alone, including its recovery from
+ * lost packets.
  *
  * Without a shared store or without Web Locks, each tab is a device with a connection of its own.
- * Browsers have no locks on pages of plain HTTP, and refuse them while cookies are blocked.
+ * Browsers have no locks on plain HTTP pages, and refuse them while cookies are blocked.
  */
 export class TabNetwork implements Network, Tabs {
   /** Reads the unsent messages of closed tabs. */
@@ -71,9 +72,9 @@ export class TabNetwork implements Network, Tabs {
   #wake = (): void => {}
   #closed = false
   #isReleased = false
-  /** The present connection of this tab: to a gateway, or through another tab. */
+  /** This tab's current connection: to a gateway, or through another tab. */
   #ownEvents: DialEvents | undefined
-  /** Identifies the requests of this tab. */
+  /** Identifies this tab's requests. */
   #bootId = 0
   // In the tab with the lock:
   #gateway: ClientLink | undefined
@@ -88,10 +89,10 @@ export class TabNetwork implements Network, Tabs {
   /** The groups that each tab shows; undefined if the tab is not passive. */
   readonly #shownByTab = new Map<string, readonly string[] | undefined>()
   readonly #rooms = new TabRooms()
-  // In the others:
+  // In the other tabs:
   #silenceTimer: ReturnType<typeof setTimeout> | undefined
 
-  /** @param name of the store that the tabs share; undefined: none. */
+  /** @param name the name of the store that the tabs share; undefined if none. */
   constructor(name: string | undefined, dialGateway: Dial) {
     this.#name = name ?? ''
     this.#dialGateway = dialGateway
@@ -141,7 +142,8 @@ export class TabNetwork implements Network, Tabs {
   }
 
   start(events: NetworkEvents): void {
-    // Before `wake` of the same event: this tab must know who is connected.
+    // Must run before `wake` for the same event, because this tab needs to know which tab is
+    // connected.
     const stopFreezing = watchFreeze(
       () => this.#freeze(),
       () => {
@@ -214,7 +216,7 @@ export class TabNetwork implements Network, Tabs {
     }
   }
 
-  /** Sends a packet of this tab. */
+  /** Sends a packet from this tab. */
   #send(packet: Packet): boolean {
     this.#bootId ||= packet.bootId
     if (this.primary) {
@@ -254,7 +256,7 @@ export class TabNetwork implements Network, Tabs {
     events?.onClose(error)
   }
 
-  /** Ends the connection to the gateway, and thereby those of the other tabs. */
+  /** Closes the connection to the gateway, and thereby those of the other tabs. */
   #disconnect({ code, message: text }: RingsetError = new RingsetError('UNREACHABLE')): void {
     this.#gateway?.close()
     this.#gateway = undefined
@@ -290,8 +292,8 @@ export class TabNetwork implements Network, Tabs {
   }
 
   /**
-   * The gateway ends this connection, because another one has replaced it. That may be the one of a
-   * tab that took the lock while this one did not respond.
+   * The gateway closes this connection, because another one has replaced it. That may be the
+   * connection of a tab that took the lock while this one did not respond.
    */
   #onKick(packet: Packet, events: DialEvents): void {
     this.#ownEvents = undefined
@@ -316,11 +318,11 @@ export class TabNetwork implements Network, Tabs {
     } else if (packet.kind === 'CONNECT') {
       const welcome = this.#welcome
       if (welcome !== undefined) this.#post({ to: from, packet: welcomeFor(packet, welcome) })
-      // This tab may be hidden, and would then return after the others of a crowd.
+      // This tab may be hidden, which would put it last in a mass reconnect.
       else if (packet.payload.isUrgent) this.#wake()
     } else if (packet.kind === 'PING') {
-      // The gateway expects heartbeats at the interval of this tab. Pages without messages, which
-      // move a device to the newest ones, would reach all tabs.
+      // The gateway expects heartbeats at this tab's interval. Pages without messages, which move a
+      // device to the newest ones, would reach all tabs.
       const payload = {
         ...packet.payload,
         intervalMs: this.#intervalMs,
@@ -340,7 +342,10 @@ export class TabNetwork implements Network, Tabs {
     for (const leave of this.#rooms.closed(tab)) this.#gateway?.send(leave)
   }
 
-  /** The connection has one list of watched users, so WATCH of a tab gets those of all tabs. */
+  /**
+   * The connection has one list of watched users, so each tab's WATCH is merged with the other
+   * tabs' lists.
+   */
   #mergeWatchLists(tab: string, packet: Packet): Packet {
     if (packet.kind !== 'WATCH') return packet
     const { uids } = packet.payload
@@ -385,7 +390,7 @@ export class TabNetwork implements Network, Tabs {
   }
 }
 
-/** A tab that was opened after a rollback, or has handled it, must not get the report of it. */
+/** A tab that was opened after a rollback, or has handled it, must not be notified of it. */
 function welcomeFor(connect: Packet<'CONNECT'>, welcome: Packet<'CONNECTED'>): Packet<'CONNECTED'> {
   const { highWaterMark } = connect.payload
   const isAffected = highWaterMark && highWaterMark.branch !== welcome.payload.position.branch

@@ -4,7 +4,7 @@ import { type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
 export class TabRooms {
   readonly #tabsByRoom = new Map<string, Set<string>>()
 
-  /** Whether a packet of a tab goes to the gateway. */
+  /** Whether a tab's packet goes to the gateway. */
   passes(tab: string, { kind, payload }: Packet): boolean {
     if (kind === 'ROOM_LEAVE') return this.#remove(tab, payload.room)
     if (kind === 'ROOM_JOIN') {

@@ -7,14 +7,14 @@ import type { ClientStore, StoredValues } from '../store/store.ts'
 
 /** The tabs of a browser that use the same store. */
 export interface Tabs {
-  /** The id of this tab. */
+  /** This tab's id. */
   readonly id: string
   /**
    * Whether all tabs are one device. Otherwise they share only the sign-in, read cursors and unsent
    * messages.
    */
   readonly areOneDevice: boolean
-  /** Whether this tab saves the state of the device. */
+  /** Whether this tab saves the device's state. */
   readonly primary: boolean
   ready(): Promise<void>
   /** Ids of the open tabs. */
@@ -23,7 +23,7 @@ export interface Tabs {
 
 const startPollMs = 100
 const startTimeoutMs = 10_000
-/** About the size of the state of a new device. */
+/** Roughly the size of a new device's state. */
 const probeLength = 2_048
 /** Whether a value belongs to the user, and not to one device. */
 const isUserKey = (key: string): boolean =>
@@ -38,7 +38,9 @@ const ownedKey = /^tab\/([^/]+)\/(.+)$/
 export class TabStore implements ClientStore {
   readonly #store: ClientStore
   readonly #tabs: Tabs
-  /** Adopted messages that a full database could not move: their keys in it. */
+  /**
+   * The database keys of adopted messages that could not be moved because the database was full.
+   */
   readonly #unmovedKeys = new Map<string, string>()
 
   constructor(store: ClientStore, tabs: Tabs) {

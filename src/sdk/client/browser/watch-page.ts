@@ -4,8 +4,8 @@ import type { NetworkEvents } from '../platform.ts'
 const page = globalThis.document as Document | undefined
 
 /**
- * Reports when a page was hidden, frozen or offline: its timers run rarely then, and its connection
- * may have been lost without a notice. Returns a function that stops this.
+ * Reports when a page was hidden, frozen or offline: its timers are throttled then, and its
+ * connection may have been dropped silently. Returns a function that stops watching.
  */
 export function watchPage({ wake, ticksRarely, setVisible }: NetworkEvents): () => void {
   const stop = new AbortController()
@@ -27,7 +27,7 @@ export function watchPage({ wake, ticksRarely, setVisible }: NetworkEvents): () 
   return () => stop.abort()
 }
 
-/** Reports when the browser freezes a hidden page, and when it continues. */
+/** Reports when the browser freezes a hidden page, and when it resumes it. */
 export function watchFreeze(freeze: () => void, resume: () => void): () => void {
   const stop = new AbortController()
   const { signal } = stop

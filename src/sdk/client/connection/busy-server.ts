@@ -1,4 +1,4 @@
-/* A proxy or a node may refuse any HTTP request with 429 or 503, also a WebSocket upgrade. */
+/* A proxy or a node may refuse any HTTP request with 429 or 503, including a WebSocket upgrade. */
 
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { backoffMs, withJitter } from '@ringset/core/base/retry/backoff.ts'
@@ -21,7 +21,7 @@ export function busyDelayMs(retries: number, retryAfterMs: number): number | und
 
 /**
  * The error for a response that does not open a connection. Only 429 makes the client back off for
- * long, because load balancers also respond with 503 while a gateway restarts.
+ * a long time, because load balancers also respond with 503 while a gateway restarts.
  */
 export function refusedDial(address: string, status: number, retryAfter?: string): RingsetError {
   const text = `cannot connect to ${address}: unexpected response with status ${status}`

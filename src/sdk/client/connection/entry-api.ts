@@ -9,13 +9,13 @@ import type { Fetch, HttpMethod, HttpSender, RequestOptions } from '../api.ts'
 import { aborted } from '../client-ended.ts'
 import { busyDelayMs } from './busy-server.ts'
 
-/** The answer of the entry point to a sign-in. */
+/** The entry point's response to a sign-in. */
 export interface SignedIn {
   readonly uid: string
   /** Connect token for the gateways. */
   readonly token: string
   readonly expiresInMs: number
-  /** Secret that gets further tokens. */
+  /** The secret used to obtain new tokens. */
   readonly renewal: string
   readonly gateways: readonly string[]
   readonly fallbacks: readonly string[]
@@ -24,7 +24,10 @@ export interface SignedIn {
   readonly isDrained?: boolean
 }
 
-/** What a user presents. The entry point's `GET /v1/sign-in` tells which fields it needs. */
+/**
+ * The credentials that a user presents. The entry point's `GET /v1/sign-in` tells which fields it
+ * needs.
+ */
 interface Proof {
   readonly user: string
   readonly password: string | undefined
@@ -37,13 +40,16 @@ type Gateways = Pick<SignedIn, 'gateways' | 'fallbacks' | 'relays' | 'isDrained'
 type Fields = Readonly<Record<string, unknown>>
 
 const signInTimeoutMs = 5_000
-/** A password can wait in two queues of the entry point. */
+/** A password sign-in can wait in two queues at the entry point. */
 export const passwordTimeoutMs = 20_000
-/** An isolated server has done nothing, and a retry may reach another server of its hostname. */
+/**
+ * An isolated server has done nothing, and a retry may reach another server behind the same
+ * hostname.
+ */
 const isolatedRetries = 2
 const logoutTimeoutMs = 2_000
 const pingTimeoutMs = 2_000
-/** The refusals of a proxy that concern the request. Its other answers mean NO_ENTRY_POINT. */
+/** Proxy errors that are caused by the request itself. Its other responses mean NO_ENTRY_POINT. */
 const proxyCodes: Partial<Record<number, ErrorCode>> = {
   413: 'REQUEST_TOO_LARGE',
   414: 'REQUEST_TOO_LARGE',
@@ -106,14 +112,14 @@ export class EntryApi {
     return this.#call<Gateways>('GET', 'gateways', options, token, isGateways)
   }
 
-  /** Rejects with NO_ENTRY_POINT if there is no answer. */
+  /** Rejects with NO_ENTRY_POINT if there is no response. */
   async ping(): Promise<void> {
     await this.#call('GET', 'sign-in', { timeoutMs: pingTimeoutMs }, undefined).catch(error => {
       if (error.code === 'NO_ENTRY_POINT') throw error
     })
   }
 
-  /** Of the entry point that is in use. */
+  /** The URL of the entry point in use. */
   get url(): string {
     return this.#urls[this.#position]!
   }
@@ -141,7 +147,7 @@ export class EntryApi {
 
   /**
    * Sends a request to the entry points.
-   * @param isValid checks the shape of an answer with `Gateways`, which the client keeps.
+   * @param isValid checks the shape of a response with `Gateways`, which the client keeps.
    */
   async #call<T>(
     method: HttpMethod,
@@ -258,7 +264,7 @@ function queryOf({ query = {} }: RequestOptions): string {
   return pairs.length === 0 ? '' : `?${pairs.join('&')}`
 }
 
-/** Browsers do not tell why a request has failed. */
+/** Browsers do not reveal why a request failed. */
 function mayHaveArrived(error: RingsetError): boolean {
   if (error.code !== 'NO_ENTRY_POINT') return error.outcome === 'unknown'
   const status = Number(error.facts.status ?? 0)

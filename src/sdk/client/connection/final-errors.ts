@@ -27,27 +27,27 @@ export const refusedTokens = new Set<ErrorCode>(['BAD_TOKEN', 'TOKEN_EXPIRED', '
 
 const revocations = new Set<ErrorCode>(['TOKEN_REVOKED', 'BANNED', 'SIGNED_OUT'])
 
-/** Whether somebody has ended the access of this device. No other error deletes stored data. */
+/** Whether this device's access has been revoked. No other error deletes stored data. */
 export function isRevocation({ code }: RingsetError): boolean {
   return revocations.has(code)
 }
 
-/** Whether another attempt with the same credentials cannot avoid the error. */
+/** Whether a retry with the same credentials would fail the same way. */
 export function isFinal({ code }: RingsetError): boolean {
   return finalErrors.has(code)
 }
 
-/** What ports of other kinds respond to a client: another protocol, or the refusal of a node. */
+/** Errors that indicate the wrong kind of port: a different protocol, or a node's rejection. */
 const otherPortCodes = new Set<ErrorCode>(['FRAME_TOO_LARGE', 'UNEXPECTED_PACKET'])
 
-/** The error to report when an attempt to connect has failed. */
+/** The error to report when a connection attempt has failed. */
 export function connectError(error: RingsetError, address: string | undefined): RingsetError {
   if (!otherPortCodes.has(error.code)) return error
   const text = `${address} is not the client port of a gateway`
   return new RingsetError('WRONG_PORT', text, { address }, error)
 }
 
-/** Why a gateway has ended the connection of this device. */
+/** Why a gateway has closed this device's connection. */
 export function kickError({ reason, by }: PayloadOf<'KICK'>): RingsetError {
   if (reason !== 'device-limit') return new RingsetError('KICKED')
   return new RingsetError('DEVICE_REPLACED', undefined, { ...by })

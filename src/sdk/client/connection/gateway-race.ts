@@ -8,12 +8,12 @@ import { hasValidSessions } from './valid-sessions.ts'
 
 /** The recommended "Connection Attempt Delay" of RFC 8305, section 5. */
 const staggerMs = 250
-/** Time for a relay to answer RELAY. */
+/** How long a relay has to answer RELAY. */
 const relayAnswerMs = 5_000
 const probedRoutesMax = 3
 
 /**
- * Connects by the first route that responds. If that gateway freezes, `events` gets a REDIRECT to
+ * Connects over the first route that responds. If that gateway freezes, `events` gets a REDIRECT to
  * one that works.
  * @param onStall called before such a REDIRECT, which does not come from the gateway.
  */

@@ -7,7 +7,7 @@ beforeEach(() => void vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 
 afterEach(() => void vi.useRealTimers())
 
 const ok = { reason: '', data: Buffer.from('"ok"') }
-/** `reconnect`: the connection to the gateway was lost after the request had left. */
+/** `reconnect`: the connection to the gateway was lost after the request was sent. */
 type Failure = ErrorCode | 'reconnect'
 
 it.for<[string | undefined, Failure[], string, string]>([

@@ -15,22 +15,25 @@ import type { HandlerRequestOptions, HttpMethod } from '../api.ts'
 import { aborted } from '../client-ended.ts'
 
 /**
- * The limit of the requests of one client that are in flight. Further ones wait here, and not
- * before messages.
+ * The maximum number of in-flight requests per client. Excess requests queue here, so that they do
+ * not delay messages.
  */
 const requestsAtOnce = 16
-/** A request counts once for each such part of its data: a message is sent after all of these. */
+/**
+ * A request takes one place in the window per this many bytes, because messages queue behind its
+ * data.
+ */
 const placeBytes = 16 * 1024
 /** A refused request keeps its places this long, so that refusals stay free of charge. */
 const refusedMs = 200
 const waitingMax = 1_000
 const retryMs = 100
 
-/** Sends one attempt. Rejects with UNREACHABLE or NOT_CONNECTED if it has not left. */
+/** Sends one attempt. Rejects with UNREACHABLE or NOT_CONNECTED if it was not sent. */
 export type Attempt = (request: PayloadOf<'REQUEST'>) => Promise<PayloadOf<'REQUEST_OK'>>
 
 /**
- * Whether a name is an HTTP method. `Client.request` takes these for requests to the entry point,
+ * Whether a name is an HTTP method. `Client.request` treats these as requests to the entry point,
  * so no handler has such a name.
  */
 export const isHttpMethod = (name: string): name is HttpMethod =>
@@ -47,7 +50,7 @@ const optionFields = rules.fields({
   key: rules.optional(rules.text(handlerLimits.idBytes))
 })
 
-/** Encodes the data of a request. Throws INVALID_ARGUMENT, BODY_TOO_LARGE and REQUEST_TOO_LARGE. */
+/** Encodes a request's data. Throws INVALID_ARGUMENT, BODY_TOO_LARGE and REQUEST_TOO_LARGE. */
 function encoded(data: unknown): Buffer {
   let json: string
   try {
@@ -65,7 +68,7 @@ function encoded(data: unknown): Buffer {
   return bytes
 }
 
-/** Decodes the result of a handler. Throws HANDLER_REFUSED and HANDLER_FAILED. */
+/** Decodes a handler's result. Throws HANDLER_REFUSED and HANDLER_FAILED. */
 function decoded({ reason, data }: PayloadOf<'REQUEST_OK'>): unknown {
   if (reason !== '') {
     const text = platformBytes.decode(data, 0, data.length)
@@ -85,7 +88,7 @@ function decoded({ reason, data }: PayloadOf<'REQUEST_OK'>): unknown {
 
 /**
  * Decides whether a request is retried (ADR 288). After an attempt that may have arrived, a request
- * without a key only asks for the result of that attempt. The gateway limits the retries of a key.
+ * without a key only asks for the result of that attempt. The gateway limits a key's retries.
  */
 export class Retries {
   readonly #hasKey: boolean
@@ -110,8 +113,8 @@ export class Retries {
       code === 'TIMEOUT' ||
       code === 'CANCELLED' ||
       (code === 'NO_HANDLER' && (this.#losses === 0 || !this.#hasKey)) ||
-      // If the loss is recoverable, only the way to the gateway was lost, and the instance may have
-      // the result.
+      // If the loss is recoverable, only the connection to the gateway was lost, and the instance
+      // may have the result.
       (code === 'HANDLER_LOST' && !this.#hasKey && !facts.isRecoverable)
     if (!isOver && isPassing && waitMs < leftMs) return waitMs
     const hidesDoubt =
@@ -146,15 +149,15 @@ export async function requestHandler(
   }
 }
 
-/** Limits the number and the bytes of the attempts of one client that are in flight. */
+/** Limits the count and total size of a client's in-flight attempts. */
 export class AttemptWindow {
-  /** The attempts that wait for a place, the oldest one first. */
+  /** The attempts waiting for a place, the oldest one first. */
   readonly #waiting = new Set<{ readonly places: number; begin(): void }>()
   #free = requestsAtOnce
 
   /**
-   * Runs an attempt when it has a place. Rejects with OVERLOADED if the request finds no place in
-   * its time, and with CANCELLED.
+   * Runs an attempt once the window has room. Rejects with OVERLOADED if there is no room before
+   * the deadline, and with CANCELLED.
    */
   async run(
     request: PayloadOf<'REQUEST'>,

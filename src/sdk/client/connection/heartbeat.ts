@@ -5,7 +5,7 @@ const growth = 1.5
 const shrink = 0.8
 /** At least two ticks fit into the time after which a gateway closes an idle connection. */
 const rareMs = 90_000
-/** Two silences that differ by less than this share were ended by the same timeout. */
+/** Two idle periods that differ by less than this fraction are attributed to the same timeout. */
 const tolerance = 0.1
 
 /**
@@ -21,10 +21,10 @@ export class Heartbeat {
   /** A failed interval is not tried again. */
   #ceilingMs = Number.POSITIVE_INFINITY
 
-  /** The silence before the last close, unless a connection has survived it since; 0: none. */
+  /** The silence before the last close, unless a connection has survived it since; 0 if none. */
   #suspectSilenceMs = 0
 
-  /** Set while timers run only once a minute, as in hidden tabs of browsers. */
+  /** Set while timers run only once a minute, as in hidden browser tabs. */
   ticksRarely = false
 
   constructor(random: Random) {
@@ -42,7 +42,7 @@ export class Heartbeat {
     return this.#clampMs(this.ticksRarely ? Math.max(this.#intervalMs, rareMs) : this.#intervalMs)
   }
 
-  /** Sets the limits of the server. */
+  /** Applies the server's limits. */
   bounds(minMs: number, maxMs: number): void {
     this.#minMs = Math.max(minMs, 1)
     this.#maxMs = Math.max(maxMs, this.#minMs)
@@ -61,7 +61,7 @@ export class Heartbeat {
   }
 
   /**
-   * The connection was closed after this time without a packet. A gateway that restarts does that
+   * The connection was closed after this long without a packet. A gateway that restarts does that
    * too, and must not shorten the interval of all its clients. So the close counts only if the
    * silence was longer than the last good one, or as long as at the close before.
    */

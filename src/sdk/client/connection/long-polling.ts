@@ -34,21 +34,21 @@ export interface PollingRequest {
 export interface PollingResponse {
   readonly status: number
   readonly contentType: string | undefined
-  /** The header `Retry-After`. */
+  /** The `Retry-After` header. */
   readonly retryAfter?: string | undefined
   readonly body: Uint8Array
 }
 
-/** The share of one connection in the sockets that a browser opens to one server. */
+/** One connection's share of the sockets that a browser opens to a server. */
 export interface PollingPlace {
-  /** Whether a request may keep a socket for long. Called for each request for data. */
+  /** Whether a request may hold a socket for a long poll. Called before each poll. */
   mayWait(): boolean
   leave(): void
 }
 
-/** How a platform sends the requests of long polling. */
+/** How a platform sends the long-polling requests. */
 export interface PollingHttp {
-  /** Sends a request. Rejects if there is no whole response. */
+  /** Sends a request. Rejects if no complete response arrives. */
   send(url: string, request: PollingRequest): Promise<PollingResponse>
   /** Takes a place among the sockets to a server; undefined if their number is not limited. */
   placeAt?(url: string): PollingPlace | undefined
@@ -56,25 +56,22 @@ export interface PollingHttp {
 
 const openTimeoutMs = 5_000
 /**
- * The timeout of a request. It covers `pollingWaitMs`, and the time for the data on a slow link.
+ * The timeout for a request. It covers `pollingWaitMs`, and the time for the data on a slow link.
  */
 const requestTimeoutMs = 45_000
 /** Delays before a failed request is retried. The connection ends after the last attempt. */
 const retryDelaysMs = [0, 100, 400]
-/**
- * The limit of the attempts of a request that reaches other gateways, which are too old to forward
- * it.
- */
+/** The maximum attempts for a request that reaches other gateways too old to forward it. */
 const misdirectedMax = 24
 const misdirectedDelaysMs = [10, 200] as const
-/** A request that fails after this time was ended by a proxy, and does not count as a failure. */
+/** A request that fails after this long was cut off by a proxy, and does not count as a failure. */
 const cutByProxyMs = 2_000
 /** Browsers limit the size of the requests that outlive a page. */
 const keepaliveBytes = 8_192
-/** A connection that may not keep a socket pauses for this time after an empty response. */
+/** A connection that may not keep a socket pauses for this long after an empty response. */
 const briefPauseMs = 750
 
-/** `PollingHttp.send` by the standard `fetch`. */
+/** Implements `PollingHttp.send` with the standard `fetch`. */
 export function sendByFetch(headers: Readonly<Record<string, string>> = {}): PollingHttp['send'] {
   return async (url, request) => {
     // With a cache, a browser would let the second GET of a URL wait for the first one.
@@ -90,7 +87,7 @@ export function sendByFetch(headers: Readonly<Record<string, string>> = {}): Pol
 /**
  * Connects by HTTP long polling to the gateway with this `ws://` or `wss://` address. Rejects with
  * UNREACHABLE or RATE_LIMITED.
- * @param turn of the owner of the transport.
+ * @param turn the transport owner's turn.
  */
 export async function openPolling(
   http: PollingHttp,
@@ -110,7 +107,7 @@ export async function openPolling(
   return new PollingClientTransport(http, turn, url, response.body)
 }
 
-/** The sign-in page of a network may also have the status 200. */
+/** A captive portal may also return status 200. */
 function isSuccess({ status, contentType }: PollingResponse): boolean {
   return status === 200 && contentType === pollingContentType
 }
@@ -130,13 +127,13 @@ function byGet(request: Uint8Array): Prepared {
 /** One attempt of a request. */
 interface Attempt {
   readonly request: Prepared
-  /** Returns the data of a successful response; undefined if it is that of another request. */
+  /** Returns the data of a successful response; undefined if it belongs to another request. */
   read(body: Uint8Array): Uint8Array | undefined
 }
 
 /**
- * The client side of a connection by long polling. At any time it has one request for data, and at
- * most one `send`.
+ * The client side of a long-polling connection. At any time it has one pending poll, and at most
+ * one `send`.
  */
 class PollingClientTransport implements Transport {
   owner!: TransportOwner
@@ -168,7 +165,7 @@ class PollingClientTransport implements Transport {
   constructor(http: PollingHttp, turn: WriteTurn, url: string, opened: Uint8Array) {
     this.#http = http
     this.#turn = turn
-    // Each connection has its own URL, so that no cache can give it the response of another one.
+    // Each connection has its own URL, so that no cache can give it another connection's response.
     const query = `${pollingParameter}=${crypto.getRandomValues(new Uint32Array(2)).join('')}`
     this.#urls = { POST: url, GET: `${url}${url.includes('?') ? '&' : '?'}${query}` }
     this.#place = http.placeAt?.(url)
@@ -269,7 +266,7 @@ class PollingClientTransport implements Transport {
 
   async #sendAll(): Promise<void> {
     this.#isSending = true
-    // A call of `end` in this turn then shares the request, or a request for data takes the bytes.
+    // A call to `end` in this turn then shares the request, or a request for data takes the bytes.
     await Promise.resolve()
     while (this.#mustSend) {
       const offset = this.#sentBytes

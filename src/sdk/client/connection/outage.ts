@@ -1,15 +1,15 @@
 import type { Clock } from '@ringset/core/base/ports.ts'
 import type { EntryApi } from './entry-api.ts'
 
-/** After this number of failed attempts, the entry point is asked first. */
+/** After this many failed attempts, the entry point is asked first. */
 const failuresBeforePing = 3
 const firstBlindMs = 5_000
 const maxBlindMs = 30_000
 
 /**
- * Finds the end of an outage by HTTP requests to the entry point. Browsers delay a WebSocket by up
- * to 5 s if many have failed before, but not an HTTP request. The client still tries the gateways
- * sometimes, because the entry point may be down alone.
+ * Detects the end of an outage with HTTP requests to the entry point. Browsers delay a WebSocket by
+ * up to 5 s if many have failed before, but not an HTTP request. The client still tries the
+ * gateways sometimes, because the entry point may be the only part that is down.
  */
 export class Outage {
   readonly #entry: Pick<EntryApi, 'ping'> | undefined
@@ -17,7 +17,7 @@ export class Outage {
   #attempts = 0
   #blindAtMs = 0
   #blindMs = firstBlindMs
-  /** The entry point did not respond before the present attempt, which therefore probably fails. */
+  /** The entry point did not respond before the current attempt, which therefore probably fails. */
   isBlind = false
 
   constructor(entry: Pick<EntryApi, 'ping'> | undefined, clock: Pick<Clock, 'nowMs'>) {
@@ -30,7 +30,10 @@ export class Outage {
     this.#blindMs = firstBlindMs
   }
 
-  /** Call it before each attempt to connect. Rejects with NO_ENTRY_POINT if it is not useful. */
+  /**
+   * Call it before each connection attempt. Rejects with NO_ENTRY_POINT if the attempt would be
+   * pointless.
+   */
   async check(): Promise<void> {
     this.isBlind = false
     this.#attempts++

@@ -22,7 +22,7 @@ const binary = 'application/octet-stream'
 const never = 2 ** 30
 const connect = { token: 'ann', deviceId: 'd', class: 'web', sdkVersion: '1', connSeq: 1 } as const
 
-/** A gateway that returns each packet, behind a proxy whose treatment of WebSocket can change. */
+/** A gateway that echoes each packet, behind a proxy whose treatment of WebSocket can change. */
 async function start(times: Partial<FallbackTimes>, post = nodePolling().send, mode?: PollingMode) {
   const { listener, ports } = await startListener({
     limits: { userBytesPerSecond: 0, greetingTimeoutMs: 60_000, closingMs: 5_000 },
@@ -233,7 +233,7 @@ describe('a client', () => {
 it('long polling carries each packet once and in order, whichever requests are lost', async () => {
   const random = new Prng(1)
   const real = nodePolling().send
-  /** By the operation. A request does not fail twice in a row, and the first ones pass. */
+  /** Keyed by operation. A request does not fail twice in a row, and the first ones pass. */
   const passes = new Map<unknown, boolean>()
   const lossy: Send = async (url, request) => {
     const operation = request.body?.[0] ?? Number(request.headers['ringset-polling']![1])

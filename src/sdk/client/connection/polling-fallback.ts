@@ -10,12 +10,18 @@ import { openPolling, type PollingHttp } from './long-polling.ts'
 export interface FallbackTimes {
   /** The other transport is tried if the first has neither opened nor failed in this time. */
   readonly otherAfterMs: number
-  /** Time from a connection by polling to the first probe of a WebSocket. It doubles. */
+  /**
+   * The delay between connecting by polling and the first WebSocket probe. It doubles with each
+   * probe.
+   */
   readonly firstProbeMs: number
   readonly longestProbeMs: number
-  /** A connection that has delivered packets for this time shows that its transport works. */
+  /** A connection that has delivered packets for this long shows that its transport works. */
   readonly stableMs: number
-  /** Time without probes after WebSockets were cut, which no probe can show. It grows. */
+  /**
+   * How long probing pauses after WebSockets were cut off, which a probe cannot detect. The pause
+   * grows each time.
+   */
   readonly firstPauseMs: number
   readonly longestPauseMs: number
 }
@@ -30,12 +36,12 @@ const defaultTimes: FallbackTimes = {
 }
 /**
  * Failed attempts after which a client that has used a WebSocket also tries polling. The cause is
- * mostly a gateway, and a crowd that returns must not open twice as many connections.
+ * usually a gateway, and a mass reconnect must not open twice as many connections.
  */
 const failuresBeforePolling = 2
 /**
- * Some proxies open a connection, and then drop its data or cut it. After this number of such
- * connections in a row, the other transport is first.
+ * Some proxies open a connection, and then drop its data or cut it. After this many such
+ * connections in a row, the other transport is tried first.
  */
 const earlyEndsMax = 2
 const pauseGrowth = 4
@@ -206,25 +212,28 @@ export class PollingFallback {
     this.#pauseMs = Math.min(pauseGrowth * this.#pauseMs, this.#times.longestPauseMs)
   }
 
-  /** No connection has opened, so an outage has ended the last one. */
+  /** No connection could be opened, so the last one was closed by an outage. */
   #onOutage(): void {
     const last = this.#proven
     if (last === undefined || this.#failures !== 1 || this.#earlyEndsOf(last) === 0) return
     this.#earlyEnds.set(last, this.#earlyEndsOf(last) - 1)
   }
 
-  /** Redirects the client when a WebSocket carries a packet. Returns a function that stops this. */
+  /**
+   * Redirects the client when a WebSocket carries a packet. Returns a function that stops the
+   * probing.
+   */
   #probeUntilOpen(address: string, redirect: (redirection: Packet) => void): () => void {
     let timer: ReturnType<typeof setTimeout> | undefined
     let endProbe = (): void => {}
     const onAnswer = (): void => {
       this.#prove(this.#sockets)
-      // One more early end is then enough to return to polling.
+      // One more early disconnect is then enough to return to polling.
       this.#earlyEnds.set(this.#sockets, Math.min(this.#earlyEndsOf(this.#sockets), 1))
       redirect(packet('REDIRECT', { addresses: [address] }))
     }
     const schedule = (): void => {
-      // The clients behind one proxy must not return together.
+      // Clients behind one proxy must not all switch back at the same time.
       const delayMs = Math.max(this.#probeMs, this.#probesFromMs - performance.now())
       timer = setTimeout(run, delayMs * (1 - Math.random() / 3))
     }
@@ -243,7 +252,7 @@ export class PollingFallback {
   }
 }
 
-/** Where a proxy forbids WebSocket, only the error of polling shows the fault. */
+/** Where a proxy forbids WebSocket, only the polling error reveals the fault. */
 function errorOfBoth(ofSockets?: RingsetError, ofPolling?: RingsetError): RingsetError {
   if (ofSockets === undefined || ofPolling === undefined) {
     return ofSockets ?? ofPolling ?? new RingsetError('UNREACHABLE')
@@ -255,7 +264,7 @@ function errorOfBoth(ofSockets?: RingsetError, ofPolling?: RingsetError): Ringse
   return new RingsetError(code, text, facts, cause)
 }
 
-/** Whether the gateway tells with this packet why the connection is going to end. */
+/** Whether this packet is the gateway's explanation of an imminent close. */
 function announcesEnd({ kind, bootId }: Packet): boolean {
   return kind === 'ERROR' ? bootId === 0 : ['REDIRECT', 'RECONNECT', 'KICK'].includes(kind)
 }

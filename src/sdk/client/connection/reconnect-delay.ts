@@ -5,15 +5,18 @@ import { backoffMs, withJitter } from '@ringset/core/base/retry/backoff.ts'
 
 const spreadMs = 200
 const firstMs = 100
-/** Until a gateway has named another limit. */
+/** The default limit, used until a gateway specifies another. */
 const usualMaxMs = 2_000
-/** Limit while the servers respond, but have no capacity. */
+/** The limit while the servers are responding but overloaded. */
 const overloadedMaxMs = 60_000
-/** The clients of a crowded gateway spread their attempts over this part of its limit. */
+/** The clients of a busy gateway spread their attempts over this fraction of its limit. */
 const crowdShare = 0.25
 const idleSpreadMaxMs = 300_000
 const maxLeaveMs = 60_000
-/** A connection that ends earlier counts as a failed attempt: a packet may have caused the end. */
+/**
+ * A connection that closes sooner than this counts as a failed attempt: a packet may have caused
+ * the close.
+ */
 const stableMs = 1_000
 
 const overloadCodes: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
@@ -23,8 +26,8 @@ const overloadCodes: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
 ])
 
 /**
- * Why a device needs its connection. Few devices have something to send, and more are visible.
- * In a crowd, each class spreads its return over a longer time than the one before it.
+ * Why a device needs its connection. Few devices have something to send, and more are visible. In a
+ * mass reconnect, each class spreads its attempts over a longer time than the one before it.
  */
 export type Need = 'sending' | 'visible' | 'idle'
 
@@ -36,9 +39,9 @@ export class ReconnectDelay {
   readonly #random: Random
   /** Attempts since the last stable connection. */
   #attempts = 0
-  /** Those of them that a server has refused for lack of capacity. */
+  /** How many of those a server rejected for lack of capacity. */
   #refusals = 0
-  /** Time from which the present connection counts as stable. */
+  /** Time from which the current connection counts as stable. */
   #stableAtMs = 0
   /** Defined after the gateway has asked the client to leave. */
   #leftAfterMs: number | undefined
@@ -61,7 +64,7 @@ export class ReconnectDelay {
     this.#leftAfterMs = undefined
   }
 
-  /** The gateway has named other limits, if any: see GATEWAYS. */
+  /** Applies new limits from the gateway, if any: see GATEWAYS. */
   setWindow(maxMs = this.#maxMs, idleSpreadMs = this.#idleSpreadMs): void {
     this.#idleSpreadMs = Math.min(idleSpreadMs, idleSpreadMaxMs)
     this.#maxMs = Math.min(Math.max(maxMs, firstMs), overloadedMaxMs)
@@ -79,7 +82,7 @@ export class ReconnectDelay {
     return delayMs
   }
 
-  /** The delay before the next attempt, for each need. @param error of the last one. */
+  /** The delay before the next attempt, for each need. @param error the error of the last one. */
   nextMs({ code, facts }: RingsetError): Record<Need, number> {
     // Only refusals raise the limit: the attempts during an outage say nothing about the load.
     const doublings = overloadCodes.has(code) ? ++this.#refusals : 0

@@ -2,9 +2,9 @@ import type { Clock } from '@ringset/core/base/ports.ts'
 import type { DialEvents, Route } from '../core-env.ts'
 import type { AddressBook } from './address-book.ts'
 
-/** Each one can delay a direct connection by 250 ms. */
+/** Each relay tried can delay a direct connection by 250 ms. */
 const relaysTried = 2
-/** A relay that has accepted a connection and delivered nothing is left out for this time. */
+/** A relay that has accepted a connection and delivered nothing is avoided for this long. */
 const avoidMs = 60_000
 
 /** Puts the relays of a client before its direct routes. */
@@ -23,10 +23,10 @@ export class RelayChoice {
     this.#clock = clock
   }
 
-  /** @param addresses of the gateways of one attempt, best first. */
+  /** @param addresses the gateway addresses for one attempt, best first. */
   routes(addresses: readonly string[]): Route[] {
     const book = this.#book
-    // A relay that reaches only other sets would have the client redirected for ever.
+    // A relay that reaches only other sets would cause an endless redirect loop.
     const isOwn = book.isPreferred(addresses[0]!)
     const gateways = addresses.filter(address => !isOwn || book.isPreferred(address))
     const nowMs = this.#clock.nowMs()
@@ -35,7 +35,7 @@ export class RelayChoice {
     return [...usable.slice(0, relaysTried).map(relay => ({ relay, gateways })), ...addresses]
   }
 
-  /** The same events, from which it learns whether a relay works. */
+  /** Wraps the events to learn whether a relay works. */
   observe(events: DialEvents): DialEvents {
     let unproven: string | undefined
     return {

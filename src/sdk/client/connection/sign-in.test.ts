@@ -65,7 +65,7 @@ it('does not repeat a sign-in with an expired credential', async () => {
   await expect(signIn.token(false)).rejects.toMatchObject({ code: 'SIGN_IN_REFUSED' })
 })
 
-/** @param answers the gateways in the answers of the entry point, one after the other. */
+/** @param answers the gateways in the responses of the entry point, in sequence. */
 function signInFor(answers: string[][]) {
   const answer = async () => {
     const gateways = answers.shift()!

@@ -36,7 +36,7 @@ interface Session extends SignedIn {
 }
 
 export const signInKey = 'signIn'
-/** A token that expires earlier is replaced before it is used. */
+/** A token that expires within this time is replaced before it is used. */
 const usableMs = 10_000
 
 /**
@@ -50,7 +50,7 @@ export class SignIn {
   #storedUser: string | undefined
   #hasFreshGateways = false
   #saved: SavedState | undefined
-  /** The last token of the application. */
+  /** The application's last token. */
   #ownToken: string | undefined
   #renewal: Promise<string> | undefined
 
@@ -63,12 +63,15 @@ export class SignIn {
     return this.#options.uid ?? this.#session?.uid ?? ''
   }
 
-  /** False while the store may belong to another user than the one who is signing in. */
+  /** False while the store may belong to a different user than the one who is signing in. */
   get ownsStore(): boolean {
     return this.uid !== '' || this.#storedUser === this.#options.user
   }
 
-  /** Default limit of the first connection. While others guess, a password needs several tries. */
+  /**
+   * The default timeout for the first connection. During a guessing attack, a password sign-in
+   * needs several tries.
+   */
   get connectTimeoutMs(): number {
     return this.#options.password ? 120_000 : 30_000
   }
@@ -88,7 +91,7 @@ export class SignIn {
   }
 
   /**
-   * Continues the session of an earlier run of the same user. A given password or credential must
+   * Resumes the session from an earlier run of the same user. A given password or credential must
    * be verified, so it begins a new session. A function provides credentials only when they are
    * needed.
    */
@@ -146,7 +149,7 @@ export class SignIn {
     await this.#saved?.save({ [signInKey]: JSON.stringify(session) }).catch(() => {})
   }
 
-  /** Another tab may have exchanged the secret of this one, which would then count as stolen. */
+  /** Another tab may have exchanged this tab's secret, which would then count as stolen. */
   async #newestRenewal(own: Session): Promise<string> {
     const { database } = this.#options
     if (database) await this.#saved?.save()
@@ -241,7 +244,7 @@ export class SignIn {
     const renewal = this.#session ? await this.#newestRenewal(this.#session) : this.#options.renewal
     if (renewal === undefined) return await this.#login(entry)
     try {
-      // While the store fails, the secret in it must stay valid.
+      // While the store is failing, the secret in it must stay valid.
       return await entry.renew(renewal, !this.#saved?.error)
     } catch (error) {
       if (!mustSignInAgain(error)) throw error

@@ -1,36 +1,38 @@
 import { backoffMs } from '@ringset/core/base/retry/backoff.ts'
 import { type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
 
-/** Silence after a message before the gateway is asked for a sign of life. */
+/** How long a message may go unanswered before the gateway is pinged. */
 const silenceMs = 700
 const signOfLifeMs = 400
-/** A message may leave the device this slowly: 32 kbit/s. */
+/** The slowest assumed upload speed: 32 kbit/s. */
 const slowBytesPerMs = 4
-/** If the comparison takes longer, the network is slow, and silence proves nothing. */
+/**
+ * If the comparison takes longer than this, the network is slow and the silence is inconclusive.
+ */
 const comparisonMs = 1_000
 /**
  * The interval between comparisons doubles up to this. One may fail because it tried another broken
  * path, but their handshakes must not add to an overload of all gateways.
  */
 const intervalMaxMs = 10_000
-/** A LINK_PING of the client ends the connection if no packet follows in this time. */
+/** A client's LINK_PING closes the connection if no packet follows in this time. */
 export const linkAnswerMs = 5_000
 
 export interface StallPorts {
   send(sent: Packet): void
   /**
-   * Asks one of these gateways for a sign of life on a new connection, and calls `onAnswer` with
-   * its address. Returns a function that ends the attempt.
+   * Pings one of these gateways on a new connection, and calls `onAnswer` with its address. Returns
+   * a function that cancels the attempt.
    */
   compare(gateways: readonly string[], onAnswer: (address: string) => void): () => void
   move(address: string): void
-  /** The gateway, or the way to it, has failed. */
+  /** The gateway, or the path to it, has failed. */
   giveUp(): void
 }
 
 /**
- * Distinguishes a frozen gateway from a slow network. A connection is left early only if it ignores
- * a message and LINK_PING, while a new connection gets an answer quickly.
+ * Distinguishes a frozen gateway from a slow network. A connection is abandoned early only if it
+ * ignores a message and LINK_PING, while a new connection gets a response quickly.
  */
 export class StallWatch {
   readonly #address: string
@@ -42,9 +44,11 @@ export class StallWatch {
   #bodyBytes = 0
   #comparesAtMs = 0
   #comparisons = 0
-  /** When the first message since the last received packet was sent; infinite: none. */
+  /** When the first message since the last received packet was sent; infinite if none. */
   #unansweredAtMs = Number.POSITIVE_INFINITY
-  /** Is not cleared by an answer: a timer for each message would be a large part of its cost. */
+  /**
+   * Not cleared on each response, because a timer per message would add significantly to its cost.
+   */
   #silenceTimer: ReturnType<typeof setTimeout> | undefined
   /** The next step after a silence. */
   #timer: ReturnType<typeof setTimeout> | undefined
@@ -76,7 +80,7 @@ export class StallWatch {
     if (kind === 'GATEWAYS') this.#gateways = payload.addresses
   }
 
-  /** The connection has ended. */
+  /** The connection has closed. */
   stop(): void {
     clearTimeout(this.#silenceTimer)
     this.#keepConnection()

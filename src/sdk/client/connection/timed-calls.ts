@@ -9,7 +9,7 @@ import { unlessAborted, withTimeout } from '../promises.ts'
 
 const callTimeoutMs = 10_000
 
-/** Sends a request and resolves with its answer. Rejects with CANCELLED, TIMEOUT … */
+/** Sends a request and resolves with its response. Rejects with CANCELLED, TIMEOUT … */
 export function callOn<K extends CallKind>(
   core: ClientCore,
   kind: K,

@@ -7,8 +7,8 @@ const retryMs = 5_000
 
 /**
  * Replaces the token of an open connection before it expires, so that the connection survives. If
- * that fails until the expiry, the gateway closes the connection, and the next one uses a new
- * token.
+ * that keeps failing until the expiry, the gateway closes the connection, and the next one uses a
+ * new token.
  */
 export class TokenRenewal {
   readonly #env: CoreEnv
@@ -39,7 +39,7 @@ export class TokenRenewal {
     if (nowMs >= this.#dueAtMs) this.fetchToken()
   }
 
-  /** An ERROR of this connection. Returns false when it does not belong to the token. */
+  /** Handles an ERROR on this connection. Returns false when it does not belong to the token. */
   refused(sequence: number, retryAfterMs: number): boolean {
     if (sequence !== this.#sequence) return false
     this.#scheduleRetry(Math.max(retryMs, retryAfterMs))

@@ -3,7 +3,10 @@ import { platformBytes } from '@ringset/core/base/platform-bytes.ts'
 import { headerBytes } from '@ringset/core/protocol/packets/frame.ts'
 import type { Transport, TransportOwner } from '@ringset/net/transports/transport.ts'
 
-/** The used part of the standard `WebSocket`, which browsers and some libraries for Node have. */
+/**
+ * The subset of the standard `WebSocket` that the SDK uses, as provided by browsers and some Node
+ * libraries.
+ */
 export interface StandardWebSocket {
   binaryType: string
   readonly readyState: number
@@ -41,7 +44,7 @@ export function openWebSocket(create: CreateWebSocket, address: string): Promise
       clearTimeout(timer)
       socket.onopen = null
       socket.close()
-      // Browsers do not tell the reason to a page.
+      // Browsers do not expose the reason to the page.
       reject(new RingsetError('UNREACHABLE', `cannot connect to ${address}`, { address }))
     }
     const timer = setTimeout(fail, connectTimeoutMs)
@@ -54,7 +57,7 @@ export function openWebSocket(create: CreateWebSocket, address: string): Promise
   })
 }
 
-/** React Native cannot. There, a compressed message is refused as an invalid frame. */
+/** React Native cannot decompress. There, a compressed message is refused as an invalid frame. */
 const canDecompress = () => 'DecompressionStream' in globalThis && 'stream' in Blob.prototype
 
 /** Asks the gateway to compress large messages, and to tell a page why it is refused. */
@@ -74,7 +77,7 @@ class WebSocketClientTransport implements Transport {
   readonly error = null
   bytesRead = 0
   readonly #socket: StandardWebSocket
-  /** Messages that wait for `start` or for a decompression; undefined while none has to wait. */
+  /** Messages waiting for `start` or for a decompression; undefined while none has to wait. */
   #queuedMessages: (Message | undefined)[] | undefined = []
   #closed = false
 
@@ -82,7 +85,7 @@ class WebSocketClientTransport implements Transport {
     this.#socket = socket
     socket.onclose = () => this.#receive(undefined)
     socket.onmessage = ({ data }: { readonly data: unknown }) => {
-      // A text is no frame. Zeros are refused as such.
+      // A text message is not a valid frame, so substitute zeros, which are rejected as invalid.
       const bytes = data instanceof ArrayBuffer ? data : new ArrayBuffer(headerBytes)
       this.bytesRead += bytes.byteLength
       this.#receive(new Uint8Array(bytes))
@@ -109,7 +112,7 @@ class WebSocketClientTransport implements Transport {
     const format = new DecompressionStream('deflate')
     const parts = new Blob([message]).stream().pipeThrough(format).getReader()
     let part = await readPart(parts)
-    // The owner gets each part at once, because it limits the size of a frame.
+    // The owner gets each part immediately, because it limits the size of a frame.
     while (part instanceof Uint8Array && !this.#closed) {
       this.owner.received(platformBytes.view(part))
       part = await readPart(parts)
@@ -137,7 +140,7 @@ class WebSocketClientTransport implements Transport {
     this.#socket.close()
   }
 
-  /** The closing handshake with a silent peer takes long, so the owner does not wait for it. */
+  /** The closing handshake with an unresponsive peer is slow, so the owner does not wait for it. */
   destroy(): void {
     if (this.#closed) return
     this.#closed = true

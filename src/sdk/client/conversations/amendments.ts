@@ -91,8 +91,8 @@ export function statusOf({ header }: Pick<Message, 'header'>): MessageStatus {
 }
 
 /**
- * A message after a further one, as the cluster would return it to `uid`. It is the same object if
- * the other one does not amend it, or is already included.
+ * Applies an amendment to a message, as the cluster would for `uid`. Returns the same object if the
+ * amendment does not apply or is already included.
  */
 export function amended(message: Message, amendment: Message, uid: string): Message {
   const kind = amendmentKind(amendment)

@@ -44,19 +44,19 @@ interface ConversationsOptions {
   readonly isConnected: () => boolean
   /** Defined if the device is passive. */
   readonly shown?: ShownGroups | undefined
-  /** The highest msgid of a session that the gateway has reported; 0: none. */
+  /** The highest msgid of a session that the gateway has reported; 0 if none. */
   readonly newestMsgid: (session: string) => number
 }
 
-/** An entry of the list, as the cluster states it. */
+/** A conversation list entry, as reported by the cluster. */
 export type Listed = PayloadOf<'CONVERSATIONS_OK'>['conversations'][number]
 
-/** Called after each change of a conversation. `isOutdated`: `readState` has to follow. */
+/** Called after each change to a conversation. `isOutdated`: `readState` has to follow. */
 type Follower = (isOutdated: boolean) => void
 
-/** Why an entry has to be read again. */
+/** Why an entry has to be reread. */
 interface Outdated {
-  /** Number of list requests before. Only the answer to a later one is up to date. */
+  /** The number of list requests made so far. Only the response to a later one is up to date. */
   readonly sinceRequest: number
   /** Number of complete lists that did not have the session. */
   misses: number
@@ -65,14 +65,20 @@ interface Outdated {
   readonly events: GroupEvent[]
 }
 
-/** Limit of conversations whose newest message is kept. Others are read again when they change. */
+/**
+ * The maximum number of conversations whose newest message is kept. Others are reread when they
+ * change.
+ */
 const keptMessagesMax = 10_000
 const pageSize = { min: 20, max: 200 }
-/** A list lacks a session that gets a message meanwhile. The next list begins with it. */
+/**
+ * A listing misses a session that receives a message while it is being read. The next list begins
+ * with it.
+ */
 const missesMax = 3
-/** Above this number of events of an outdated group, only a later list is up to date. */
+/** Above this many events of an outdated group, only a later list is up to date. */
 const eventsMax = 1_000
-/** A notification waits at most this time for the settings of its conversation. */
+/** A notification waits at most this long for the settings of its conversation. */
 const notifyTimeoutMs = 2_000
 
 const newEntry = (session: string): KnownConversation => new KnownConversation(session)
@@ -91,16 +97,16 @@ export class Conversations {
   readonly #options: ConversationsOptions
   readonly #marks: ReadCursorUpdates
   readonly #entries = new Map<string, KnownConversation>()
-  /** Entries that have their newest message, the one that has not changed for longest first. */
+  /** The entries that hold their newest message, least recently changed first. */
   readonly #entriesWithMessage = new Set<KnownConversation>()
   readonly #followers = new Map<string, Follower>()
   readonly #outdatedEntries = new Map<string, Outdated>()
   #observer: ((session: string) => void) | undefined
-  /** No timer of a preview ends before this time. */
+  /** No preview expires before this time. */
   #nextExpiryMs = Number.POSITIVE_INFINITY
   #requests = 0
   #isRefreshing = false
-  /** Where a list that has failed continues. Otherwise a long one might never reach its end. */
+  /** Where to resume a failed listing. Otherwise a long one might never reach its end. */
   #pass: { readonly firstRequest: number; after: string } | undefined
   #failures = 0
   #retryAtMs = 0
@@ -130,17 +136,19 @@ export class Conversations {
     })
   }
 
-  /** Read cursors of an earlier run. */
+  /** Read cursors from an earlier run. */
   restore(values: StoredValues): void {
     this.#marks.restore(values)
   }
 
-  /** Keeps the listed conversations up to date without a listener, and names those that change. */
+  /**
+   * Keeps the listed conversations up to date without a listener, and reports those that change.
+   */
   observe(observer: (session: string) => void): void {
     this.#observer = observer
   }
 
-  /** The present state of a listed conversation, for the store. */
+  /** The current state of a listed conversation, for the store. */
   listedOf(session: string): Listed | undefined {
     const entry = this.#entries.get(session)
     if (!entry?.isShown || !entry.message || (isGroup(session) && !entry.group)) return undefined
@@ -149,7 +157,7 @@ export class Conversations {
     return { state, message: entry.message, group: entry.group }
   }
 
-  /** A result of `listedOf` in an earlier run. It is read again after the first connection. */
+  /** A result of `listedOf` in an earlier run. It is reread after the first connection. */
   restoreListed({ state, message, group }: Listed): void {
     const entry = this.#entry(state.session)
     entry.state = state
@@ -167,7 +175,7 @@ export class Conversations {
     if (this.#entries.get(session)?.isShown) this.#markOutdated(session)
   }
 
-  /** Removes the previews whose timers have ended. */
+  /** Removes the previews whose timers have expired. */
   expire(wallMs: number): void {
     if (wallMs < this.#nextExpiryMs) return
     this.#nextExpiryMs = Number.POSITIVE_INFINITY
@@ -182,12 +190,12 @@ export class Conversations {
     }
   }
 
-  /** Whether the entry of a session is going to be read. */
+  /** Whether a session's entry is going to be read. */
   isOutdated(session: string): boolean {
     return this.#outdatedEntries.has(session)
   }
 
-  /** The read cursors belong to another cluster. */
+  /** Discards the read cursors, which belong to another cluster. */
   forget(): void {
     this.#marks.forget()
     this.preferences.forget()
@@ -202,7 +210,7 @@ export class Conversations {
     this.#startDueRefresh()
   }
 
-  /** Reads everything again that the application follows, because changes may have been missed. */
+  /** Reloads everything that the application follows, because changes may have been missed. */
   refresh(): void {
     const followsAll = this.#followsReceipts
     this.preferences.invalidate()
@@ -248,7 +256,7 @@ export class Conversations {
     return this.#conversationOf(this.#entries.get(session) ?? new KnownConversation(session))
   }
 
-  /** Keeps `of` up to date for one session. Returns a function that ends it. */
+  /** Keeps `of` up to date for one session. Returns a function that cancels it. */
   follow(session: string, follower: Follower): () => void {
     const entry = this.#entry(session)
     // Messages were not counted.
@@ -257,7 +265,7 @@ export class Conversations {
     return () => this.#followers.delete(session)
   }
 
-  /** Reads the state of one session, unless it is known. */
+  /** Reads one session's state, unless it is known. */
   async readState(session: string, options: CallOptions = {}): Promise<void> {
     const { uid, call } = this.#options
     const entry = this.#entry(session)
@@ -278,7 +286,7 @@ export class Conversations {
   }
 
   /**
-   * Whether the user wants to be notified of a message. In doubt the answer is yes.
+   * Whether the user wants to be notified of a message. Defaults to yes when in doubt.
    * `ifFollowed`: only if it is unread in a thread that the user follows.
    */
   async notifies(message: Message): Promise<boolean | 'ifFollowed'> {
@@ -326,7 +334,7 @@ export class Conversations {
     const { blocked, markedUnread } = entry.state.settings ?? {}
     if (markedUnread && !entry.isResettingMark) {
       entry.isResettingMark = true
-      // After a failure, the next call tries again.
+      // After a failure, the next call retries.
       const done = (): void => {
         entry.isResettingMark = false
       }
@@ -346,7 +354,7 @@ export class Conversations {
     if (this.#followsReceipts) this.#entry(session)
   }
 
-  /** A message of any kind, in the order of its session. */
+  /** Handles a message of any kind, in session order. */
   received(session: string, message: ProtocolMessage): void {
     this.#marks.received(session)
     const listsAll = this.#listsAll
@@ -358,7 +366,7 @@ export class Conversations {
     }
     const entry = this.#entry(session)
     const isNew = listsAll && (!entry.isShown || entry.reported === '')
-    // The first messages of a blocked user must not make a conversation appear.
+    // The first messages from a blocked user must not make a conversation appear.
     if (isNew && message.header?.kind === messageKinds.hidden) return
     if (!isNew && message.msgid <= entry.latestMsgid) return
     const isNext = message.msgid > entry.latestMsgid
@@ -382,7 +390,7 @@ export class Conversations {
     follower?.(true)
   }
 
-  /** Without a list, only the level of the group is needed. */
+  /** Without a list, only the group's level is needed. */
   #noteLarge(session: string): void {
     const entry = this.#entry(session)
     entry.hasSummaries = true
@@ -443,7 +451,7 @@ export class Conversations {
     })
   }
 
-  /** Reads pages until they had all entries that were outdated before the first one. */
+  /** Reads pages until they cover all entries that were outdated before the first one. */
   async #readOutdatedEntries(): Promise<void> {
     this.#pass ??= { firstRequest: this.#requests + 1, after: '' }
     const pass = this.#pass
@@ -491,7 +499,7 @@ export class Conversations {
     const { session } = state
     const outdated = this.#outdatedEntries.get(session)
     if ((outdated?.sinceRequest ?? 0) < request) this.#outdatedEntries.delete(session)
-    // Otherwise messages have overtaken the answer.
+    // Otherwise newer messages arrived before the response.
     const isCurrent = state.latest >= entry.latestMsgid
     entry.latestMsgid = Math.max(entry.latestMsgid, state.latest)
     if (isCurrent || message.msgid > (entry.message?.msgid ?? 0)) this.#keepMessage(entry, message)

@@ -21,25 +21,28 @@ import { amended, statusOf } from './amendments.ts'
 import type { Preferences } from './preferences.ts'
 import { removedBy } from './retention.ts'
 
-/** Above this number of messages that were counted here, the cluster's count is read again. */
+/** Above this many messages that were counted here, the cluster's count is reread. */
 const newerMax = 1_000
 
 /** What this device knows about one session. */
 export class KnownConversation {
   /** The newest state from the cluster. */
   state: ReadState
-  /** Whether the cluster has stated it since changes could last be missed. */
+  /** Whether the cluster has reported the state since changes were last possibly missed. */
   hasState = false
   /** The preview. Undefined before the session was listed, and above the limit of kept messages. */
   message: Message | undefined
   group: GroupSummary | undefined
   /** The list and the received messages cover the session up to this msgid. */
   latestMsgid = 0
-  /** The last own message in a group that is not deferred. Sending it has moved the read cursor. */
+  /** The user's last non-deferred message in a group. Sending it has moved the read cursor. */
   sentTo = 0
   /** The application has listed the conversation, or expects an event for it. */
   isShown = false
-  /** What the application got last: a summary of the conversation, and the user's own cursor. */
+  /**
+   * What was last reported to the application: a summary of the conversation, and the user's own
+   * cursor.
+   */
   reported = ''
   reportedReadTo = 0
   /** A request for the state. */
@@ -68,7 +71,7 @@ export class KnownConversation {
     return this.hasSummaries || isCrowded(this.group?.memberCount ?? 0)
   }
 
-  /** A notice can overtake an older answer. */
+  /** A notice can arrive before an older response. */
   merge(state: ReadState): void {
     const known = this.isRestored ? state : this.state
     this.isRestored = false
@@ -91,7 +94,7 @@ export class KnownConversation {
     this.#newer = this.#newer.filter(({ msgid }) => msgid > this.state.latest)
   }
 
-  /** Returns false if the entry has to be read again. */
+  /** Returns false if the entry has to be reread. */
   applySummary(msgid: number, { counted, group }: Summary, uid: string): boolean {
     const unknown = counted.filter(id => id > this.latestMsgid)
     this.latestMsgid = msgid
@@ -102,7 +105,7 @@ export class KnownConversation {
     return this.#newer.length < newerMax
   }
 
-  /** Applies a message of any other kind. Returns false if the entry has to be read again. */
+  /** Applies a message of any other kind. Returns false if the entry has to be reread. */
   apply(message: Message, uid: string): boolean {
     const { msgid, from, header } = message
     const { session, latest } = this.state
@@ -132,7 +135,7 @@ export class KnownConversation {
     if (isThreadOnly(message)) return follows
     if (from === uid && !header?.reminder) {
       if (isGroup(session) && !header?.deferred) this.sentTo = msgid
-      // An answer accepts a request.
+      // Replying accepts a conversation request.
       if (this.state.isRequest) this.state = { ...this.state, isRequest: false }
     } else if (msgid > latest && this.#newer.length < newerMax && !header?.uncounted) {
       this.#newer.push({
@@ -167,7 +170,7 @@ export class KnownConversation {
     // Edits and events may follow the newest message.
     const hasNewest = message !== undefined && this.latestMsgid >= state.latest
     const hasReadAll = readTo >= state.latest || (hasNewest && readTo >= message.msgid)
-    // A cursor in the middle that is not confirmed yet: the exact number comes with the answer.
+    // For an unconfirmed cursor in the middle, the exact count comes with the response.
     const known = hasReadAll ? undefined : state
     const newer = this.#newer.filter(({ msgid }) => msgid > readTo)
     const floor = Math.max(readTo, state.latest)
@@ -194,7 +197,7 @@ export class KnownConversation {
     }
   }
 
-  /** Differs after each change of the conversation. */
+  /** A fingerprint that changes whenever the conversation does. */
   summary({ latest, ...conversation }: Conversation): string {
     return JSON.stringify([
       latest?.msgid,

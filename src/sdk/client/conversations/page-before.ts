@@ -10,7 +10,7 @@ import {
 /** Reads one page from `from`. It may have fewer messages than `limit` when they are large. */
 export type ReadPage = (from: number, limit: number) => Promise<HistoryPage>
 
-/** Whether a message counts for the limit of a page. Reactions, for example, do not. */
+/** Whether a message counts towards the page limit. Reactions, for example, do not. */
 type Counts = (message: Message) => boolean
 
 /** Messages of one or more reads. `latest` is the newest msgid that the user may read. */
@@ -22,7 +22,7 @@ const maxReadMessages = 1_000
 export interface PageBound {
   /** A range that would need more reads is made smaller. */
   readonly readsMax: number
-  /** Whether the page must end, although it has only this number of messages that count. */
+  /** Whether the page must end, although it has only this many messages that count. */
   isFull(count: number): boolean
   /**
    * Returns the newest msgid from `lowest` on that may have a message that counts. It is called
@@ -35,7 +35,7 @@ export interface PageBound {
 /**
  * The newest `limit` messages of a session before the msgid `before`. Handles breaks, where msgids
  * jump, and the parts of a group that the user may not read. If only older messages cannot be read,
- * ARCHIVE_UNAVAILABLE has the fact `archivedTo`. `last`: the newest msgid that it has not examined.
+ * ARCHIVE_UNAVAILABLE has the `archivedTo` fact. `last`: the newest msgid that it has not examined.
  */
 export async function pageBefore(
   read: ReadPage,
@@ -65,7 +65,7 @@ export async function pageBefore(
     }
     range.stale ||= found.stale
     if (found.latest < last) {
-      // A copy lacks the newest messages: end with those that it has.
+      // The copy is missing the newest messages, so end the page with those that it has.
       range.messages.length = 0
       missing = limit
       last = readableUpTo(end, found.latest)
@@ -146,8 +146,8 @@ export async function pageFrom(
 const probeMessages = 8
 
 /**
- * The msgid from which the messages have this time or a later one, by a binary search. Content
- * decides where there is some: the first events of an imported group are newer than its messages.
+ * Binary-searches for the first msgid at or after this time. Content messages take precedence,
+ * because an imported group's first events are newer than its messages.
  */
 export async function msgidAt(read: ReadPage, atMs: number): Promise<number> {
   const { first, latest } = await read(Number.MAX_SAFE_INTEGER, 1)

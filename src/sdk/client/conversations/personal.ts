@@ -3,7 +3,7 @@ import type { QuietHours } from '@ringset/core/protocol/push/quiet-hours.ts'
 import type { BasicClient } from '../api.ts'
 import type { CallOptions } from '../message-api.ts'
 
-/** Names a saved message. `history` returns its content, if the user may still read it. */
+/** Identifies a saved message. `history` returns its content, if the user may still read it. */
 export interface SavedMessage {
   readonly session: string
   readonly msgid: number
@@ -21,7 +21,7 @@ export class Personal {
     this.#client = client
   }
 
-  /** The last one saved first. */
+  /** Lists saved messages, most recently saved first. */
   async saved(options?: CallOptions): Promise<SavedMessage[]> {
     return (await this.#post<{ messages: SavedMessage[] }>('list-saved', {}, options)).messages
   }
@@ -35,7 +35,10 @@ export class Personal {
     await this.#post('save-message', { session, msgid, isSaved }, options)
   }
 
-  /** The cluster sends no push notifications in them. For the event `notify`, use `isQuiet`. */
+  /**
+   * The user's quiet hours, during which the cluster sends no push notifications. For the `notify`
+   * event, use `isQuiet`.
+   */
   async quietHours(options?: CallOptions): Promise<QuietHours | undefined> {
     const { hours } = await this.#post<{ hours?: QuietHours }>('get-quiet-hours', {}, options)
     if (hours === undefined) return undefined

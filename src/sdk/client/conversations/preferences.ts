@@ -13,7 +13,7 @@ import type { CallOptions, Privacy } from '../message-api.ts'
 interface PreferencesOptions {
   readonly uid: () => string
   readonly call: Call
-  /** The version of the settings of a session that this device knows. */
+  /** The version of a session's settings known to this device. */
   readonly versionOf: (session: string) => number
   readonly onState: (state: ReadState) => void
   readonly onBlockedChange: () => void
@@ -44,12 +44,12 @@ const privacyPatch = fields({
   firstMessage: optional(oneOf(['allow', 'request'] as const)),
   groupAdds: optional(oneOf(['everyone', 'contacts', 'none'] as const))
 })
-/** A change names the version that it is based on, and is retried if there is a newer one. */
+/** A change carries the version that it is based on, and is retried if there is a newer one. */
 const attemptsMax = 8
 
 /**
- * Retries a change of settings until they have its values. Rejects with
- * OVERLOADED, and the errors of `attempt`.
+ * Retries a settings change until the stored settings reflect it. Rejects with OVERLOADED, and the
+ * errors of `attempt`.
  * @param attempt sends SETTINGS with the newest version that it knows.
  */
 export async function storeSettings(
@@ -65,11 +65,11 @@ export async function storeSettings(
   throw new RingsetError('OVERLOADED')
 }
 
-/** Changes the settings of conversations and the privacy settings, and knows the blocked users. */
+/** Changes the settings of conversations and the privacy settings, and tracks the blocked users. */
 export class Preferences {
   /** Complete after `loadBlocked`. Each change creates a new set. */
   blocked: ReadonlySet<string> = new Set()
-  /** Each state of a conversation has it. */
+  /** Included in every conversation state. */
   userLevel = firstLevel
   readonly #options: PreferencesOptions
   #blockedRead: Promise<unknown> | undefined
@@ -111,14 +111,14 @@ export class Preferences {
     throw new RingsetError('OVERLOADED')
   }
 
-  /** Answers and notices may arrive in any order. */
+  /** Responses and notices may arrive in any order. */
   learnLevel(level: UserLevel | undefined): void {
     if (level === undefined || level.version <= this.userLevel.version) return
     this.userLevel = level
     this.#options.onUserLevel()
   }
 
-  /** The level belongs to another cluster. */
+  /** Discards the level, which belongs to another cluster. */
   forget(): void {
     this.userLevel = firstLevel
   }

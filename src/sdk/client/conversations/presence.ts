@@ -15,11 +15,14 @@ interface PresenceOptions {
 }
 
 const requestMs = 10_000
-/** Requests until the cluster has the wanted state. The first one may have an outdated number. */
+/**
+ * The maximum attempts to bring the cluster to the desired state. The first one may have an
+ * outdated number.
+ */
 const showAttempts = 5
-/** Pause after a request that has failed, for example because the user's set is unavailable. */
+/** Delay after a request that has failed, for example because the user's set is unavailable. */
 const pauseMs = 3_000
-/** No notice reports that another device has changed the visibility, so it is read again. */
+/** No notice reports that another device has changed the visibility, so it is reread. */
 const visibilityIntervalMs = 30_000
 
 /** Which of the watched users are online, and whether the contacts of this user see it. */
@@ -29,12 +32,14 @@ export class Presence {
   /** What was reported to the application. */
   #reportedPresence = new Map<string, boolean>()
   #visibility: Visibility | undefined
-  /** Number of the newest known change of the visibility. Answers can arrive out of order. */
+  /**
+   * The sequence number of the newest known visibility change. Responses can arrive out of order.
+   */
   #newestChange = 0
-  /** The present list must be sent at this time. */
+  /** The current list must be sent at this time. */
   #dueAtMs = Number.POSITIVE_INFINITY
   #hasOpenRequest = false
-  /** The gateway has the present list. */
+  /** The gateway has the current list. */
   #isListCurrent = false
 
   constructor(options: PresenceOptions) {
@@ -77,7 +82,7 @@ export class Presence {
   /** The gateway of a new connection does not know the list. */
   connected(): void {
     this.#isListCurrent = false
-    // The number begins again if the user's set was lost.
+    // The counter restarts if the user's set was lost.
     this.#newestChange = 0
     this.refresh()
   }
@@ -105,7 +110,7 @@ export class Presence {
     })
   }
 
-  /** PRESENCE: all watched users that are online, also those of other tabs. */
+  /** PRESENCE: all watched users that are online, including those of other tabs. */
   received(online: readonly string[]): void {
     if (!this.#isListCurrent) return
     const present = new Set(online)

@@ -10,7 +10,7 @@ interface ReadMarksOptions {
   readonly clock: Clock
   readonly saved: SavedState | undefined
   readonly isConnected: () => boolean
-  /** Of a group; 0 if unknown. */
+  /** A group's member count; 0 if unknown. */
   readonly memberCount: (session: string) => number
   readonly read: (session: string, msgid: number) => Promise<ReadState>
   /** A page that begins with this message, if it exists. */
@@ -20,7 +20,7 @@ interface ReadMarksOptions {
   readonly onState: (state: ReadState) => void
 }
 
-/** A call of `markRead` for a message that this device does not know. */
+/** A call to `markRead` for a message that this device does not know. */
 interface Claim {
   readonly msgid: number
   /** Time of the call, by the wall clock. */
@@ -28,18 +28,18 @@ interface Claim {
 }
 
 interface Mark {
-  /** A message that exists; 0: none. */
+  /** A message that exists; 0 if none. */
   msgid: number
   claim: Claim | undefined
-  /** Requests without success since the last one with success. */
+  /** The number of consecutive failed requests. */
   failures: number
   retryAtMs: number
 }
 
 export const readPrefix = 'read/'
-/** Limit of requests in progress. The other marks wait. */
+/** The maximum number of requests in progress. The other cursor updates wait. */
 const requestsMax = 16
-/** An answer within this time shows the session as it was at the call of `markRead`. */
+/** A response within this time shows the session as it was when `markRead` was called. */
 const promptMs = 2_000
 /** Each READ is a log entry, and all members of a group would send one for each message. */
 const groupIntervalMs = 2_000
@@ -50,13 +50,13 @@ const groupIntervalMaxMs = 10_000
 const firstRetryMs = 500
 const maxRetryMs = 10_000
 
-/** Minimum time between two READs of one member of a group. */
+/** The minimum time between two READs from one group member. */
 export function readIntervalMs(memberCount: number): number {
   const sharedMs = (1_000 * memberCount) / groupReadsPerSecond
   return Math.min(Math.max(groupIntervalMs, sharedMs), groupIntervalMaxMs)
 }
 
-/** Pause after this number of failed requests in a row. Random, so that devices spread. */
+/** The backoff after this many consecutive failures. Jitter spreads out the devices. */
 export function retryDelayMs(failures: number): number {
   return withJitter(backoffMs(failures - 1, firstRetryMs, maxRetryMs), Math.random())
 }
@@ -81,12 +81,12 @@ export class ReadCursorUpdates {
     this.#options = options
   }
 
-  /** The unconfirmed cursor of a session; 0: none. */
+  /** The unconfirmed cursor of a session; 0 if none. */
   readTo(session: string): number {
     return this.#marks.get(session)?.msgid ?? 0
   }
 
-  /** Adds the marks of an earlier run. */
+  /** Restores the pending cursors from an earlier run. */
   restore(values: StoredValues): void {
     for (const [key, value] of values) {
       const found = key.startsWith(readPrefix) && /^(\d{1,16})(?: (\d{1,16}) (\d+))?$/.exec(value)
@@ -97,12 +97,12 @@ export class ReadCursorUpdates {
     }
   }
 
-  /** The marks belong to another cluster. */
+  /** Discards the pending cursors, which belong to another cluster. */
   forget(): void {
     for (const session of this.#marks.keys()) this.#remove(session)
   }
 
-  /** @param newest the highest msgid of the session that this device knows; 0: none. */
+  /** @param newest the highest msgid of the session that this device knows; 0 if none. */
   mark(session: string, msgid: number, newest: number): void {
     const claim = msgid > newest ? { msgid, atMs: this.#options.clock.wallMs() } : undefined
     this.#raiseMark(session, Math.min(msgid, newest), claim)
@@ -117,7 +117,7 @@ export class ReadCursorUpdates {
     this.#sendQueuedMarks()
   }
 
-  /** Resolves when no mark remains. */
+  /** Resolves when no cursor update is pending. */
   flush(): Promise<void> {
     this.#pausedGroups.clear()
     this.connected()
@@ -198,7 +198,7 @@ export class ReadCursorUpdates {
     this.#sendQueuedMarks()
   }
 
-  /** Returns false if a part of the mark as it was at the start has to be repeated. */
+  /** Returns false if part of the original update has to be retried. */
   async #storeMark(session: string, mark: Mark): Promise<boolean> {
     const { claim } = mark
     const isDecided = claim === undefined || (await this.#resolveClaim(session, mark, claim))
@@ -214,7 +214,7 @@ export class ReadCursorUpdates {
     return isDecided && readTo >= msgid
   }
 
-  /** Replaces a claim by the cursor that it stands for. False if that cannot be known yet. */
+  /** Replaces a claim with the cursor that it stands for. False if that cannot be known yet. */
   async #resolveClaim(session: string, mark: Mark, claim: Claim): Promise<boolean> {
     const { clock, lookUp, onChange } = this.#options
     const page = await lookUp(session, claim.msgid).catch(error => {
@@ -225,7 +225,7 @@ export class ReadCursorUpdates {
     const isPrompt = clock.wallMs() - claim.atMs < promptMs
     const existed = isPrompt || (page.messages[0]?.atMs ?? 0) <= claim.atMs
     if (claim.msgid <= page.latest && existed) mark.msgid = Math.max(mark.msgid, claim.msgid)
-    // The application means all messages, and this device knew none.
+    // The application meant all messages, but this device did not know of any.
     else if (isPrompt && mark.msgid === 0) mark.msgid = page.latest
     if (mark.claim === claim) mark.claim = undefined
     this.#save(session, mark)

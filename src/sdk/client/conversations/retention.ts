@@ -42,7 +42,7 @@ export function removedBy(message: Message): ((msgid: number) => boolean) | unde
   return range && (msgid => range.first <= msgid && msgid <= range.last)
 }
 
-/** When the timer of a message ends, on the wall clock. Infinite if it has no timer. */
+/** When a message expires, by the wall clock. Infinite if it has no timer. */
 export const endOfLifeMs = ({ atMs, header }: Message): number =>
   atMs + (header?.lifetimeMs ?? Number.POSITIVE_INFINITY)
 

@@ -25,7 +25,7 @@ const rangeFields = rules.fields({
   after: rules.optional(rules.text(440), '')
 })
 
-/** The user's own conversations are searched even if the homes of open groups do not answer. */
+/** The user's own conversations are searched even if the home sets of open groups do not answer. */
 const openTimeoutMs = 5_000
 const openGroupsMax = 1_000
 const groupNames = rules.optional(rules.list(rules.text(256), 0, openGroupsMax), [])
@@ -65,13 +65,13 @@ export function withOpenGroups(call: Call, range: SearchRange, options: CallOpti
   }
 }
 
-/** One page from several. It ends where the first of them ends. */
+/** Merges several pages into one. It ends where the first of them ends. */
 function merged(answers: readonly Answer[], limit: number): Answer {
   const [end] = answers.flatMap(({ next }) => parsePlace(next) ?? []).sort(compare)
   const placed = answers
     .flatMap(({ results }) => results)
     .map(result => ({ ...result, atMs: result.message.atMs, msgid: result.message.msgid }))
-  // A former member finds a message in both ways. The later answer has its present text.
+  // A former member finds a message in both ways. The later response has its current text.
   const all = [...new Map(placed.map(result => [placeText(result), result])).values()]
     .filter(result => !end || compare(result, end) <= 0)
     .sort(compare)

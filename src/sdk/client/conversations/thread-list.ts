@@ -32,11 +32,14 @@ export class ThreadList {
   readonly #events: Emitter<ClientEvents>
   readonly #ended = new AbortController()
   readonly #read = new RepeatedRead(this.#ended.signal, () => {})
-  /** Sessions; the empty text stands for all. */
+  /** The outdated sessions; an empty string means all. */
   readonly #outdated = new Set([''])
   readonly #versions = new Map<string, number>()
   #threads: readonly FollowedThread[] = []
-  /** Messages since the running request. They may concern threads that only its answer has. */
+  /**
+   * Messages received since the pending request was sent. They may concern threads that only its
+   * response has.
+   */
   #arrivals: [string, Message][] | undefined
   #undecided: { reply: Reply; notify: () => void }[] = []
   #skipped: Skipped[] = []
@@ -75,7 +78,7 @@ export class ThreadList {
     if (isOwn && this.#hasBroadcasts(session)) this.refresh(session)
   }
 
-  /** They become read with the main timeline. */
+  /** Broadcast replies are marked read along with the main timeline. */
   #hasBroadcasts(session: string): boolean {
     return this.#threads.some(thread => thread.session === session && thread.broadcasts > 0)
   }

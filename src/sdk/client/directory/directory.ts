@@ -3,7 +3,7 @@ import type { OwnProfile, Profile, ProfileChange } from '@ringset/core/protocol/
 import type { EntryClient } from '../api.ts'
 import type { CallOptions } from '../message-api.ts'
 
-/** Others see a change of a profile after at most this time. */
+/** The cache TTL, and so the longest time before others see a profile change. */
 const keptMs = 300_000
 /** A user without a profile may sign in soon. */
 const missingKeptMs = 30_000
@@ -34,13 +34,12 @@ interface Batch {
 }
 
 /**
- * Profiles, and the search for people: see docs/build/features.md. The client needs an entry point.
- * Each call can also reject with NO_ENTRY_POINT, RATE_LIMITED, SET_UNAVAILABLE, UNREACHABLE and
- * TIMEOUT.
+ * Profiles, and people search: see docs/build/features.md. The client needs an entry point. Each
+ * call can also reject with NO_ENTRY_POINT, RATE_LIMITED, SET_UNAVAILABLE, UNREACHABLE and TIMEOUT.
  */
 export class Directory {
   readonly #client: EntryClient
-  /** The oldest first. */
+  /** Oldest first. */
   readonly #kept = new Map<string, Kept>()
   #batch: Batch | undefined
 
@@ -49,8 +48,8 @@ export class Directory {
   }
 
   /**
-   * Undefined for a user without a profile, or of an isolated other tenant. Calls at the same time
-   * share requests, and the result is kept for five minutes.
+   * Undefined for a user without a profile, or in another, isolated tenant. Concurrent calls share
+   * requests, and the result is cached for five minutes.
    */
   profile(uid: string): Promise<Profile | undefined> {
     const known = this.#kept.get(uid)
@@ -83,10 +82,9 @@ export class Directory {
   }
 
   /**
-   * Up to 20 people of the user's tenant, the best match first. Each word of `text` must begin a
-   * word of the name, or of the handle. Rejects with DIRECTORY_SEARCH_OFF.
-   * The array has `isPartial` if people of a set that is down may be missing, and `hasMore` if
-   * further people match.
+   * Up to 20 people of the user's tenant, best match first. Each word of `text` must be a prefix of
+   * a word of the name, or of the handle. Rejects with DIRECTORY_SEARCH_OFF. The array has
+   * `isPartial` if people of an unavailable set may be missing, and `hasMore` if more people match.
    * @param options `limit`: up to 100 instead of 20.
    */
   async search(
@@ -127,7 +125,7 @@ export class Directory {
     throw new RingsetError('USER_UNKNOWN', `no user has the handle @${handle.replace(/^@/, '')}`)
   }
 
-  /** The present picture of a user, if there is one. Keep it while `pictureId` is the same. */
+  /** A user's current picture, if there is one. It can be cached until `pictureId` changes. */
   async picture(uid: string, options?: CallOptions): Promise<Blob | undefined> {
     const found = await this.#post<Partial<Picture>>('get-profile-picture', { uid }, options)
     if (found.data === undefined) return undefined

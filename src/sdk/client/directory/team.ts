@@ -9,7 +9,7 @@ export interface TeamLink {
   readonly expiresAtMs: number
 }
 
-/** The link is the address of the chat page, `/#invitation=` and `code`. */
+/** The link is the chat page's URL, `/#invitation=` and `code`. */
 export interface PersonalLink {
   readonly uid: string
   /** Empty with an identity provider: the guest just signs in with the invited address. */
@@ -24,13 +24,12 @@ export interface Guest {
   readonly uid: string
   readonly name: string
   /**
-   * The state of the guest. `invited`: the guest has not signed in yet. `expired`: the access has
-   * ended.
+   * The guest's state. `invited`: the guest has not signed in yet. `expired`: the access has ended.
    */
   readonly state: 'active' | 'invited' | 'expired' | 'deactivated'
   /** The time of the invitation; ms since 1970. */
   readonly sinceMs: number
-  /** The end of the access; ms since 1970, or 0 for none. */
+  /** When access expires, in ms since 1970; 0 for never. */
   readonly untilMs: number
   readonly invitedBy: string
   readonly groups: readonly string[]
@@ -40,16 +39,16 @@ export interface Guest {
 export interface GuestAccess {
   /** Up to 50 groups, in which the caller is a member who may add users. */
   readonly groups: readonly string[]
-  /** The end of the access; ms since 1970, or 0 for none. */
+  /** When access expires, in ms since 1970; 0 for never. */
   readonly untilMs?: number | undefined
 }
 
-/** A slow mail server takes several steps of 8 s. */
+/** A slow mail server may take up to 8 s for each of several steps. */
 const inviteMs = 60_000
 const groupPagesMax = 10
 
 /**
- * Open groups, invitations and guests: see docs/build/features.md. Calls reject as `request`. All
+ * Open groups, invitations and guests: see docs/build/features.md. Calls reject like `request`. All
  * except `groups`, `otherGroups` and `groupsWithGuests` need `OwnProfile.mayInvite` or, for guests,
  * `mayManageGuests`, and otherwise reject with FORBIDDEN.
  */
@@ -61,7 +60,8 @@ export class Team {
   }
 
   /**
-   * Up to 50 open groups. Each word of `text` must begin a word of the name, title or description.
+   * Up to 50 open groups. Each word of `text` must be a prefix of a word of the name, title or
+   * description.
    * @param after `next` of the previous page, which may have been empty.
    */
   groups(
@@ -103,7 +103,8 @@ export class Team {
 
   /**
    * Creates an account, or replaces its unused link. Rejects with ACCOUNT_EXISTS.
-   * @param user a user name, or an e-mail address. That gets the link if the cluster can send mail.
+   * @param user a user name, or an e-mail address. The link is mailed there if the cluster can send
+   * mail.
    */
   invite(user: string, name?: string): Promise<PersonalLink> {
     return this.#client.request('POST', 'admin/invite-account', {
@@ -156,7 +157,7 @@ export class Team {
   }
 
   /**
-   * Finds among up to 100 groups of the user those that have a guest whose access has not expired.
+   * Given up to 100 of the user's groups, returns those that have a guest with unexpired access.
    */
   groupsWithGuests(
     groups: readonly string[],
@@ -169,9 +170,7 @@ export class Team {
     })
   }
 
-  /**
-   * The link is the address of the chat page, `/#team=` and `code`, which is returned only here.
-   */
+  /** The link is the chat page's URL, `/#team=` and `code`, which is returned only here. */
   createLink(body: { limit: number; ttlSeconds: number }): Promise<TeamLink & { code: string }> {
     return this.#client.request('POST', 'admin/create-team-link', { body })
   }
@@ -181,7 +180,7 @@ export class Team {
     return allTeamLinks(body => this.#list('admin/list-team-links', body))
   }
 
-  /** The accounts that the link has created stay. */
+  /** Revokes a team link. Accounts created with it are kept. */
   revokeLink(id: string): Promise<unknown> {
     return this.#client.request('POST', 'admin/revoke-team-link', { body: { id } })
   }
@@ -193,7 +192,7 @@ export class Team {
 
 type Page<T> = T & { isPartial: boolean; nextPageToken?: string }
 
-/** Joins the pages of `ListTeamLinks`. */
+/** Concatenates the pages of `ListTeamLinks`. */
 async function allTeamLinks(
   list: (request: { pageToken: string | undefined }) => Promise<Page<{ links: TeamLink[] }>>
 ): ReturnType<Team['links']> {

@@ -2,18 +2,18 @@ import type { Attachment, MediaDetails } from '@ringset/core/protocol/content/co
 import type { CallOptions } from '../message-api.ts'
 
 export interface UploadProgress {
-  /** Begins at 0 again if the upload is retried after a failure of the network. */
+  /** Restarts from 0 if the upload is retried after a network failure. */
   readonly sentBytes: number
   readonly totalBytes: number
 }
 
-/** `timeoutMs` has no default here: the entry point ends an upload that is too slow. */
+/** `timeoutMs` has no default here: the entry point aborts an upload that is too slow. */
 export interface UploadOptions extends MediaDetails, CallOptions {
   /** Default: the name of a `File`, else `file`. A name of more than 255 bytes is shortened. */
   readonly name?: string | undefined
-  /** The media type. Default: that of the `Blob`, else `application/octet-stream`. */
+  /** The media type. Default: the type of the `Blob`, else `application/octet-stream`. */
   readonly type?: string | undefined
-  /** A small picture for the file, with its size in pixels. Servers make none. */
+  /** A small picture for the file, with its size in pixels. Servers do not generate thumbnails. */
   readonly thumbnail?:
     | { readonly data: Blob; readonly width: number; readonly height: number }
     | undefined
@@ -25,10 +25,13 @@ export interface AddressOptions extends CallOptions {
   readonly download?: boolean | undefined
 }
 
-/** It needs no further proof and supports ranges, so it suits `<img>`, `<video>` and links. */
+/**
+ * A signed URL. It needs no other credentials and supports range requests, so it suits `<img>`,
+ * `<video>` and links.
+ */
 export interface FileAddress {
   readonly url: string
-  /** By the clock of this device. A download that has begun continues afterwards. */
+  /** The expiry time by this device's clock. A download already in progress is not interrupted. */
   readonly expiresAtMs: number
 }
 

@@ -33,7 +33,7 @@ const uploadFields = fields({
 })
 const addressFields = fields({ ...callFields, download: optional(rules.flag, false) })
 
-/** Pauses before the retries of an upload or a download. */
+/** Delays before the retries of an upload or a download. */
 const retryDelaysMs = [500, 2_000, 8_000]
 const askedDelayMaxMs = 60_000
 const temporary = [
@@ -44,7 +44,7 @@ const temporary = [
   'OVERLOADED',
   'RATE_LIMITED'
 ]
-/** What a proxy answers while its entry point restarts. */
+/** The statuses that a proxy returns while its entry point restarts. */
 const temporaryStatuses = [502, 503, 504]
 /** Browsers open only six connections to a server, and other calls need some. */
 const concurrentUploads = 3
@@ -70,7 +70,7 @@ interface Part {
  */
 export class Files {
   readonly #client: Pick<BasicClient, 'uid' | 'request' | 'entry' | 'fetch'>
-  /** The oldest is first. */
+  /** Oldest first. */
   readonly #addresses = new Map<string, FileAddress & { readonly reuseUntilMs: number }>()
 
   /** The running uploads, then the waiting ones, each by the function that starts it. */
@@ -86,8 +86,8 @@ export class Files {
 
   /**
    * Stores a file for one message to this conversation. Put the result into `files` of its content
-   * within a day. After a temporary failure of the network or the store, the upload begins again,
-   * up to three times. Three uploads run at once; further ones wait.
+   * within a day. After a temporary failure of the network or the store, the upload restarts, up to
+   * three times. Three uploads run at once; further ones wait.
    * @param data in Node, `fs.openAsBlob` makes a `Blob` of a file.
    * @throws FILE_TOO_LARGE, FILE_TYPE_REFUSED, FILE_QUOTA_EXCEEDED, FILE_UPLOADS_OFF,
    * FILE_STORE_FAILED
@@ -130,8 +130,8 @@ export class Files {
   }
 
   /**
-   * The address of a file or a thumbnail, if the user may read its message now. It is valid for
-   * minutes, and is remembered for the first half of that time: ask again for each use.
+   * The address of a file or a thumbnail, if the user may read its message now. It is valid for a
+   * few minutes, and is cached for the first half of that time: call this again for each use.
    * @throws FILE_NOT_FOUND
    */
   async address(
@@ -190,7 +190,7 @@ export class Files {
 
   /**
    * Copies files within the store, for one message to another conversation. The copies belong to
-   * this user, and do not end with the originals. `forward` of a conversation calls it.
+   * this user, and outlive the originals. `forward` of a conversation calls it.
    */
   copy(
     from: ConversationId,
@@ -259,7 +259,7 @@ async function fetchFile(
   { signal, timeoutMs }: CallOptions,
   request: Fetch = fetch
 ): Promise<Response> {
-  // The timeout must not end the body, which the caller may read for long.
+  // The timeout must not abort the body, which the caller may take a long time to read.
   const late = new AbortController()
   const timer = timeoutMs === undefined ? undefined : setTimeout(() => late.abort(), timeoutMs)
   const either = signal ? AbortSignal.any([signal, late.signal]) : late.signal
@@ -290,7 +290,7 @@ function isTemporary({ code, facts }: RingsetError): boolean {
   return Number(facts?.retryAfterMs ?? 0) > 0 || temporary.includes(code)
 }
 
-/** The attempt reports the end of `signal` itself, with a coded error. */
+/** The attempt reports an abort of `signal` itself, with a coded error. */
 function repeated<T>(signal: AbortSignal, attempt: () => Promise<T>): Promise<T> {
   return pRetry(attempt, {
     retries: retryDelaysMs.length,

@@ -24,7 +24,7 @@ interface BrowserRequest {
   abort(): void
 }
 
-/** Sends a PUT without reading the whole file into memory. Rejects if there is no answer. */
+/** Sends a PUT without reading the whole file into memory. Rejects if there is no response. */
 export function putBlob(request: BlobRequest, send: Fetch = fetch): Promise<TextAnswer> {
   const scope = globalThis as unknown as { XMLHttpRequest?: new () => BrowserRequest }
   return scope.XMLHttpRequest
@@ -67,7 +67,7 @@ async function putStream(request: BlobRequest, send: Fetch): Promise<TextAnswer>
     headers: { ...headers, 'content-length': `${data.size}` },
     body: data.stream().pipeThrough(counter),
     signal,
-    // Otherwise `fetch` keeps a copy of the body for a redirection.
+    // Otherwise `fetch` keeps a copy of the body for a redirect.
     redirect: 'error',
     window: null,
     duplex: 'half'

@@ -2,8 +2,8 @@ import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
 import { idOfKey } from '../sending/message-key.ts'
 
 /**
- * Gives the changes of a group the same ids in each sequence of calls with this key, and the digest
- * by which a router detects a reused key. Other requests get neither.
+ * Gives a group's changes the same ids in each sequence of calls with this key, and the digest by
+ * which a router detects a reused key. Other requests get neither.
  */
 export function changeIds(
   key: string | undefined

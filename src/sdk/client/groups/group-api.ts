@@ -17,7 +17,7 @@ export interface GroupInfo extends GroupSettings {
   /** Milliseconds since 1970, like the other times. */
   readonly createdAtMs: number
   readonly dissolved: boolean
-  /** The msgid of the newest event of the group. */
+  /** The msgid of the group's newest event. */
   readonly version: number
   /** The state, role and mute of this user. */
   readonly state: MemberState
@@ -25,7 +25,7 @@ export interface GroupInfo extends GroupSettings {
   readonly mutedUntilMs: number
   /** For admins: the users who wait for approval. */
   readonly requests: readonly string[]
-  /** For those who may add users: the present invitation. */
+  /** For those who may add users: the current invitation. */
   readonly invitation: Invitation | undefined
 }
 
@@ -42,8 +42,8 @@ export type GroupSummary = Pick<
   'name' | 'title' | 'memberCount' | 'dissolved' | 'state' | 'role'
 > & {
   /**
-   * The setting `joining` of the group; undefined for a former member, and in a cluster of version
-   * 2.1.
+   * The `joining` setting of the group; undefined for a former member, and in a version 2.1
+   * cluster.
    */
   readonly joining?: GroupInfo['joining'] | undefined
 }
@@ -51,7 +51,7 @@ export type GroupSummary = Pick<
 export interface GroupMember {
   readonly uid: string
   readonly role: GroupRole
-  /** Time of the join; ms since 1970. */
+  /** When the member joined, in ms since 1970. */
   readonly sinceMs: number
   /** 0 or in the past if the member may write. */
   readonly mutedUntilMs: number
@@ -59,7 +59,7 @@ export interface GroupMember {
 
 /** Selects members of a group. A member must meet all conditions. */
 export interface MemberQuery extends CallOptions {
-  /** The beginning of the uid, in any case. */
+  /** A case-insensitive uid prefix. */
   readonly prefix?: string | undefined
   /** Which of these users are members; at most 200. */
   readonly uids?: readonly string[] | undefined
@@ -67,14 +67,14 @@ export interface MemberQuery extends CallOptions {
   readonly only?: 'admins' | 'bots' | undefined
 }
 
-/** Some members of a group. A page may be short or empty although more pages follow. */
+/** Some members of a group. A page may be short or empty even if more pages follow. */
 export interface MemberPage {
   readonly members: readonly GroupMember[]
   /** `after` of the next page; undefined on the last one. */
   readonly next: number | undefined
 }
 
-/** A change of a group. It has a msgid, so all members see the same order. */
+/** A group change. It has a msgid, so all members see the same order. */
 export interface GroupEvent {
   readonly session: string
   readonly group: string
@@ -101,14 +101,14 @@ export interface GroupEvent {
   readonly settings: Patch<GroupSettings>
   /** For `role`: the new role. */
   readonly role: GroupRole
-  /** For `mute`: its end; 0 if the users may write again. */
+  /** For `mute`: when it expires; 0 if the users may write again. */
   readonly untilMs: number
   /** The owner and the title after the change. */
   readonly owner: string
   readonly title: string
 }
 
-/** The result of a change. `changed` is false if the group was already so. */
+/** The result of a change. `changed` is false if the group was already in that state. */
 export interface GroupResult {
   /** The msgid of the event, or the newest one if there is no event. */
   readonly msgid: number
@@ -123,7 +123,7 @@ export interface InvitedOptions extends CallOptions {
 /**
  * The operations on one group, which need not exist yet. Each can be retried safely. More than 200
  * users are changed in several steps, so an error can leave the first ones changed. Besides the
- * codes that they name, calls reject with GROUP_NOT_FOUND, GROUP_DISSOLVED and NOT_MEMBER.
+ * codes that they list, calls reject with GROUP_NOT_FOUND, GROUP_DISSOLVED and NOT_MEMBER.
  * @example
  * ```ts
  * const club = client.group('club')
@@ -169,7 +169,7 @@ export interface Group {
    */
   update(settings: Patch<GroupSettings>, options?: CallOptions): Promise<GroupResult>
   /**
-   * Also approves the requests of these users.
+   * Adds members, which also approves their join requests.
    * @throws NOT_ADMIN, GROUP_FULL, USER_UNKNOWN
    */
   add(uids: readonly string[], options?: CallOptions): Promise<GroupResult>
@@ -187,7 +187,7 @@ export interface Group {
   /** Also withdraws a request. If the owner leaves, the group passes to another member. */
   leave(options?: CallOptions): Promise<GroupResult>
   /**
-   * Refuses the requests of these users.
+   * Declines these users' join requests.
    * @throws NOT_ADMIN
    */
   decline(uids: readonly string[], options?: CallOptions): Promise<GroupResult>
@@ -208,8 +208,8 @@ export interface Group {
   /** @deprecated Use `setOwner`. */
   transfer(uid: string, options?: CallOptions): Promise<GroupResult>
   /**
-   * The members cannot write until `untilMs` (since 1970; default: until `unmute`). To mute all but
-   * the admins, set `posting`.
+   * Mutes the members until `untilMs` (since 1970; default: until `unmute`). To mute all but the
+   * admins, set `posting`.
    * @throws NOT_ADMIN, NOT_OWNER, TARGET_NOT_MEMBER, TARGET_IS_OWNER
    */
   mute(
@@ -227,12 +227,12 @@ export interface Group {
    */
   invite(options?: CallOptions & { readonly expiresAtMs?: number | undefined }): Promise<Invitation>
   /**
-   * Makes the present invitation invalid.
+   * Revokes the current invitation.
    * @throws NOT_ADMIN
    */
   revokeInvitation(options?: CallOptions): Promise<GroupResult>
   /**
-   * Ends the group for all members. They can still read their history.
+   * Dissolves the group for all members. They can still read their history.
    * @throws NOT_OWNER
    */
   dissolve(options?: CallOptions): Promise<GroupResult>

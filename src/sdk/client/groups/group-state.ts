@@ -108,7 +108,7 @@ export function infoAfter(group: GroupInfo, event: GroupEvent, uid: string): Gro
   }
 }
 
-/** Applying a sequence of events again leads to the same members. */
+/** Idempotent: reapplying a sequence of events yields the same members. */
 export function membersAfter(before: readonly GroupMember[], event: GroupEvent): GroupMember[] {
   const { action, uids, atMs, untilMs } = event
   const members = new Map(before.map(member => [member.uid, member]))

@@ -61,7 +61,7 @@ const filterFields = fields({
 })
 const pageFields = fields({ after: optional(integer(0), 0), enough: optional(integer(1)) })
 const invitationCode = optional(rules.text(groupLimits.inviteBytes), '')
-/** The last time that a `Date` can have. */
+/** The latest time that a `Date` can represent. */
 const foreverMs = 8.64e15
 const time = integer(1, foreverMs)
 

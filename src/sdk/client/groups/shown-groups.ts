@@ -3,7 +3,7 @@ import { groupLimits } from '@ringset/core/protocol/packets/group-layouts.ts'
 /** The groups whose messages a passive device needs. */
 export class ShownGroups {
   readonly #onChange: () => void
-  /** One entry for each open conversation or thread, the newest first. */
+  /** One entry for each open conversation or thread, newest first. */
   #open: readonly { readonly session: string }[] = []
   readonly #notifying = new Set<string>()
 
@@ -17,7 +17,7 @@ export class ShownGroups {
     return [...all].slice(0, groupLimits.shownGroups)
   }
 
-  /** Returns a function for the end. */
+  /** Marks a session as open, and returns a function that closes it. */
   open(session: string): () => void {
     const entry = { session }
     this.#open = [entry, ...this.#open]

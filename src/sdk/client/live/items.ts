@@ -17,7 +17,7 @@ export interface Surroundings {
   readonly timeline: Timeline
   readonly conversation: Conversation
   readonly blocked: ReadonlySet<string>
-  /** Called for each message that a reply or a pin names. */
+  /** Called for each message that a reply or a pin refers to. */
   needs(msgid: number): void
 }
 
@@ -62,7 +62,7 @@ export class Items {
     return this.#withReply(unsent, item, around)
   }
 
-  /** The message that a reply or a pin names. Undefined while it is being read. */
+  /** The message that a reply or a pin refers to. Undefined while it is being read. */
   named(msgid: number, around: Surroundings): MessageItem | 'unavailable' | undefined {
     const { timeline, conversation } = around
     if (msgid <= conversation.settings.clearedTo) return 'unavailable'
@@ -76,7 +76,7 @@ export class Items {
   #plainItem({ key, message }: TimelineMessage, around: Surroundings): MessageItem {
     const { msgid, from } = message
     const { peerReadTo, peerDeliveredTo } = around.conversation
-    // The read cursor of a thread is private.
+    // A thread's read cursor is private.
     const isRead = msgid <= peerReadTo && !isThreadOnly(message)
     const reached = isRead ? 'read' : msgid <= peerDeliveredTo ? 'delivered' : 'sent'
     const state = from === around.uid ? reached : 'sent'

@@ -32,7 +32,7 @@ export interface MessageItem extends Pick<Message, 'thread' | 'mentionsAll' | 'r
   readonly from: string
   /** As in `Message`. A notice is never `own`. */
   readonly isNotice: boolean
-  /** This user has sent it, on any device. */
+  /** Whether this user sent the message, from any device. */
   readonly own: boolean
   readonly atMs: number
   readonly type: MessageType
@@ -44,7 +44,7 @@ export interface MessageItem extends Pick<Message, 'thread' | 'mentionsAll' | 'r
   /** This user has blocked the sender. In groups, applications hide such messages. */
   readonly fromBlocked: boolean
   /**
-   * The message that `content.replyTo` names. `unavailable`: the user cannot read it. Undefined
+   * The message that `content.replyTo` refers to. `unavailable`: the user cannot read it. Undefined
    * while it is being read. Its own `replied` is not set.
    */
   readonly replied: MessageItem | 'unavailable' | undefined
@@ -54,13 +54,13 @@ export interface MessageItem extends Pick<Message, 'thread' | 'mentionsAll' | 'r
   readonly recalledBy: string | undefined
   readonly reactions: readonly Reaction[]
   readonly pinned: boolean
-  /** `delivered` and `read` occur only for own messages to one other user. */
+  /** `delivered` and `read` occur only for the user's own direct messages. */
   readonly state: 'waiting' | 'failed' | 'sent' | 'delivered' | 'read'
   /** Why the message has failed. */
   readonly error: RingsetError | undefined
 }
 
-/** A change of the group. */
+/** A group change. */
 export interface EventItem {
   readonly kind: 'event'
   readonly key: string
@@ -90,16 +90,16 @@ export interface RetentionItem {
 /** An entry of the list. It remains the same object until it changes. */
 export type ConversationItem = MessageItem | EventItem | BreakItem | RetentionItem
 
-/** The state of a conversation. It never changes: each change creates a new one. */
+/** A conversation's state. It is immutable: each change creates a new one. */
 export interface ConversationSnapshot {
   /** A range of at most 1,000 stored items without gaps, oldest first, then unsent messages. */
   readonly items: readonly ConversationItem[]
   /** False until the first range is known. */
   readonly loaded: boolean
   /**
-   * The cluster has not answered yet, and `items` is the copy of this device (`messageStoreBytes`).
-   * `hasOlder` and `hasNewer` tell where it is incomplete. The calls that load have no effect, nor
-   * has `markRead` if the copy lacks unread messages.
+   * The cluster has not answered yet, and `items` is this device's stored copy
+   * (`messageStoreBytes`). `hasOlder` and `hasNewer` tell where it is incomplete. The calls that
+   * load have no effect, and neither does `markRead` if the copy lacks unread messages.
    */
   readonly isStored: boolean
   /** A range is being read. */
@@ -110,14 +110,18 @@ export interface ConversationSnapshot {
    * ARCHIVE_UNAVAILABLE, `items` has the newer messages, and only older ones are missing.
    */
   readonly error: RingsetError | undefined
-  /** Own messages wait because the home set is down. They are sent when it is back. */
+  /**
+   * The user's messages are pending because the home set is down. They are sent when it is back.
+   */
   readonly waitsForSet: boolean
   /** The conversation has items before or after the range. */
   readonly hasOlder: boolean
   readonly hasNewer: boolean
-  /** The msgid at which the range ends, or 0. It may be that of an edit or a reaction. */
+  /** The msgid at which the range ends, or 0. It may belong to an edit or a reaction. */
   readonly loadedTo: number
-  /** The messages after this msgid were unread at `open`: the place for a line "New messages". */
+  /**
+   * The messages after this msgid were unread at `open`: where to draw a "New messages" divider.
+   */
   readonly unreadAfter: number | undefined
   /** As in `Conversation`. */
   readonly unread: number
@@ -125,19 +129,24 @@ export interface ConversationSnapshot {
   readonly readTo: number
   /** The other users who are typing, except blocked ones. */
   readonly typing: readonly string[]
-  /** The pinned messages, also those outside the range, oldest first. */
+  /** The pinned messages, including those outside the range, oldest first. */
   readonly pinned: readonly MessageItem[]
   readonly settings: ConversationSettings
   /** The other user has begun the conversation, and this user has not accepted it yet. */
   readonly isRequest: boolean
   /** This user has blocked the other one. */
   readonly isBlocked: boolean
-  /** When new messages disappear; both limits are 0 if they stay. Undefined until it is known. */
+  /**
+   * When new messages disappear; both limits are 0 if they never do. Undefined until it is known.
+   */
   readonly timer: RetentionPolicy | undefined
-  /** Undefined for two users, and while the group is unknown or not visible to this user. */
+  /**
+   * Undefined for a direct conversation, and while the group is unknown or not visible to this
+   * user.
+   */
   readonly group: GroupInfo | undefined
   /**
-   * Sorted like `Group.members`. Undefined before `loadMembers`, and for a user who has left. Of
+   * Sorted like `Group.members`. Undefined before `loadMembers`, and for a user who has left. With
    * more than 5,000 members it has the admins and some others: see `loadMoreMembers`.
    */
   readonly members: readonly GroupMember[] | undefined
@@ -145,15 +154,15 @@ export interface ConversationSnapshot {
 
 /**
  * One conversation as an application shows it. It merges history, new messages, edits, reactions,
- * recalls, changes of the group and unsent messages into one list.
+ * recalls, group changes and unsent messages into one list.
  */
 export interface LiveConversation {
   readonly session: string
-  /** Of a thread. */
+  /** The root's msgid, if this is a thread. */
   readonly root: number | undefined
   /** The other user; undefined in a group. */
   readonly peer: string | undefined
-  /** The operations on the group; undefined for two users. */
+  /** The operations on the group; undefined for a direct conversation. */
   readonly group: Group | undefined
   readonly snapshot: ConversationSnapshot
 
@@ -165,8 +174,8 @@ export interface LiveConversation {
 
   /**
    * Loads the messages around the first unread one, or else the newest ones, and follows all
-   * changes until `close`. Meanwhile the client takes messages as if `message` had a listener. Like
-   * the other calls that load, it never rejects: see `snapshot.error`.
+   * changes until `close`. Meanwhile the client consumes messages as if `message` had a listener.
+   * Like the other calls that load, it never rejects: see `snapshot.error`.
    */
   open(): Promise<void>
   /** Drops the stored items. Unsent and failed messages remain for the next `open`. */
@@ -178,15 +187,15 @@ export interface LiveConversation {
    */
   loadOlder(): Promise<void>
   loadNewer(): Promise<void>
-  /** Replaces the range by the newest items, if it does not have them. */
+  /** Replaces the range with the newest items, if it does not have them. */
   loadNewest(): Promise<void>
-  /** Replaces the range by the items around a message, if it does not have that one. */
+  /** Replaces the range with the items around a message, if it does not have that one. */
   loadAround(msgid: number): Promise<void>
-  /** Retries a failed read at once. */
+  /** Retries a failed read immediately. */
   reload(): Promise<void>
   /** Keeps only the newest 50 items if there are more than 500. Call it while these are visible. */
   trim(): void
-  /** Reads the members of the group. `snapshot.members` then follows the changes. */
+  /** Reads the group's members. `snapshot.members` then follows the changes. */
   loadMembers(options?: CallOptions): Promise<void>
   /**
    * After `loadMembers` in a group of more than 5,000: adds up to 200 members who match `prefix` or
@@ -195,14 +204,13 @@ export interface LiveConversation {
   loadMoreMembers(query?: Omit<MemberQuery, 'only'>): Promise<void>
 
   /**
-   * Like `Client.send`. The message is in `items` at once, and remains there if it fails, so the
-   * promise may be ignored. Throws INVALID_ARGUMENT and
-   * BODY_TOO_LARGE at once.
+   * Like `Client.send`. The message appears in `items` immediately, and remains there if it fails,
+   * so the promise may be ignored. Throws INVALID_ARGUMENT and BODY_TOO_LARGE immediately.
    */
   send(body: Body, options?: SendOptions): Promise<Sent>
   /** Sends the failed item with this key again. The conversation contains it at most once. */
   resend(key: string): void
-  /** Removes a failed item, or gives up one that waits. */
+  /** Removes a failed item, or cancels a pending one. */
   discard(key: string): void
   /**
    * Sends a copy of a message to another conversation, without its mentions and its reply. Its
@@ -221,11 +229,11 @@ export interface LiveConversation {
   accept(options?: CallOptions): Promise<void>
   clear(options?: CallOptions): Promise<void>
 
-  /** The user has seen the items up to this msgid. Default and upper bound: `loadedTo`. */
+  /** Marks the items up to this msgid as read. Default and upper bound: `loadedTo`. */
   markRead(msgid?: number): void
   /**
-   * Call it with true for each keystroke, and with false when the draft becomes empty. It sends few
-   * signals. `send` and `close` end the typing too.
+   * Call it with true for each keystroke, and with false when the draft becomes empty. Signals are
+   * throttled. `send` and `close` also clear the typing indicator.
    */
   setTyping(isTyping: boolean): void
 }
@@ -233,14 +241,14 @@ export interface LiveConversation {
 /** The calls of a client that concern conversations and their messages. */
 export interface ConversationCalls {
   /**
-   * The same object for each call with the same conversation. Throws NOT_CONNECTED for `{ to }`
-   * before the first sign-in.
+   * Returns the same object for every call with the same conversation. Throws NOT_CONNECTED for
+   * `{ to }` before the first sign-in.
    */
   conversation(to: ConversationId): LiveConversation
 
   /**
-   * A thread: its items are the root and the replies. `send` replies with a text or with
-   * content. `markRead`, `unread` and `readTo` concern the thread, and all else its session.
+   * A thread: its items are the root and the replies. `send` replies with a text or with content.
+   * `markRead`, `unread` and `readTo` concern the thread, and everything else concerns its session.
    * @example
    * ```ts
    * await client.thread({ group: 'team' }, 7).send({ text: 'Agreed', broadcast: true })
@@ -249,7 +257,8 @@ export interface ConversationCalls {
   thread(to: ConversationId, root: number): LiveConversation
 
   /**
-   * Up to 200 messages of a thread after a msgid, by default from its root on. None at the end.
+   * Up to 200 messages of a thread after a msgid, by default from its root on. Empty at the end of
+   * the thread.
    * @throws NOT_MEMBER, ARCHIVE_UNAVAILABLE
    */
   threadHistory(
@@ -260,7 +269,7 @@ export interface ConversationCalls {
   ): Promise<Message[]>
 
   /**
-   * The user has read the replies up to this one, on all devices.
+   * Marks the replies up to this one as read, on all devices.
    * @throws NOT_MEMBER
    */
   markThreadRead(
@@ -291,7 +300,7 @@ export interface ConversationCalls {
   group(name: string): Group
 
   /**
-   * Replaces the content of the user's own message, within the edit window of the cluster.
+   * Replaces the content of the user's own message, within the cluster's edit window.
    * @throws MESSAGE_NOT_FOUND, NOT_AUTHOR, MESSAGE_RECALLED, EDIT_WINDOW_OVER, TOO_MANY_EDITS,
    * MESSAGE_REFUSED
    * @example
@@ -303,25 +312,25 @@ export interface ConversationCalls {
   edit(to: ConversationId, msgid: number, body: Body, options?: CallOptions): Promise<void>
 
   /**
-   * Erases the user's own message for all members, within the edit window of the cluster. Admins of
-   * a group may recall any message at any time.
+   * Erases the user's own message for all members, within the cluster's edit window. Admins of a
+   * group may recall any message at any time.
    * @throws MESSAGE_NOT_FOUND, NOT_AUTHOR, EDIT_WINDOW_OVER
    */
   recall(to: ConversationId, msgid: number, options?: CallOptions): Promise<void>
 
   /**
-   * Adds a reaction of this user.
+   * Adds this user's reaction to a message.
    * @throws MESSAGE_NOT_FOUND, MESSAGE_RECALLED, TOO_MANY_REACTIONS
    */
   react(to: ConversationId, msgid: number, emoji: string, options?: CallOptions): Promise<void>
   /**
-   * Removes a reaction of this user.
+   * Removes this user's reaction from a message.
    * @throws MESSAGE_NOT_FOUND
    */
   unreact(to: ConversationId, msgid: number, emoji: string, options?: CallOptions): Promise<void>
 
   /**
-   * All users who have reacted to a message with this emoji, the earliest first.
+   * All users who have reacted to a message with this emoji, earliest first.
    * @throws NOT_MEMBER, ARCHIVE_UNAVAILABLE
    */
   reactors(
@@ -349,13 +358,13 @@ export interface ConversationCalls {
   pinned(to: ConversationId, options?: CallOptions): Promise<Message[]>
 
   /**
-   * The messages that the user may read and that contain all words, the newest first. Case and
-   * accents do not matter. Rejects with BAD_SEARCH if `words` has no letter or digit.
+   * The messages that the user may read and that contain all words, newest first. Case and accents
+   * do not matter. Rejects with BAD_SEARCH if `words` has no letter or digit.
    */
   search(words: string, range?: SearchRange, options?: CallOptions): Promise<SearchPage>
 
   /**
-   * Changes the user's own settings of a conversation, on all devices. Returns all of them.
+   * Changes the user's own settings for a conversation, on all devices. Returns all of them.
    * @throws NOT_MEMBER, TOO_MANY_SETTINGS
    */
   updateSettings(
@@ -364,16 +373,17 @@ export interface ConversationCalls {
     options?: CallOptions
   ): Promise<ConversationSettings>
 
-  /** The level of the conversations whose setting `notify` is `default`. At first it is `all`. */
+  /** The level of the conversations whose setting `notify` is `default`. Initially `all`. */
   notifyLevel(options?: CallOptions): Promise<NotifyLevel>
 
   /**
-   * Changes it on all devices. With `mentions`, direct conversations still have the level `all`.
+   * Changes the default level on all devices. With `mentions`, direct conversations still have the
+   * level `all`.
    */
   setNotifyLevel(level: NotifyLevel, options?: CallOptions): Promise<void>
 
   /**
-   * Marks the present messages of a conversation and of its followed threads as read.
+   * Marks the current messages of a conversation and of its followed threads as read.
    * @throws NOT_MEMBER
    */
   markConversationRead(to: ConversationId, options?: CallOptions): Promise<void>
@@ -382,7 +392,7 @@ export interface ConversationCalls {
   markAllRead(options?: CallOptions): Promise<void>
 
   /**
-   * Hides all present messages of a conversation from this user, on all devices.
+   * Hides all current messages of a conversation from this user, on all devices.
    * @throws NOT_MEMBER, TOO_MANY_SETTINGS
    */
   clear(to: ConversationId, options?: CallOptions): Promise<void>
@@ -394,10 +404,10 @@ export interface ConversationCalls {
   retention(to: ConversationId, options?: CallOptions): Promise<Retention>
 
   /**
-   * Makes later messages of a conversation disappear for all members. Earlier ones stay. An
-   * omitted limit is off. In groups only admins may. Returns the policy in force, which is another
-   * one if a concurrent change came first. Rejects with CONVERSATION_EMPTY, and with FORBIDDEN if
-   * the cluster does not allow it.
+   * Makes later messages of a conversation disappear for all members. Earlier ones are kept. An
+   * omitted limit is off. In groups only admins may. Returns the policy in effect, which differs if
+   * a concurrent change came first. Rejects with CONVERSATION_EMPTY, and with FORBIDDEN if the
+   * cluster does not allow it.
    */
   setRetention(
     to: ConversationId,
@@ -408,16 +418,16 @@ export interface ConversationCalls {
   /** How much of the quota this user has used. Sizes are counted only once a quota was set. */
   storage(options?: CallOptions): Promise<StorageUsage>
 
-  /** Accepts a conversation that is a request. An answer accepts it too; to refuse it, `block`. */
+  /** Accepts a conversation request. Replying also accepts it; to decline, call `block`. */
   accept(to: ConversationId, options?: CallOptions): Promise<void>
 
   /**
-   * This user gets no messages and signals of the other user, who cannot detect that.
+   * Blocks a user's messages and signals. The blocked user cannot detect this.
    * @throws BAD_UID, TOO_MANY_SETTINGS
    */
   block(uid: string, options?: CallOptions): Promise<void>
   /**
-   * Ends a block. The messages from its time stay hidden.
+   * Unblocks a user. Messages sent during the block stay hidden.
    * @throws BAD_UID
    */
   unblock(uid: string, options?: CallOptions): Promise<void>
@@ -425,8 +435,8 @@ export interface ConversationCalls {
   /** The users whom this user has blocked. */
   blocked(options?: CallOptions): Promise<string[]>
 
-  /** Who may write to this user first, and who may add this user to groups. */
+  /** Who may start a conversation with this user, and who may add this user to groups. */
   privacy(options?: CallOptions): Promise<Privacy>
-  /** Returns all settings. */
+  /** Updates the privacy settings and returns all of them. */
   updatePrivacy(settings: Patch<Privacy>, options?: CallOptions): Promise<Privacy>
 }

@@ -62,7 +62,7 @@ export class LiveConversations {
     return this.#known.get(session)?.some(({ opened }) => opened) ?? false
   }
 
-  /** A message of any kind, in the order of its session. */
+  /** Handles a message of any kind, in session order. */
   received(session: string, message: Message): void {
     for (const { opened } of this.#of(session)) opened?.received(message)
   }
@@ -75,7 +75,7 @@ export class LiveConversations {
     for (const live of this.#of(session)) live.changed()
   }
 
-  /** Not every change of a group is an event, and only members get events. */
+  /** Not every group change is an event, and only members get events. */
   groupChanged(session: string): void {
     for (const { opened } of this.#of(session)) void opened?.group?.refresh()
   }
@@ -84,7 +84,7 @@ export class LiveConversations {
     for (const { opened } of this.#all) void opened?.retry()
   }
 
-  /** The messages belong to another cluster. */
+  /** Discards the messages, which belong to another cluster. */
   reset(): void {
     for (const live of this.#all.filter(({ opened }) => opened)) {
       live.close()
@@ -92,12 +92,12 @@ export class LiveConversations {
     }
   }
 
-  /** Removes the messages whose timers have ended. */
+  /** Removes the messages whose timers have expired. */
   expire(wallMs: number): void {
     for (const { opened } of this.#all) opened?.expire(wallMs)
   }
 
-  /** The client has ended. The snapshots remain. */
+  /** The client has closed. The snapshots remain. */
   end(): void {
     for (const live of this.#all) {
       live.opened?.close()
@@ -125,7 +125,7 @@ class Live implements LiveConversation {
   readonly #env: LiveEnv
   readonly #events: Emitter<{ change: ConversationSnapshot }>
   readonly #items = new Items()
-  /** Stores the read cursor of a thread, even after `close`. */
+  /** Stores a thread's read cursor, even after `close`. */
   readonly #marking = new RepeatedRead(this.ended.signal, () => {})
   #markedTo = 0
   /** Undefined after a change. */
@@ -215,7 +215,7 @@ class Live implements LiveConversation {
       thread: this.root
     }
     const request = sendArguments(uid(), this.session, reply || body, options)
-    // With a random id, a failed message can be sent again without a duplicate.
+    // With a random id, a failed message can be resent without a duplicate.
     const sent = sender.send({ ...request, outlastsFailure: true }, freshKeyId())
     sent.catch(() => {})
     this.opened?.typing.sent()

@@ -5,7 +5,7 @@ import { type GroupCall, GroupHandle } from '../groups/group.ts'
 import type { Group, GroupEvent, GroupInfo, GroupMember } from '../groups/group-api.ts'
 import { LiveGroup } from './live-group.ts'
 
-/** The live group of ann. Answers have the content of `state` at the time of the request. */
+/** The live group of ann. Responses have the content of `state` at the time of the request. */
 function setUp() {
   const info = { version: 1, state: 'member', role: 'member', memberCount: 2, title: 'old' }
   const state = { info: { ...info, requests: [] } as Partial<GroupInfo>, uids: ['ann', 'bob'] }
@@ -49,7 +49,7 @@ it('reads the members again if the user has left and joined during the read', as
 it('lists the admins of a large group, and adds its pages and the members that are found', async () => {
   const uids = ['ann', 'bob', 'cid', 'dan', 'eve']
   const roster = uids.map(uid => ({ uid, role: uid === 'eve' ? 'owner' : 'member' }))
-  // The answers ignore the filter.
+  // The responses ignore the filter.
   const call = async (kind: string, { after }: { after: number }) =>
     kind === 'GROUP_INFO'
       ? { state: 'member', memberCount: 6_000 }

@@ -11,7 +11,7 @@ import {
 import type { CallOptions } from '../message-api.ts'
 import { RepeatedRead } from './repeated-read.ts'
 
-/** An answer can be older than events that have arrived before it. These are applied again. */
+/** A response can be older than events that have arrived before it. These are applied again. */
 const keptEvents = 200
 
 /** The group of an open conversation, and its members on request. It follows the events. */
@@ -41,13 +41,13 @@ export class LiveGroup {
     return this.read.run(async () => {
       const changes = this.#membershipChanges
       const info = await this.#group.info({ signal: this.#signal }).catch(error => {
-        // The group was closed while the user looked at it from outside.
+        // The group was closed while the user was viewing it as a non-member.
         if (error.code === 'NOT_MEMBER' && this.info?.state === 'none') this.info = undefined
         throw error
       })
       // The change has queued another read.
       if (changes !== this.#membershipChanges) return
-      // A user outside the group gets no version, and the answer is newer than all events.
+      // A user outside the group gets no version, and the response is newer than all events.
       const events = info.version === 0 ? [] : this.#events
       this.info = events.reduce((last, event) => infoAfter(last, event, this.#uid), info)
       const lacksMembers = this.#followsMembers && !this.members && this.info.state === 'member'
@@ -66,7 +66,7 @@ export class LiveGroup {
     }
   }
 
-  /** Adds those who match to the list of a large group, or else its next page. */
+  /** Adds matching members to a large group's list or, without a filter, the next page. */
   async loadMore(query: MemberQuery): Promise<void> {
     const isSearch = query.prefix !== undefined || query.uids !== undefined
     if (this.members === undefined || (!isSearch && this.#next === undefined)) return
@@ -78,7 +78,7 @@ export class LiveGroup {
     })
   }
 
-  /** Of a large group only the admins and the first page. */
+  /** For a large group, reads only the admins and the first page. */
   #readMembers(options: CallOptions): Promise<void> {
     const { listedMembers, pageMembers } = groupLimits
     return this.#read(options, async () => {
@@ -132,7 +132,7 @@ export class LiveGroup {
     this.#events = [...this.#events.slice(1 - keptEvents), event]
     this.info = info && infoAfter(info, event, uid)
     this.members = members && membersAfter(members, event).slice(0, groupLimits.listedMembers)
-    // The user has missed the events of a time without membership.
+    // The user missed the events that occurred while they were not a member.
     if (changesMembership(event, uid)) {
       this.members = undefined
       this.#membershipChanges++

@@ -40,32 +40,37 @@ export interface OpenEnv {
   readonly call: Call
   readonly conversations: Conversations
   readonly unsent: UnsentItems
-  /** The store of messages; undefined if the client keeps none. */
+  /** The message store; undefined if the client keeps none. */
   readonly store: MessageStore | undefined
   sendSignal(session: string, name: string): void
   /** See `DeviceStart.restoredFrom`. */
   restoredFrom(): number
-  /** Makes the client take messages. Returns a function that ends it. */
+  /** Makes the client consume messages. Returns a function that undoes this. */
   consume(): () => void
-  /** Makes a passive client take all messages of a group. Returns a function that ends it. */
+  /**
+   * Makes a passive client receive all messages of a group. Returns a function that undoes this.
+   */
   show(session: string): () => void
 }
 
 const { pageItems, keptItems } = timelineLimits
-/** Limit of the messages that are kept while a read is in progress. Above it, all is reloaded. */
+/**
+ * The maximum number of messages that are kept while a read is in progress. Above it, everything is
+ * reloaded.
+ */
 const arrivalsMax = 10_000
 /** The delay between two polls doubles within these bounds. */
 const pollMinMs = 2_000
 const pollMaxMs = 60_000
-/** A visitor gets new messages only by polls. */
+/** A visitor gets new messages only by polling. */
 const visitorPollMaxMs = 8_000
 /**
- * The stored copy is shown after this time without an answer, or when a connection fails. People
+ * The stored copy is shown after this long without a response, or when a connection fails. People
  * hardly notice the delay, and on a good link it saves drawing the conversation twice.
  */
 const copyAfterMs = 200
 /**
- * With more than a page of unread messages, the answer may replace the copy and move the view. So
+ * With more than a page of unread messages, the response may replace the copy and move the view. So
  * the copy waits a little longer on a silent link, and much longer once the first page has arrived.
  */
 const partialCopyAfterMs = { silent: 500, answering: 2_000 }
@@ -98,14 +103,14 @@ export class OpenConversation {
   readonly #timerRead: RepeatedRead
   /** For each read in progress, the messages that have arrived since it began. */
   readonly #arrivals = new Set<Message[]>()
-  /** The messages that replies and pins name. */
+  /** The messages that replies and pins refer to. */
   #named: ReadonlySet<number> = new Set()
   /** The items include the effects of all messages up to this one. */
   #appliedTo = 0
   /** The newest msgid of the session when `load` read it. */
   #firstReadTo = 0
   /**
-   * The range must be read again unless it is `current`.
+   * The range must be reread unless it is `current`.
    * - `outdated`: the device has skipped messages, which may have changed or deleted items.
    * - `partial`: it ends where the archive begins, because that is unavailable.
    */
@@ -213,7 +218,7 @@ export class OpenConversation {
     void store.ready.then(consider)
   }
 
-  /** Shows the present copy. It is empty if the store has deleted the one that was shown. */
+  /** Shows the current copy. It is empty if the store has deleted the one that was shown. */
   #showCopy(): void {
     const { timeline } = this
     const copy = this.#env.store!.view(this.#session, this.#root ?? 0)
@@ -299,7 +304,9 @@ export class OpenConversation {
     })
   }
 
-  /** Messages are skipped if they expire before their delivery. A break may void earlier ones. */
+  /**
+   * Messages are skipped if they expire before their delivery. A break may invalidate earlier ones.
+   */
   #detectSkip(message: Message): void {
     if (!this.timeline.loaded || message.msgid <= this.#appliedTo) return
     const follows = !isBreak(message) && continues(message, this.#appliedTo)
@@ -417,7 +424,7 @@ export class OpenConversation {
     await Promise.all(reads.map(read => read?.retry()))
   }
 
-  /** Removes the messages whose timers have ended. */
+  /** Removes the messages whose timers have expired. */
   expire(wallMs: number): void {
     const { timeline } = this
     const gone = new Set<number>()
@@ -427,7 +434,7 @@ export class OpenConversation {
     if (gone.size === 0) return
     timeline.removeContent(msgid => gone.has(msgid))
     this.pins = { ...this.pins, msgids: this.pins.msgids.filter(msgid => !gone.has(msgid)) }
-    // The clock of the device may be ahead, so the cluster has the last word.
+    // The device's clock may be ahead, so confirm with the cluster.
     if (!this.isStored) this.#readAgain()
     this.#onChange()
   }
@@ -438,7 +445,7 @@ export class OpenConversation {
     this.#onChange()
   }
 
-  /** Reads those of these messages that the range lacks, and forgets all others. */
+  /** Reads whichever of these messages are outside the range, and forgets all others. */
   keepNamed(msgids: ReadonlySet<number>): void {
     const { timeline } = this
     this.#named = msgids
@@ -458,7 +465,7 @@ export class OpenConversation {
     })
   }
 
-  /** A message of any kind, in the order of the session. */
+  /** Handles a message of any kind, in session order. */
   received(message: Message): void {
     for (const arrivals of this.#arrivals)
       if (arrivals.length <= arrivalsMax) arrivals.push(message)
@@ -476,7 +483,7 @@ export class OpenConversation {
     const event = groupEventOf(this.#session, message)
     if (event === undefined) return
     this.group?.received(event, uid)
-    // The user may read more now, and has missed the updates while not being a member.
+    // The user may read more now, and has missed the updates while not a member.
     const joins = event.action === 'create' || event.action === 'add' || event.action === 'join'
     if (joins && isNew && changesMembership(event, uid)) void this.#joined(message.msgid)
   }
@@ -518,7 +525,7 @@ export class OpenConversation {
       else if (expiry.outcome !== 'archived') timeline.expire(expiry.first)
       else timeline.archive(expiry.first)
     }
-    // A user who has read everything probably looks at the newest messages.
+    // A user who has read everything is probably looking at the newest messages.
     const mayDrop = readTo >= (timeline.entries.at(-1)?.message.msgid ?? 0)
     const hasGap = timeline.receive(message, this.#env.uid(), mayDrop)
     if (hasGap) void Promise.resolve(this.range.running).then(() => this.loadNewer())
@@ -600,14 +607,14 @@ export class OpenConversation {
     })
   }
 
-  /** An answer can be older than messages that have arrived before it. These are applied again. */
+  /** A response can be older than messages that have arrived before it. These are applied again. */
   async #catchingUp(read: () => Promise<void>): Promise<void> {
     const arrivals: Message[] = []
     this.#arrivals.add(arrivals)
     try {
       await read()
     } finally {
-      // A read that has failed may have shown a part.
+      // A failed read may have displayed partial results.
       this.#arrivals.delete(arrivals)
       for (const message of arrivals) this.#apply(message)
       this.#onChange()

@@ -8,9 +8,9 @@ const retryDelayMs = 2_000
 
 /** Runs one read at a time, and retries a failed one unless the cluster has refused it. */
 export class RepeatedRead {
-  /** Of the last read. */
+  /** The error of the last read. */
   error: RingsetError | undefined
-  /** Resolves when no read runs or waits. */
+  /** Resolves when no read is running or queued. */
   running: Promise<void> | undefined
   readonly #signal: AbortSignal
   readonly #onChange: () => void
@@ -24,7 +24,7 @@ export class RepeatedRead {
     this.#onChange = onChange
   }
 
-  /** The read replaces one that waits or has failed. Never rejects. */
+  /** Runs a read, replacing any that is queued or has failed. Never rejects. */
   run(read: Read): Promise<void> {
     this.#next = read
     this.running ??= Promise.resolve().then(() => this.#drain())
@@ -32,7 +32,7 @@ export class RepeatedRead {
     return this.running
   }
 
-  /** Retries a failed read at once. */
+  /** Retries a failed read immediately. */
   async retry(): Promise<void> {
     await (this.running ?? (this.#failed && this.run(this.#failed)))
   }

@@ -33,7 +33,7 @@ export function continues(message: Message, msgid: number): boolean {
 /** A range of one session without gaps, and single messages outside it. Synchronous. */
 export class Timeline {
   entries: TimelineMessage[] = []
-  /** Messages that replies and pins name. Undefined for one that the user cannot read. */
+  /** Messages that replies and pins refer to. Undefined for one that the user cannot read. */
   readonly others = new Map<number, TimelineMessage | undefined>()
   loaded = false
   hasOlder = false
@@ -65,7 +65,7 @@ export class Timeline {
     return entries[low]?.message.msgid === msgid ? entries[low] : this.others.get(msgid)
   }
 
-  /** Replaces the range by `older`, which `newer` continues. */
+  /** Replaces the range with `older`, which `newer` continues. */
   replace(older: Range & { readonly hasOlder: boolean }, newer?: Range): void {
     this.entries = []
     this.to = 0
@@ -112,7 +112,7 @@ export class Timeline {
     for (const msgid of this.others.keys()) if (msgid < first) this.others.set(msgid, undefined)
   }
 
-  /** These messages have disappeared. Events and breaks among them stay. */
+  /** These messages have disappeared. Events and breaks among them are kept. */
   removeContent(isRemoved: (msgid: number) => boolean): void {
     this.entries = this.entries.filter(
       ({ message }) => !isRemoved(message.msgid) || !isContent(message) || isBreak(message)
@@ -120,7 +120,7 @@ export class Timeline {
     for (const msgid of this.others.keys()) if (isRemoved(msgid)) this.others.set(msgid, undefined)
   }
 
-  /** The messages before `first` have moved to the archive, which ends their pins. */
+  /** The messages before `first` have moved to the archive, which unpins them. */
   archive(first: number): void {
     for (const entry of [...this.entries, ...this.others.values()]) {
       const header = entry?.message.header

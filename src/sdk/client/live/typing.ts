@@ -1,6 +1,6 @@
 import { groupLimits } from '@ringset/core/protocol/packets/group-layouts.ts'
 
-/** A user counts as typing for this time after each signal. */
+/** A user counts as typing for this long after each signal. */
 export const typingMs = 5_000
 /** While the user types, one signal is sent per interval. */
 const intervalMs = 3_000
@@ -27,7 +27,7 @@ export class Typing {
     this.#send(isTyping ? typingSignals.begin : typingSignals.end)
   }
 
-  /** This user has sent a message, which ends the typing without a signal. */
+  /** This user has sent a message, which clears the typing indicator without a signal. */
   sent(): void {
     this.#sentAtMs = Number.NEGATIVE_INFINITY
   }

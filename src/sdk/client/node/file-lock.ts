@@ -5,7 +5,7 @@ import { hostname } from 'node:os'
 import { basename, dirname, join, resolve } from 'node:path'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 
-/** Timeout for the response of the holder. */
+/** How long to wait for the lock holder to respond. */
 const answerMs = 1_000
 /** With the folder and the number, a socket with a longer name would exceed the path limit. */
 const nameBytesMax = 68

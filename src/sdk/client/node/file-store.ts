@@ -37,7 +37,7 @@ export class FileStore implements ClientStore {
 
   /**
    * Rejects with DATA_LOCKED while another client uses the file, and with STORE_DAMAGED when it is
-   * not a store. Of a damaged store, it returns the values that are intact.
+   * not a store. For a damaged store, it returns the values that are intact.
    */
   async load(): Promise<StoredValues> {
     if (this.#loaded) {
@@ -91,8 +91,8 @@ export class FileStore implements ClientStore {
 }
 
 /**
- * The file that a symbolic link names. It may not exist yet. Clients that use a link and its target
- * would otherwise have different locks, and a write would replace the link.
+ * The target of a symbolic link. It may not exist yet. Clients that use a link and its target would
+ * otherwise have different locks, and a write would replace the link.
  */
 async function linkedFile(path: string): Promise<string> {
   try {
@@ -160,7 +160,9 @@ function parse(content: string, path: string): Map<string, string> {
   throw new RingsetError('STORE_DAMAGED', `${path} is not a client store`, { path })
 }
 
-/** Tells a damaged store from the file of another program, which must not be overwritten. */
+/**
+ * Distinguishes a damaged store from the file of another program, which must not be overwritten.
+ */
 function wasStore(content: string): boolean {
   const hasOwnEnd = content.endsWith(fileEnd) && /"(unsentCount|connSeq)":"/.test(content)
   return content.startsWith(fileStart) || hasOwnEnd || /^\0+([^\0]{0,32}\n)?$/.test(content)

@@ -11,7 +11,7 @@ export class MeteredClient {
   readonly client: BasicClient
   readonly #connections: { readonly address: string; readonly transport: Transport }[] = []
   readonly #unreachableAddresses = new Set<string>()
-  /** Each ends a silent connection. */
+  /** Functions that each close one silenced connection. */
   readonly #silentConnections: (() => void)[] = []
   #isFrozen = false
 
@@ -37,13 +37,13 @@ export class MeteredClient {
     return this.#connections.reduce((sum, { transport }) => sum + transport.bytesRead, 0)
   }
 
-  /** The device loses its power: its connections stay open, and nothing is sent any more. */
+  /** Simulates a power loss: the connections stay open, but nothing more is sent. */
   freeze(): void {
     this.#isFrozen = true
     this.silence()
   }
 
-  /** The network drops all further packets of the present connections. New ones are possible. */
+  /** The network drops all further packets of the current connections. New ones are possible. */
   silence(): void {
     for (const { transport } of this.#connections) {
       this.#silentConnections.push(transport.destroy.bind(transport))
@@ -52,12 +52,12 @@ export class MeteredClient {
     }
   }
 
-  /** Ends the silent connections. */
+  /** Closes the silenced connections. */
   release(): void {
     for (const destroy of this.#silentConnections) destroy()
   }
 
-  /** Ends the connections to this address, and refuses further ones. */
+  /** Closes the connections to this address and refuses new ones. */
   cut(address: string): void {
     this.#unreachableAddresses.add(address)
     for (const connection of this.#connections)

@@ -10,7 +10,7 @@ import { FileStore } from './file-store.ts'
 import { Outbound } from './outbound.ts'
 import { processWarnings } from './process-warnings.ts'
 
-/** Connects to addresses of all schemes. The library for WebSocket is loaded when it is needed. */
+/** Connects to addresses of all schemes. The WebSocket library is loaded when it is needed. */
 export function nodeTransports(outbound = new Outbound()): ClientTransports {
   const sockets = gatewaySockets(outbound.ca)
   const openWeb = async (address: string) =>

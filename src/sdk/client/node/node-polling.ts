@@ -4,7 +4,7 @@ import type { PollingHttp, PollingResponse } from '../connection/long-polling.ts
 import type { OriginFor } from './node-web-sockets.ts'
 import { Outbound } from './outbound.ts'
 
-/** Sends the requests of long polling in Node, whose `fetch` cannot trust further authorities. */
+/** Sends the long-polling requests in Node, whose `fetch` cannot trust additional CAs. */
 export function nodePolling(
   originFor: OriginFor = () => undefined,
   outbound = new Outbound()

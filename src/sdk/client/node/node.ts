@@ -20,14 +20,14 @@ export interface NodeSettings {
    */
   readonly ca?: string | undefined
   /**
-   * An `Agent` of `node:http` for all HTTP requests and WebSockets, such as one of `proxy-agent`.
+   * A `node:http` `Agent` for all HTTP requests and WebSockets, such as one from `proxy-agent`.
    * False: connect directly. By default, the client uses the proxy that `HTTPS_PROXY`, `HTTP_PROXY`
    * and `NO_PROXY` select.
    */
   readonly agent?: object | false | undefined
 }
 
-/** The sign-ins that take more than one request. Calls also reject with NO_ENTRY_POINT. */
+/** Multi-step sign-in flows. Calls also reject with NO_ENTRY_POINT. */
 export class Onboarding extends PlainOnboarding {
   /** @param entry absolute URLs of entry points. */
   constructor(entry: string | readonly string[], settings?: Pick<NodeSettings, 'agent'>) {
@@ -35,7 +35,7 @@ export class Onboarding extends PlainOnboarding {
   }
 }
 
-/** Proves and changes the second factors of a built-in account. See its base class. */
+/** Verifies and manages the second factors of a built-in account. See its base class. */
 export class SecondFactor extends PlainSecondFactor {
   /** @param ticket `facts.ticket` of SECOND_FACTOR_REQUIRED, or from `Account.factorTicket`. */
   constructor(

@@ -15,9 +15,9 @@ import { HttpConnections, openTunnel, proxyFor } from '@ringset/net/http-proxy.t
 import type { Fetch } from '../api.ts'
 
 export interface OutboundSettings {
-  /** PEM certificates of further authorities to trust for gateways. */
+  /** PEM certificates of additional CAs to trust for gateways. */
   readonly ca?: string | undefined
-  /** An `Agent` of `node:http`, or false: connect directly, whatever the environment says. */
+  /** A `node:http` `Agent`, or false to connect directly, whatever the environment says. */
   readonly agent?: object | false | undefined
 }
 
@@ -26,12 +26,12 @@ const redirectsMax = 5
 const redirectStatuses = [301, 302, 303, 307, 308]
 /** `Response` refuses a body with these statuses. */
 const emptyStatuses = [204, 205, 304]
-/** After these, another server of the same hostname may do better. */
+/** After these statuses, another server behind the same hostname may succeed. */
 const unavailableStatuses = [502, 503, 504]
 
 /**
- * The way from a client in Node to its cluster: through the agent of the application, through the
- * proxy that the environment names, or directly.
+ * How a Node client reaches its cluster: through the agent of the application, through the proxy
+ * that the environment names, or directly.
  */
 export class Outbound {
   readonly ca: string | undefined
@@ -55,15 +55,15 @@ export class Outbound {
     this.#readsEnvironment = agent === undefined
   }
 
-  /** Selects the gateway addresses to use. Proxies mostly refuse the ports of `tcp://`. */
+  /** Selects the gateway addresses to use. Proxies usually block `tcp://` ports. */
   readonly selectAddresses = (addresses: readonly string[]): readonly string[] => {
     const web = addresses.filter(isWebSocket)
     return web.some(address => this.#isIndirect(address)) ? web : preferringTcp(addresses)
   }
 
   /**
-   * Connects to a gateway through the proxy of the environment, with TLS if its scheme has it.
-   * Resolves with undefined if no proxy applies. Rejects with UNREACHABLE.
+   * Connects to a gateway through the proxy configured in the environment, with TLS if its scheme
+   * requires it. Resolves with undefined if no proxy applies. Rejects with UNREACHABLE.
    */
   tunnelTo(address: string): Promise<Socket | undefined> {
     return this.#connect(address, false)
@@ -100,7 +100,7 @@ export class Outbound {
     }
   }
 
-  /** Begins a request of long polling, which the caller may retry. */
+  /** Begins a long-polling request, which the caller may retry. */
   requestGateway(url: URL, options: RequestOptions): ClientRequest {
     const trusting = { ...options, secureContext: contextTrusting(this.ca) }
     if (this.agent !== undefined) return send(url, { ...trusting, agent: this.agent })
@@ -110,8 +110,8 @@ export class Outbound {
   }
 
   /**
-   * Sends requests for entry points and files. The `fetch` of Node uses neither the environment nor
-   * an agent, and cannot choose among the addresses of a hostname.
+   * Sends requests for entry points and files. Node's `fetch` uses neither the environment nor an
+   * agent, and cannot choose among the addresses of a hostname.
    */
   readonly fetch: Fetch = async (address, init = {}) => {
     let url = address
@@ -123,7 +123,8 @@ export class Outbound {
         await response.body?.cancel()
         break
       }
-      // Only downloads are followed: they have no secret that another server could learn.
+      // Redirects are followed only for downloads: they have no secret that another server could
+      // learn.
       if (!isRedirect || init.headers !== undefined || redirects === redirectsMax) return response
       await response.body?.cancel()
       url = new URL(location, url).href
@@ -178,7 +179,7 @@ export class Outbound {
     return this.agent !== undefined || this.#proxyOf(address) !== undefined
   }
 
-  /** The proxy for an address, if any. Throws if a variable of the environment is invalid. */
+  /** The proxy for an address, if any. Throws if an environment variable is invalid. */
   #proxyOf(address: string): URL | undefined {
     const isUrl = /^\w+:\/\//.test(address) && URL.canParse(address.replace(/^\w+/, 'http'))
     return this.#readsEnvironment && isUrl ? proxyFor(httpUrlOf(address)) : undefined

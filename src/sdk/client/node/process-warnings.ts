@@ -1,7 +1,7 @@
 import { warningLog } from '../safe-log.ts'
 
 /**
- * Warnings and errors become warnings of the process: they appear on stderr and in
+ * Warnings and errors become process warnings: they appear on stderr and in
  * `process.on('warning')`. `--disable-warning=NAME` turns one off.
  */
 export const processWarnings = warningLog((code, line) => {

@@ -9,7 +9,7 @@ export type PushTarget =
       readonly endpoint?: string | undefined
       readonly keys?: Readonly<Record<string, string>> | undefined
     }
-  /** The token of an app. That of APNs is hexadecimal. */
+  /** An app's device token. APNs tokens are hexadecimal. */
   | { readonly service: 'apns' | 'fcm'; readonly token: string }
 
 export interface SubscribeOptions extends CallOptions {
@@ -21,17 +21,17 @@ export interface SubscribeOptions extends CallOptions {
 export interface PushDevice {
   readonly deviceId: string
   readonly service: 'web' | 'apns' | 'fcm'
-  /** Of the endpoint; empty for APNs and FCM. */
+  /** The endpoint's host; empty for APNs and FCM. */
   readonly host: string
   readonly showsText: boolean
-  /** The subscription ends then, unless it is repeated. Milliseconds since 1970. */
+  /** When the subscription expires unless it is renewed, in ms since 1970. */
   readonly expiresAtMs: number
 }
 
 export interface PushTestResult extends PushDevice {
   /** `sent`: the push service has accepted it. `ended`: it no longer knows the subscription. */
   readonly result: 'sent' | 'ended' | 'failed' | 'skipped'
-  /** The status of the answer, or why there is none. */
+  /** The status of the response, or why there is none. */
   readonly detail: string
 }
 

@@ -51,7 +51,7 @@ export class Push {
     return await this.#post('subscribe-push', body, call)
   }
 
-  /** Ends the subscription of a device of the user, by default of this one. */
+  /** Unsubscribes one of the user's devices, by default this one. */
   async unsubscribe(deviceId = this.#client.deviceId, options?: CallOptions): Promise<void> {
     await this.#post('unsubscribe-push', deviceField(deviceId), options)
   }
@@ -60,7 +60,7 @@ export class Push {
     return (await this.#post<{ devices: PushDevice[] }>('list-push-devices', {}, options)).devices
   }
 
-  /** Sends a notification to all devices of the user, also to those that are online. */
+  /** Sends a notification to all the user's devices, including those that are online. */
   async test(options?: CallOptions): Promise<PushTestResult[]> {
     const request = { timeoutMs: testTimeoutMs, ...options, body: {} }
     return (await this.#client.request<{ devices: PushTestResult[] }>('POST', 'test-push', request))

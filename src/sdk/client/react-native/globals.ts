@@ -1,4 +1,7 @@
-/** Adds the standard functions that the SDK needs and React Native lacks. It replaces none. */
+/**
+ * Polyfills the standard functions that the SDK needs and React Native lacks. Existing ones are
+ * left alone.
+ */
 import '@kayahr/text-encoding/encodings/utf-8'
 import { TextDecoder } from '@kayahr/text-encoding/no-encodings'
 
@@ -9,7 +12,7 @@ function supply(target: object, members: Record<string, unknown>): void {
   }
 }
 
-/** The `AbortController` of React Native ignores the reason. */
+/** React Native's `AbortController` ignores the reason. */
 function abort(controller: AbortController, reason: unknown): void {
   supply(controller.signal, { reason })
   controller.abort(reason)

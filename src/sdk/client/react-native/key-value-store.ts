@@ -2,7 +2,7 @@ import { RingsetError } from '@ringset/core/base/errors.ts'
 import { redundantEntries, salvage } from '../store/damage.ts'
 import { applyChanges, type ClientStore, type StoredValues } from '../store/store.ts'
 
-/** The used part of `AsyncStorage`. Each call must be atomic. */
+/** The subset of `AsyncStorage` that the SDK uses. Each call must be atomic. */
 export interface KeyValueStorage {
   getItem(key: string): Promise<string | null | undefined>
   setItem(key: string, value: string): Promise<unknown>
@@ -16,8 +16,9 @@ const partLength = 500_000
 const locks = new WeakMap<KeyValueStorage, Set<string>>()
 
 /**
- * A store on a storage without transactions. The state is written in parts, alternately as copy 0
- * and copy 1. One further value names the copy that is complete, and the number of its parts.
+ * A store built on key-value storage without transactions. The state is written in parts,
+ * alternately as copy 0 and copy 1. A separate value records the copy that is complete, and the
+ * number of its parts.
  */
 export class KeyValueStore implements ClientStore {
   readonly #storage: KeyValueStorage
@@ -32,7 +33,7 @@ export class KeyValueStore implements ClientStore {
     this.#name = name
   }
 
-  /** Rejects with DATA_LOCKED and STORE_FAILED. Of a damaged store, it returns what is intact. */
+  /** Rejects with DATA_LOCKED and STORE_FAILED. For a damaged store, it returns what is intact. */
   load(): Promise<StoredValues> {
     return this.#inTurn(async () => {
       const head = await this.#storage.getItem(this.#name)
@@ -56,7 +57,7 @@ export class KeyValueStore implements ClientStore {
         half => `\\u${half.charCodeAt(0).toString(16)}`
       )
       const copy = 1 - this.#copy
-      // A write that has failed may have left parts, which take room and have old messages.
+      // A failed write may have left parts behind, which take up space and contain old messages.
       await this.#remove(copy)
       let count = 0
       for (let at = 0; at < json.length; at += partLength) {
@@ -95,7 +96,7 @@ export class KeyValueStore implements ClientStore {
     }
   }
 
-  /** From the last part, so that an interruption leaves none that cannot be found. */
+  /** Removes parts from last to first, so that an interruption leaves no orphans. */
   async #remove(copy: number): Promise<void> {
     let count = 0
     while (await this.#storage.getItem(this.#keyOf(copy, count))) count++

@@ -47,7 +47,7 @@ const missing = (text: string) => new RingsetError('INVALID_ARGUMENT', `the clie
 
 function platformOf(options: Options): Platform {
   if (!options?.appState) throw missing('the option `appState`')
-  // The key of a device must not be predictable, so `Math.random` is no substitute.
+  // A device's key must not be predictable, so `Math.random` is no substitute.
   if (!globalThis.crypto?.getRandomValues)
     throw missing('`crypto.getRandomValues`: import react-native-get-random-values')
   return {

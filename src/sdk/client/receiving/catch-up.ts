@@ -23,7 +23,7 @@ import { Heartbeat } from '../connection/heartbeat.ts'
 import type { Inbox } from './inbox.ts'
 
 const answerTimeoutMs = 10_000
-/** The timeout of a PING after the application was suspended. It is short, since a user waits. */
+/** The timeout for a PING after the application was suspended. It is short, since a user waits. */
 const probeTimeoutMs = 500
 /**
  * Silence after a request that triggers a PING. A live gateway reports a read timeout after 5 s.
@@ -65,7 +65,10 @@ interface CatchUpEnv {
  * response reports more messages.
  */
 export class CatchUp {
-  /** The last answer on this connection has completed the comparison, and had all messages. */
+  /**
+   * Whether the last response on this connection completed the comparison and included all
+   * messages.
+   */
   isCompared = false
   readonly #env: CatchUpEnv
   readonly #inbox: Inbox
@@ -73,19 +76,19 @@ export class CatchUp {
   readonly #heartbeat: Heartbeat
   /** When the next PING is sent at the latest. Only a PING finds a lost last message. */
   #heartbeatAtMs = Number.POSITIVE_INFINITY
-  /** The part of the interval after which the first heartbeat of a connection is sent; then 1. */
+  /** The part of the interval after which a connection's first heartbeat is sent; then 1. */
   #phase = 1
   /** End of the pause; infinite: no pause. */
   #pausedUntilMs = Number.POSITIVE_INFINITY
   #pauses = 0
-  /** Sequence of the unanswered PING; 0: none. */
+  /** Sequence of the unanswered PING; 0 if none. */
   #sequence = 0
   #sentAtMs = 0
   #answerByMs = 0
   #receivedAtMs = 0
-  /** Time of the first request since the last received packet; infinite: none. */
+  /** Time of the first request since the last received packet; infinite if none. */
   #requestedAtMs = Number.POSITIVE_INFINITY
-  /** Time of the first dropped PING since the last received packet; infinite: none. */
+  /** Time of the first dropped PING since the last received packet; infinite if none. */
   #droppedAtMs = Number.POSITIVE_INFINITY
   #wholeInterval = false
   #progress = 0
@@ -133,7 +136,7 @@ export class CatchUp {
     this.#onStarted = onStarted
   }
 
-  /** The other side, or something on the way to it, has closed the connection. */
+  /** The other side, or a middlebox, has closed the connection. */
   closed(nowMs: number): void {
     this.#heartbeat.closed(nowMs - this.#receivedAtMs)
   }
@@ -179,7 +182,7 @@ export class CatchUp {
     this.#isShownOutdated = true
   }
 
-  /** Checks at once whether the connection works, and requests missing messages. */
+  /** Checks immediately whether the connection works, and requests missing messages. */
   probe(nowMs: number): void {
     if (this.#sequence === 0) this.#ping(nowMs)
     // What arrived after an earlier PING does not show that the connection still works.
@@ -205,7 +208,7 @@ export class CatchUp {
     this.#wholeInterval = false
     this.#hasMoreMessages = more
     if (pong.startMs) inbox.position.startMs = pong.startMs
-    // An answer with `more` has not examined all cursors.
+    // A response with `more` has not examined all cursors.
     const { unconfirmed } = inbox
     inbox.confirm(more ? [] : this.#reported, heads)
     // The cursors did not fit into one PING. Without progress the others wait for the heartbeat.
@@ -263,7 +266,8 @@ export class CatchUp {
     } else if (nowMs >= this.#pausedUntilMs || this.#hasRoomAgain() || this.#isBusy()) {
       this.#ping(nowMs)
     } else if (nowMs >= this.#requestedAtMs + probeAfterMs) {
-      // A crashed machine closes no connection, and the next heartbeat may be minutes away.
+      // A crashed machine does not close its connections, and the next heartbeat may be minutes
+      // away.
       this.#wholeInterval = false
       this.#ping(nowMs)
       this.#requestedAtMs = Number.POSITIVE_INFINITY

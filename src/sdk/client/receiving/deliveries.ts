@@ -11,8 +11,8 @@ const maxRetryMs = 60_000
 /** A call that takes longer is logged, and again each time the duration has doubled. */
 const slowMs = 30_000
 /**
- * Limit of processed messages without saved cursors. A crash delivers them again, so this must be
- * less than the number of idempotency keys that routers remember.
+ * The maximum number of processed messages without saved cursors. A crash delivers them again, so
+ * this must be less than the number of idempotency keys that routers remember.
  */
 export const unsavedMax = 100
 
@@ -27,7 +27,10 @@ export interface DeliveriesOptions {
   readonly nowMs: () => number
   /** Persists the cursors; undefined without a store. */
   readonly save: (() => Promise<void>) | undefined
-  /** Sees each message, also those that are not content, before the consumers. May see it again. */
+  /**
+   * Sees each message, including those that are not content, before the consumers. May see it
+   * again.
+   */
   readonly onMessage?: (session: string, message: Message) => void
   /** A message that was `pending` is processed. */
   readonly onSettled: (session: string) => void
@@ -37,10 +40,10 @@ export interface DeliveriesOptions {
 interface Run {
   readonly consumer: Consumer
   attempt: number
-  /** Otherwise it waits for the next attempt. */
+  /** False while waiting for the next attempt. */
   running: boolean
   startedAtMs: number
-  /** Start of the next attempt, or when to log that the present one is slow. */
+  /** Start of the next attempt, or when to log that the current one is slow. */
   dueAtMs: number
 }
 
@@ -69,14 +72,14 @@ function call(consumer: Consumer, pending: Pending, attempt: number): Unfinished
 }
 
 /**
- * Gives each content message to all consumers. It is processed when all have succeeded. After a
+ * Delivers each content message to all consumers. It is processed when all have succeeded. After a
  * failure, that consumer gets it again with exponential backoff. Only the session of the message
  * waits.
  */
 export class Deliveries {
   readonly #options: DeliveriesOptions
   readonly #consumers = new Set<Consumer>()
-  /** By session. A session has at most one delivery at a time. */
+  /** Keyed by session. A session has at most one delivery at a time. */
   readonly #pending = new Map<string, Pending>()
   /** Processed messages since the cursors were saved. */
   #unsavedCount = 0
@@ -104,10 +107,7 @@ export class Deliveries {
     }
   }
 
-  /**
-   * Delivers the next message of a session. `done`: it is processed. `pending`: `onSettled`
-   * follows.
-   */
+  /** Delivers a session's next message. `done`: it is processed. `pending`: `onSettled` follows. */
   offer(session: string, message: Message): 'done' | 'pending' {
     const pending: Pending = { session, message, runs: undefined, processed: false }
     if (this.#unsavedCount >= unsavedMax) this.#save()

@@ -4,12 +4,12 @@ import type { Cursor, LogPosition } from '@ringset/core/protocol/packets/layouts
 interface Candidate {
   readonly position: LogPosition
   readonly openHeads: readonly Cursor[]
-  /** Number of the first heads that the device is done with. */
+  /** How many of the leading heads the device has finished with. */
   done: number
 }
 
 /**
- * The position of a device in the log of its set. The set reports only the changes after it. See
+ * The position of a device in its set's log. The set reports only the changes after it. See
  * "Heartbeats" in docs/reference/protocol.md.
  */
 export class DevicePosition {
@@ -33,7 +33,8 @@ export class DevicePosition {
   }
 
   /**
-   * The changes before this position are unknown; undefined: the position is of another cluster.
+   * The changes before this position are unknown; undefined: the position belongs to another
+   * cluster.
    */
   restart(position: LogPosition | undefined): void {
     this.current = position
@@ -48,11 +49,11 @@ export class DevicePosition {
   /** @param openHeads returns the latest msgids of the sessions that are not confirmed. */
   advance(position: LogPosition, openHeads: () => readonly Cursor[]): void {
     this.current = position
-    // A newer candidate would replace the older one for ever on a device that is always busy.
+    // A newer candidate would keep replacing the older one on a device that is always busy.
     if (this.#isComplete) this.#candidate ??= { position, openHeads: openHeads(), done: 0 }
   }
 
-  /** A position that is valid together with the present cursors, if there is a new one. */
+  /** A position that is valid together with the current cursors, if there is a new one. */
   takeStorable(isDone: (head: Cursor) => boolean): LogPosition | undefined {
     const candidate = this.#candidate
     if (candidate === undefined) return undefined

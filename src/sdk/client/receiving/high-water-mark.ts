@@ -4,7 +4,7 @@ import type { LogPosition } from '@ringset/core/protocol/packets/layouts.ts'
 /** What a device keeps of its high-water mark. */
 export interface StoredMark {
   readonly position: LogPosition
-  /** A time by the wall clock of the cluster. The device has no message that was stored later. */
+  /** A cluster wall-clock time. The device has no message that was stored later. */
   readonly atMs: number
 }
 
@@ -21,9 +21,9 @@ export function markOf(text = ''): StoredMark | undefined {
 }
 
 /**
- * The furthest place in the log of its set from which a device may have messages. The device
- * presents it when it connects. If the log does not contain it, the set was started from stale
- * data directories, and the device's cursors may name other messages now (ADR 246).
+ * The furthest position in its set's log from which a device may have messages. The device presents
+ * it when it connects. If the log does not contain it, the set was started from stale data
+ * directories, and the device's cursors may refer to other messages now (ADR 246).
  */
 export class HighWaterMark {
   #position: LogPosition | undefined
@@ -55,7 +55,7 @@ export class HighWaterMark {
 
   answered({ position, serverTimeMs }: PayloadOf<'PONG'>): void {
     this.#raiseTime(serverTimeMs)
-    // After a move, another set may answer before the gateway ends the connection.
+    // After a move, another set may answer before the gateway closes the connection.
     const own = this.#position
     if (own && position?.slotEpoch === own.slotEpoch && position.index > own.index) {
       this.#position = position

@@ -8,7 +8,7 @@
  * - The listener gets one message of a session at a time, in msgid order. Only ranges that the
  *   server no longer has, or does not send to this device, are skipped.
  * - A cursor passes a message only when the listener has finished with it. After a crash a message
- *   may therefore be delivered again, but is not lost.
+ *   may therefore be redelivered, but is not lost.
  * - The buffer is bounded. Messages that do not fit are fetched again.
  */
 
@@ -31,7 +31,7 @@ export type Deliver = (session: string, message: Message) => 'done' | 'pending'
 
 export interface InboxOptions {
   /**
-   * Limits of buffered messages that arrived before their predecessors, per session and in total.
+   * Limits on buffered messages that arrived before their predecessors, per session and in total.
    * Dropped messages are fetched again.
    */
   readonly aheadPerSession: number
@@ -59,7 +59,7 @@ class SessionState {
   latest: number
   /** Most sessions never buffer a message, and share one empty map. See `buffer`. */
   ahead = noMessages
-  /** The message that the listener is processing; undefined: none. */
+  /** The message that the listener is processing; undefined if none. */
   offered: number | undefined
   /**
    * Whether a *summary* was buffered: a stand-in for a range of messages of a large group. It has
@@ -89,7 +89,7 @@ class SessionState {
 
 /** Maximum size of a cursor without its session id, in bytes on the wire. */
 const cursorExtraBytes = 10
-/** Limit of the changed cursors in one PING. */
+/** The maximum number of changed cursors in one PING. */
 const changedCursorsMax = 1_000
 
 class CursorList {
@@ -106,7 +106,7 @@ class CursorList {
     this.#roomBytes -= platformBytes.encodedLength(session) + cursorExtraBytes
     if (this.#roomBytes < 0) return false
     // A session that waits for the listener requests nothing: the same page would arrive repeatedly
-    // and take the room of other sessions.
+    // and crowd out other sessions.
     const msgid = state.waitsForListener ? Number.MAX_SAFE_INTEGER : cursor
     this.cursors.push({ session, msgid })
     return true
@@ -220,7 +220,7 @@ export class Inbox {
     this.position.restart(undefined)
   }
 
-  /** Continues after these cursors, which its owner has found after the construction. */
+  /** Resumes from cursors that the owner loaded after construction. */
   restore(cursors: Iterable<Cursor>): void {
     for (const { session, msgid } of cursors) {
       const first = msgid + 1
@@ -232,7 +232,7 @@ export class Inbox {
     return this.#sessions.get(session)?.cursor ?? 0
   }
 
-  /** The highest msgid that is known to exist; 0: none. */
+  /** The highest msgid that is known to exist; 0 if none. */
   newestMsgid(session: string): number {
     const state = this.#sessions.get(session)
     return state === undefined ? 0 : Math.max(state.seen, state.latest)
@@ -267,15 +267,15 @@ export class Inbox {
 
   /**
    * Moves the cursor to the start of a page, over messages that have expired or are not for this
-   * device. Only expired ones are reported as missed, and only `wantedFrom` in the answer to a
-   * heartbeat tells the two apart. So other pages wait for that answer, unless the server is too
+   * device. Only expired ones are reported as missed, and only `wantedFrom` in the response to a
+   * heartbeat tells the two apart. So other pages wait for that response, unless the server is too
    * old to give it, which shows in positions without a `branch`.
    */
   #skip(state: SessionState, { first, wantedFrom }: Page): void {
     const { reportsMissed } = this.#options
     const awaitsAnswer = this.highWaterMark.value?.position.branch !== undefined
     if (reportsMissed && awaitsAnswer && wantedFrom === undefined) return
-    // A jump to a new era of msgids needs no report: its break message tells of the possible loss.
+    // A jump to a new era of msgids needs no report: its break message signals the possible loss.
     const isReported = reportsMissed && first % eraMessages !== 0
     const missedFrom = isReported ? Math.max(wantedFrom ?? first, state.cursor + 1) : first
     const cursor = Math.min(missedFrom, first) - 1
@@ -291,7 +291,7 @@ export class Inbox {
   /**
    * A PING was answered.
    * @param reported its cursors.
-   * @param heads the latest msgids of the answer.
+   * @param heads the latest msgids of the response.
    */
   confirm(reported: readonly Cursor[], heads: readonly Cursor[]): void {
     for (const { session, msgid } of reported) {
@@ -305,7 +305,7 @@ export class Inbox {
       state.latest = Math.max(state.latest, msgid)
       state.seen = Math.max(state.seen, msgid)
       this.#drain(state)
-      // To the end, so that all sessions have their turn if they do not fit into one PING.
+      // Move it to the end, so that every session gets a turn if they do not fit into one PING.
       this.#unconfirmedSessions.delete(state)
       this.#unconfirmedSessions.add(state)
       // An earlier run may have ended before it could acknowledge a message.

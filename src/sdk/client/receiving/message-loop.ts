@@ -9,7 +9,7 @@ interface Held {
 
 type Result = IteratorResult<AckableDelivery>
 
-/** A call of `next`. */
+/** A call to `next`. */
 interface Waiting {
   readonly resolve: (result: Result) => void
   readonly reject: (error: RingsetError) => void
@@ -31,7 +31,7 @@ export class MessageLoop implements AsyncIterableIterator<AckableDelivery> {
   #ended = false
   #error: RingsetError | undefined
 
-  /** @param onReturn called when the loop has ended and is not needed any more. */
+  /** @param onReturn called when the loop has ended and is not needed anymore. */
   constructor(deliveries: Deliveries, onReturn: () => void) {
     this.#deliveries = deliveries
     this.#onReturn = onReturn
@@ -50,7 +50,7 @@ export class MessageLoop implements AsyncIterableIterator<AckableDelivery> {
     return new Promise((resolve, reject) => this.#waitingReaders.push({ resolve, reject }))
   }
 
-  /** Called at the end of a `for await` loop. Unacknowledged messages are delivered again. */
+  /** Called at the end of a `for await` loop. Unacknowledged messages are redelivered. */
   return(): Promise<Result> {
     this.end()
     for (const { release } of this.#unackedMessages) release()
@@ -59,7 +59,7 @@ export class MessageLoop implements AsyncIterableIterator<AckableDelivery> {
   }
 
   /**
-   * Delivers nothing more. Messages that the loop has taken can still be acknowledged.
+   * Stops delivering. Messages that the loop has taken can still be acknowledged.
    * @param error that the loop throws.
    */
   end(error?: RingsetError): void {

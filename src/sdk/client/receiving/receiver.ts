@@ -18,7 +18,7 @@ import { MessageLoop } from './message-loop.ts'
 
 const listenerPatienceMs = 2_000
 
-/** Brings received messages to the application, and saves the position of each session. */
+/** Delivers received messages to the application, and saves each session's position. */
 export class Receiver {
   readonly #deliveries: Deliveries
   readonly #saved: SavedState | undefined
@@ -46,7 +46,7 @@ export class Receiver {
     return this.#inbox
   }
 
-  /** Continues after these positions. */
+  /** Resumes from these positions. */
   start(progress: Progress): void {
     this.#inbox = this.#newInbox(progress)
   }
@@ -75,7 +75,7 @@ export class Receiver {
     this.#inbox.continueBefore(firstNewMsgid)
     this.#saved?.set(positionKey, undefined)
     this.saveCursors()
-    // The mark is of the former cluster, and would cause a second reset after a restart.
+    // The mark belongs to the former cluster, and would cause a second reset after a restart.
     this.#saved?.set(markKey, undefined)
   }
 
@@ -105,7 +105,7 @@ export class Receiver {
     for (const { session, msgid } of changed) this.#saved.set(cursorKey(session), `${msgid}`)
     const position = this.#inbox.takePosition()
     if (position !== undefined) this.#saved.set(positionKey, positionText(position))
-    // The mark must cover all that is stored.
+    // The mark must cover everything that is stored.
     const mark = (changed.length > 0 || position) && this.#inbox.highWaterMark.value
     if (mark) this.#saved.set(markKey, markText(mark))
   }
@@ -115,13 +115,15 @@ export class Receiver {
     await this.#saved?.save()
   }
 
-  /** Ends all loops, also later ones. @param error that they throw; undefined after `close`. */
+  /**
+   * Ends all loops, including future ones. @param error that they throw; undefined after `close`.
+   */
   endLoops(error: RingsetError | undefined): void {
     this.#end ??= { error }
     for (const loop of this.#loops) loop.end(this.#end.error)
   }
 
-  /** Delivers nothing more, and waits up to 2 s for running listeners. See `endLoops`. */
+  /** Stops delivering, and waits up to 2 s for running listeners. See `endLoops`. */
   async close(error?: RingsetError): Promise<void> {
     this.endLoops(error)
     await withTimeout(this.#deliveries.close(), listenerPatienceMs).catch(() => {})

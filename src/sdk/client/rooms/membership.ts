@@ -9,7 +9,7 @@ import type { ClientCore } from '../client-core.ts'
 import type { RoomSnapshot } from './room-api.ts'
 
 const joinTimeoutMs = 10_000
-/** The pause after a failed join doubles between these limits. */
+/** The delay after a failed join doubles between these limits. */
 const shortestPauseMs = 500
 const longestPauseMs = 8_000
 
@@ -21,8 +21,8 @@ export interface MembershipEnv {
 }
 
 /**
- * Keeps a client in one room: joins again after each interruption, and drops messages that it has
- * had. Synchronous, like `ClientCore`.
+ * Keeps a client in one room: rejoins after each interruption, and drops duplicate messages.
+ * Synchronous, like `ClientCore`.
  */
 export class Membership {
   state: RoomSnapshot['state'] = 'left'
@@ -37,7 +37,7 @@ export class Membership {
   #joinAtMs = Number.POSITIVE_INFINITY
   #cancelJoin: (() => void) | undefined
 
-  /** @param onChange gets the new messages, if there are any. */
+  /** @param onChange receives the new messages, if there are any. */
   constructor(
     room: string,
     env: MembershipEnv,
@@ -62,17 +62,17 @@ export class Membership {
     this.#enter('left', error)
   }
 
-  /** The connection has ended, and the membership with it. */
+  /** The connection has closed, and the membership with it. */
   disconnected(error: RingsetError | undefined): void {
     if (this.state === 'joined') this.#enter('joining', error ?? new RingsetError('UNREACHABLE'), 0)
   }
 
-  /** A join that is open is retried by the core. */
+  /** The core retries a pending join. */
   connected(): void {
     if (this.state === 'joining' && this.#cancelJoin === undefined) this.#joinAtMs = 0
   }
 
-  /** The cluster was created again, so its ids begin again. */
+  /** The cluster was recreated, so its ids start over. */
   reset(): void {
     this.#newestId = 0
     if (this.state !== 'left') this.#enter('joining', undefined, 0)

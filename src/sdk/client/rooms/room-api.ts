@@ -1,9 +1,9 @@
 import type { RingsetError } from '@ringset/core/base/errors.ts'
 
-/** A message of a room, including the user's own messages. */
+/** A room message, including the user's own messages. */
 export interface RoomMessage {
   readonly room: string
-  /** Rises with each message of the room, in steps of any size. */
+  /** Increases with each message in the room, possibly with gaps. */
   readonly id: number
   /** The sender's uid. */
   readonly from: string
@@ -16,14 +16,14 @@ export interface RoomMessage {
   readonly atMs: number
 }
 
-/** The state of a room for this client. It never changes: each change creates a new one. */
+/** The state of a room for this client. It is immutable: each change creates a new one. */
 export interface RoomSnapshot {
   /**
    * `joining`: the client is not in the room, and tries to join it, even after an interruption.
    * `left`: before `join`, after `leave`, and after a final error such as ROOM_BANNED.
    */
   readonly state: 'left' | 'joining' | 'joined'
-  /** Why the client is not in the room, if it has not left by itself. */
+  /** Why the client is not in the room, unless it left voluntarily. */
   readonly error: RingsetError | undefined
   /** Approximate number of connections in the room; 0 unless the state is `joined`. */
   readonly listeners: number
@@ -41,7 +41,7 @@ export interface RoomEvents {
   change: RoomSnapshot
 }
 
-/** Options of the calls of a room. */
+/** Options of a room's calls. */
 export interface RoomCallOptions {
   /** Rejects the call with CANCELLED. */
   readonly signal?: AbortSignal | undefined
@@ -73,17 +73,17 @@ export interface Room {
 
   /**
    * Resolves when the client is in the room, and has the messages that the room keeps. Until
-   * `leave` the client joins again after each interruption, even if this call ends with TIMEOUT or
+   * `leave` the client rejoins after each interruption, even if this call rejects with TIMEOUT or
    * CANCELLED. Rejects with ROOM_BANNED or TOO_MANY_ROOMS.
    */
   join(options?: RoomCallOptions): Promise<void>
 
-  /** Has no effect outside the room. */
+  /** Leaves the room. Does nothing if the client is not in it. */
   leave(): void
 
   /**
-   * Resolves when the cluster has accepted the message. The body has at most 4,096 bytes. Messages
-   * are sent one at a time, in the order of the calls, even without `join`. Rejects with ROOM_BUSY,
+   * Resolves when the cluster has accepted the message. The body can be at most 4,096 bytes.
+   * Messages are sent one at a time, in call order, even without `join`. Rejects with ROOM_BUSY,
    * ROOM_READ_ONLY, ROOM_BANNED, BODY_TOO_LARGE, RATE_LIMITED …
    */
   send(body: string | Uint8Array, options?: RoomSendOptions): Promise<RoomSent>

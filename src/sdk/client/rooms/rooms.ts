@@ -35,7 +35,7 @@ const eventName = rules.oneOf(['message', 'change'])
 interface RoomsEnv extends MembershipEnv {
   readonly call: Call
   log(): Log
-  /** Defined when the client has ended. */
+  /** Defined when the client has closed. */
   closeError(): RingsetError | undefined
 }
 
@@ -46,11 +46,11 @@ export function shownMessage(room: string, message: ProtocolMessage): RoomMessag
   return { room, id, from, type, body, text: textOf(body), atMs }
 }
 
-/** The rooms of a client. */
+/** A client's rooms. */
 export class Rooms {
   readonly #env: RoomsEnv
   readonly #rooms = new Map<string, ClientRoom>()
-  /** Of the rooms that are not left. */
+  /** The memberships of rooms that the client has not left. */
   readonly #memberships = new Map<string, Membership>()
 
   constructor(env: RoomsEnv) {
@@ -73,7 +73,7 @@ export class Rooms {
     this.#memberships.get(notice.payload.room)?.received(notice)
   }
 
-  /** The state of the connection has changed, or the client has ended. */
+  /** The connection's state has changed, or the client has closed. */
   onConnection(isConnected: boolean, error: RingsetError | undefined): void {
     const closeError = this.#env.closeError()
     for (const membership of this.#memberships.values()) {
@@ -105,7 +105,7 @@ class ClientRoom implements Room {
   readonly #env: RoomsEnv
   readonly #membership: Membership
   readonly #events: Emitter<RoomEvents>
-  /** Ends when the last call of `send` has ended. */
+  /** Settles when the last `send` call has finished. */
   #sending: Promise<unknown> = Promise.resolve()
   #unsent = 0
 

@@ -43,7 +43,7 @@ export class Schedule {
   }
 
   /**
-   * Schedules a message. It is sent with the permissions that the user has at its time. After a
+   * Schedules a message. It is sent with the permissions that the user has at send time. After a
    * refusal it stays in `list`, and the user's own notes get a notice.
    * @param body its `fields` cannot have bytes.
    * @throws BODY_TOO_LARGE, FILE_NOT_ATTACHABLE, STORAGE_QUOTA_EXCEEDED, BAD_REQUEST for a time
@@ -72,13 +72,13 @@ export class Schedule {
     return this.#add('create-reminder', { text, about: ref, ...time }, options)
   }
 
-  /** The items that wait or have failed, the earliest first. */
+  /** The pending and failed items, earliest first. */
   async list(options?: CallOptions): Promise<Scheduled[]> {
     return scheduledItems(await this.#post('list-scheduled', {}, options))
   }
 
   /**
-   * Changes the time, the whole content, or both. A message that has failed waits again.
+   * Changes the time, the whole content, or both. A failed message is rescheduled.
    * @throws ALREADY_SENT, SCHEDULED_NOT_FOUND, and like `send`
    */
   async change(
@@ -112,7 +112,7 @@ export class Schedule {
   }
 }
 
-/** Converts the answer of `ListScheduled`, which has empty lists where `Content` has none. */
+/** Converts the response of `ListScheduled`, which has empty lists where `Content` has none. */
 export function scheduledItems({ items }: { items: Scheduled[] }): Scheduled[] {
   return items.map(({ content: { mentions, files, ...content }, ...item }) => ({
     ...item,

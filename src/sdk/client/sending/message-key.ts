@@ -12,12 +12,12 @@ export function freshKeyId(): number {
   return idOf(crypto.getRandomValues(new Uint8Array(8)))
 }
 
-/** No device uses more ids in a millisecond. */
+/** An upper bound on the ids that a device uses per millisecond. */
 const idsPerMs = 1_024
 
 /**
- * The first counted clientMsgId of a run that starts at this time of the wall clock. It is above
- * the ids of all runs that have started earlier. A random part separates simultaneous runs.
+ * The first sequential clientMsgId of a run that starts at this wall-clock time. It is above the
+ * ids of all runs that have started earlier. A random part separates simultaneous runs.
  */
 export function firstIdAt(wallMs: number): number {
   const id = Math.floor(wallMs) * idsPerMs + (freshKeyId() % idsPerMs)

@@ -6,9 +6,9 @@
  *
  * Invariants:
  * - A message keeps its id. New ids stay below `idCeiling`, which the owner raises after it has
- *   reserved them, so that a restarted client does not use one again.
- * - Each message ends exactly once: acknowledged, refused for good, cancelled, or at its deadline.
- *   Under overload, a message of a backlog may end shortly before its deadline.
+ *   reserved them, so that a restarted client does not reuse one.
+ * - Each message completes exactly once: acknowledged, refused for good, cancelled, or at its
+ *   deadline. Under overload, a backlogged message may fail shortly before its deadline.
  * - While an attempt may have taken effect (`inDoubt`), a refusal is not reported as "not sent".
  */
 
@@ -27,20 +27,20 @@ import { OrderedMessage, SendWindow } from '@ringset/core/roles/route/send-windo
 import { notSent } from '../client-ended.ts'
 import { Throttle } from './throttle.ts'
 
-/** The result of a message: its permanent position in its session, or an error. */
+/** A message's result: its permanent position in its session, or an error. */
 export type SendResult = PayloadOf<'ACK'> | RingsetError
 
 export interface OutboxOptions {
   /**
-   * Limit of all unacknowledged messages. A session may use half of what the other sessions leave
-   * free, so that a set that is down does not stop the sessions of other sets.
+   * The limit on all unacknowledged messages. A session may use half of what the other sessions
+   * leave free, so that an unavailable set does not stop the sessions of other sets.
    */
   readonly total: number
-  /** No further message is sent while the unacknowledged bodies have at least this size. */
+  /** Sending pauses while the unacknowledged bodies total at least this size. */
   readonly totalBytes: number
-  /** Limit of waiting messages. Above it, messages are rejected. */
+  /** The maximum number of waiting messages. Above it, messages are rejected. */
   readonly queued: number
-  /** Time without an acknowledgement after which a message is sent again on the same connection. */
+  /** Time without an acknowledgement after which a message is resent on the same connection. */
   readonly repeatMs: number
 }
 
@@ -58,7 +58,7 @@ const maxBackoffMs = 5_000
  * messages are thus retried quickly, and many do not exhaust the user's rate limit.
  */
 const outageMsPerMessage = 100
-/** Up to this number of messages, a linear scan in each tick costs less than the timer wheel. */
+/** Up to this many messages, a linear scan in each tick costs less than the timer wheel. */
 const searchedMax = 16
 
 type Details = Partial<Pick<Outgoing, 'atMs' | 'key' | 'header'>>
@@ -86,13 +86,13 @@ export class Outgoing extends OrderedMessage implements WheelEntry {
   failures = 0
   /** The message has waited, so its sender may not have seen the messages before it. */
   isDeferred = false
-  /** The last error after which the message is sent again. */
+  /** The last error after which the message is resent. */
   refusedWith: ErrorCode | undefined
   /** Called when `refusedWith` has changed. */
   onRefused: ((session: string) => void) | undefined
   /**
    * Number of transmissions that may have taken effect. While it is above 0, the message must not
-   * end with an error that rules this out.
+   * fail with an error that rules this out.
    */
   inDoubt = 0
 
@@ -126,7 +126,7 @@ class SessionQueue {
   readonly window: SendWindow<Outgoing>
   readonly readyLink: Link<SessionQueue> = new Link(this)
   nextId: number
-  /** When the oldest unacknowledged message was last acknowledged. */
+  /** When the message at the head of the window was last acknowledged. */
   progressAtMs = Number.NEGATIVE_INFINITY
 
   constructor(window: SendWindow<Outgoing>, nextId: number) {
@@ -140,7 +140,7 @@ export class Outbox {
   readonly #options: OutboxOptions
   readonly #stream: number
   readonly #wheel: TimerWheel<Outgoing>
-  /** Messages that are not in the wheel yet. Most end before they have to enter it. */
+  /** Messages that are not in the wheel yet. Most complete before they have to enter it. */
   readonly #recent = new LinkedSet<Outgoing>()
   #tickAtMs = 0
   readonly #queues = new Map<string, SessionQueue>()
@@ -262,7 +262,7 @@ export class Outbox {
         return
       }
       if (this.#isFull()) return
-      // The queue becomes ready again when one of its messages ends or the ceiling rises.
+      // The queue becomes ready again when one of its messages completes or the ceiling rises.
       this.#ready.delete(queue.readyLink)
     }
   }
@@ -276,7 +276,7 @@ export class Outbox {
     this.#finish(item, ack)
   }
 
-  /** An ERROR with the sequence of a message. Returns false when the sequence is unknown. */
+  /** An ERROR with a message's sequence. Returns false when the sequence is unknown. */
   refused(
     nowMs: number,
     sequence: number,
@@ -313,7 +313,7 @@ export class Outbox {
     return true
   }
 
-  /** After a reconnect, all unacknowledged messages are sent again. */
+  /** After a reconnect, all unacknowledged messages are resent. */
   reconnected(bodyLimitBytes: number): void {
     this.#bodyLimitBytes = bodyLimitBytes
     this.#throttle.end()
@@ -323,7 +323,7 @@ export class Outbox {
     }
   }
 
-  /** The present messages have waited for a connection. */
+  /** Marks all current messages as deferred, because they had to wait for a connection. */
   deferAll(): void {
     for (const item of this.items()) item.isDeferred = true
   }
@@ -350,12 +350,12 @@ export class Outbox {
     }
   }
 
-  /** Ends a message. Has no effect if it has already ended. */
+  /** Fails a message. Does nothing if it has already completed. */
   cancel(item: Outgoing, error: RingsetError): void {
     this.#finish(item, error)
   }
 
-  /** Ends all messages with `error`. */
+  /** Fails all messages with `error`. */
   cancelAll(error: RingsetError): void {
     for (const item of [...this.items()]) this.#giveUp(item, error)
   }
@@ -421,7 +421,7 @@ export class Outbox {
   }
 
   /**
-   * Gives up the oldest message of a backlog if its answer would come too late. Otherwise an
+   * Sheds the oldest message of a backlog if its response would come too late. Otherwise an
    * overloaded set would spend its capacity on messages that are about to time out.
    */
   #shedIfTooLate(item: Outgoing, nowMs: number): boolean {
@@ -435,7 +435,7 @@ export class Outbox {
     const queue = this.#queues.get(item.session)!
     queue.window.failed(item, 'due')
     this.#due.add(queue)
-    // The deadline must also end a message that finds no connection.
+    // The deadline also applies to a message that never gets a connection.
     this.#wake(item, item.deadlineAtMs)
   }
 

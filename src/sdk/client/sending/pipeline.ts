@@ -2,14 +2,14 @@ import { invalid } from '@ringset/core/protocol/arguments.ts'
 import { refuseIfAborted } from '../client-ended.ts'
 import { onAbort } from '../promises.ts'
 
-/** Limit of messages whose result the application has not taken yet. */
+/** The maximum number of messages whose result the application has not taken yet. */
 const openMax = 1_000
 
 export type Source<T> = Iterable<T> | AsyncIterable<T>
 
 /**
- * Sends one item, and must not reject. `halt` makes it the last one: later items are aborted at
- * once, and the pipeline throws the error after this item's result.
+ * Sends one item, and must not reject. `halt` makes it the last one: later items are aborted
+ * immediately, and the pipeline throws the error after this item's result.
  */
 type Send<T, R> = (item: T, signal: AbortSignal, halt: (error: unknown) => void) => Promise<R>
 
@@ -19,8 +19,8 @@ type Send<T, R> = (item: T, signal: AbortSignal, halt: (error: unknown) => void)
  * after earlier items were acknowledged.
  *
  * After an abort or an error of the source, it yields the results of the items that it has sent,
- * and then throws. If its reader leaves, it aborts them.
- * @param name of the source, for errors.
+ * and then throws. If its consumer stops iterating, it aborts them.
+ * @param name the name of the source, for errors.
  */
 export function pipeline<T, R>(
   name: string,

@@ -58,25 +58,27 @@ interface SendRequest {
 
 interface SenderOptions {
   readonly clock: Clock
-  /** Counted ids cannot be shared with other tabs, or with runs that send unsent messages. */
+  /** Sequential ids cannot be shared with other tabs, or with runs that send unsent messages. */
   readonly hasRandomIds: boolean
-  /** Undefined if unsent messages end with the client. */
+  /** Undefined if unsent messages are discarded when the client closes. */
   readonly saved: SavedState | undefined
   /** A message was added. */
   readonly onAdded: () => void
-  /** The application's message of this session is stored. */
+  /** Called when one of the application's messages in this session is stored. */
   readonly onSent: (session: string) => void
-  /** A message of this session is new, has its result, or waits for another reason. */
+  /**
+   * Called when a message in this session is added, completes, or changes its reason for waiting.
+   */
   readonly onChange: (session: string) => void
   readonly events: Emitter<ClientEvents>
-  /** Whether a conversation shows the messages of this session. */
+  /** Whether a conversation shows this session's messages. */
   readonly isShown: (session: string) => boolean
 }
 
 const sendTimeoutMs = 60_000
 const amendTimeoutMs = 10_000
 
-/** Sends the messages of the application, and keeps those of earlier runs. */
+/** Sends the messages of the application, and keeps those from earlier runs. */
 export class Sender {
   readonly outbox: Outbox
   readonly items = new UnsentItems(item => {
@@ -87,7 +89,7 @@ export class Sender {
   /** Times are unique, so that restored messages keep their order. */
   #lastAtMs = 0
   #ended: RingsetError | undefined
-  /** Whether the store keeps the messages that the end of the client interrupts. */
+  /** Whether the store keeps messages that are interrupted when the client closes. */
   #keepsInterrupted = false
   readonly #interruptedIds: number[] = []
 
@@ -117,7 +119,7 @@ export class Sender {
     return new Set([...ids, ...this.#interruptedIds, ...others]).size
   }
 
-  /** Sends the messages of earlier runs before those of this one. */
+  /** Sends the messages from earlier runs before those of this one. */
   restore(values: StoredValues): void {
     for (const unsent of this.#unsent?.restore(values) ?? []) {
       const item = this.#newItem(unsent, Number.POSITIVE_INFINITY)
@@ -138,7 +140,7 @@ export class Sender {
       item.resolve = resolve
       item.reject = reject
       item.outlastsFailure = request.outlastsFailure
-      // First, because `#add` may end the message at once.
+      // Do this first, because `#add` may complete the message immediately.
       item.stopWatching = request.signal && this.#watch(request.signal, item)
       this.#unsent?.keep(item)
       this.#add(item)
@@ -166,7 +168,7 @@ export class Sender {
     })
   }
 
-  /** Sends a failed message again, with its id if that is not a counted one. */
+  /** Resends a failed message, reusing its id unless that id is sequential. */
   resend(failed: OwnMessage): void {
     if (this.#ended !== undefined) return
     const { session, type, body, key, clientMsgId, outlastsFailure } = failed
@@ -191,7 +193,7 @@ export class Sender {
     return item !== undefined
   }
 
-  /** Forgets a message that waits or has failed. */
+  /** Discards a pending or failed message. */
   giveUp(item: OwnMessage): void {
     const discarded = new RingsetError('CANCELLED', 'the message was discarded')
     this.items.remove(item)
@@ -201,7 +203,7 @@ export class Sender {
 
   /**
    * Refuses further messages.
-   * @param keepsInterrupted whether the store keeps the present ones for the next run.
+   * @param keepsInterrupted whether the store keeps the current ones for the next run.
    */
   end(error: RingsetError, keepsInterrupted: boolean): void {
     if (this.#ended !== undefined) return
@@ -229,7 +231,9 @@ export class Sender {
     return this.#newItem({ clientMsgId, key, session, type, body, atMs }, clock.nowMs() + timeout)
   }
 
-  /** Cancels the message when the signal aborts. Returns a function that ends this. */
+  /**
+   * Cancels the message when the signal aborts. Returns a function that stops watching the signal.
+   */
   #watch(signal: AbortSignal, item: Outgoing): () => void {
     return onAbort(signal, error => this.outbox.cancel(item, error))
   }

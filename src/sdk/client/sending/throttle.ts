@@ -1,13 +1,13 @@
-/** Further transmissions that each answer allows, until this many are unused. */
+/** The transmission credits granted per response, until this many are unused. */
 const creditsPerAnswer = 4
 const creditsMax = 64
-/** Without an answer, a further one is allowed after this time. */
+/** Without a response, one more transmission is allowed after this long. */
 const probeMs = 1_000
 /** The time that an overloaded set may need for a message that it admits. */
 const answerMs = 750
-/** The set is assumed to stay overloaded for this time after a pause. */
+/** The set is assumed to stay overloaded for this long after a pause. */
 const overloadLastsMs = 2_000
-/** Above this number of refused sessions, all are throttled. */
+/** Above this many refused sessions, all are throttled. */
 const sessionsMax = 10_000
 
 /**
@@ -20,7 +20,7 @@ export class Throttle {
   #credits = 0
   /** Without credits, one message may be sent at this time. */
   #probeAtMs = 0
-  /** Nothing was sent since the refusal, so answers do not show that the overload has ended. */
+  /** Nothing was sent since the refusal, so responses do not show that the overload has ended. */
   #isPaused = false
   #overloadEndMs = 0
 
@@ -48,7 +48,7 @@ export class Throttle {
     return this.#sessions !== undefined && this.#credits === 0 && nowMs < this.#probeAtMs
   }
 
-  /** Whether the overload would probably delay the answer to a message beyond its deadline. */
+  /** Whether the overload would probably delay the response to a message beyond its deadline. */
   isTooLate(session: string, deadlineAtMs: number, nowMs: number): boolean {
     return nowMs < this.#overloadEndMs && deadlineAtMs - nowMs < answerMs && this.covers(session)
   }
@@ -60,7 +60,7 @@ export class Throttle {
     this.#isPaused = false
   }
 
-  /** A message has its final answer. */
+  /** Called when a message receives its final response. */
   answered(session: string): void {
     if (this.#isPaused || !this.covers(session)) return
     this.#credits += creditsPerAnswer

@@ -4,14 +4,17 @@ import type { Message } from '@ringset/core/protocol/packets/layouts.ts'
 import type { Sent } from '../api.ts'
 import { Outgoing, type SendResult } from './outbox.ts'
 
-/** Limit of the failed messages that a client keeps. The oldest ones are dropped first. */
+/** The maximum number of failed messages that a client keeps. The oldest ones are dropped first. */
 export const failedMax = 1_000
-/** Up to this number of sessions, their empty lists are kept for the next message. */
+/** Empty lists are kept for reuse for up to this many sessions. */
 const keptSessions = 1_000
 
 /** A message that conversations show. */
 export class OwnMessage extends Outgoing {
-  /** Of the promise of `send`. A message of an earlier run has none, and may have been sent. */
+  /**
+   * Resolves the promise returned by `send`. A message from an earlier run has none, and may have
+   * been sent.
+   */
   resolve: ((sent: Sent) => void) | undefined
   reject: ((error: RingsetError) => void) | undefined
   stopWatching: (() => void) | undefined
@@ -20,7 +23,7 @@ export class OwnMessage extends Outgoing {
   result: SendResult | undefined
   /** See `Unsent`. */
   outlastsFailure: boolean | undefined
-  /** Made when a conversation asks for it. */
+  /** Created lazily, when a conversation asks for it. */
   item: UnsentItem | undefined
 }
 
@@ -28,7 +31,7 @@ export class OwnMessage extends Outgoing {
 export interface UnsentItem {
   readonly key: string
   readonly outgoing: OwnMessage
-  /** Undefined while it waits. */
+  /** Undefined while the message is pending. */
   readonly result: SendResult | undefined
 }
 

@@ -21,7 +21,7 @@ const unsentPrefix = 'unsent/'
 /** Messages under these keys are not sent again automatically. */
 const failedPrefix = 'failed/'
 
-/** The id of the message that a key of the store names. Undefined for other keys. */
+/** The message id in a store key. Undefined for other keys. */
 export function unsentIdOf(key: string): number | undefined {
   const prefix = [unsentPrefix, failedPrefix].find(prefix => key.startsWith(prefix))
   return prefix === undefined ? undefined : Number(key.slice(prefix.length))
@@ -51,12 +51,12 @@ export class UnsentMessages {
     return found.sort((a, b) => a.atMs - b.atMs)
   }
 
-  /** While the store fails, the message would be lost with this run. */
+  /** While the store is failing, the message would be lost with this run. */
   keep(message: Unsent): void {
     this.#saved.save({ [`${unsentPrefix}${message.clientMsgId}`]: encode(message) }).catch(() => {})
   }
 
-  /** Like `drop`, but later runs have the message as a failed one. */
+  /** Like `drop`, but later runs see the message as failed. */
   keepFailed(message: Unsent, { code, message: text, facts }: RingsetError): Promise<boolean> {
     this.#saved.set(`${failedPrefix}${message.clientMsgId}`, encode(message, { code, text, facts }))
     return this.drop(message.clientMsgId)

@@ -50,7 +50,7 @@ function isDamaged(key: string, value: unknown): boolean {
   return isUnsent(key) ? !isReadableUnsent(value) : isDamagedCount(key, value)
 }
 
-/** The values that a client can use, and what was lost if these are not all. */
+/** Returns the usable values, and a description of anything that was lost. */
 export function repair(found: StoredValues): { values: Map<string, string>; damage?: StoreDamage } {
   const values = new Map([...found].filter(([key, value]) => !isDamaged(key, value)))
   if (values.size === found.size) return { values }

@@ -6,9 +6,9 @@ import type { StoredValues } from './store.ts'
 /** What a device has received. */
 export interface Progress {
   readonly cursors: readonly Cursor[]
-  /** The cursors include all messages up to this position; undefined: none is known. */
+  /** The cursors include all messages up to this position; undefined if none is known. */
   readonly position: LogPosition | undefined
-  /** The device has skipped the messages up to this time, also in sessions without a cursor. */
+  /** The device has skipped the messages up to this time, even in sessions without a cursor. */
   readonly startMs?: number
   readonly highWaterMark?: StoredMark | undefined
 }
@@ -55,7 +55,7 @@ export function cursorKey(session: string): string {
   return cursorPrefix + session
 }
 
-/** Whether a key must have a number, and has something else. */
+/** Whether a key that must hold a number holds something else. */
 export function isDamagedCount(key: string, value: string): boolean {
   const isCount =
     ['nextClientMsgId', 'connSeq', startKey].includes(key) || key.startsWith(cursorPrefix)

@@ -18,11 +18,13 @@ interface DeviceStartOptions {
   readonly conversations: Conversations
   readonly events: Emitter<ClientEvents>
   readonly log: Log
-  /** Sequence of the present connection. */
+  /** Sequence of the current connection. */
   readonly connSeq: () => number
 }
 
-/** Finds where a device begins that has no positions, or only those of another cluster. */
+/**
+ * Determines where a device starts if it has no positions, or only positions from another cluster.
+ */
 export class DeviceStart {
   /** The first msgid after the restore of the cluster; 0 if it was never restored. */
   restoredFrom = 0
@@ -70,9 +72,9 @@ export class DeviceStart {
   }
 
   /**
-   * The cluster has gone back to a state that the device has left. The msgids of the cursors may
-   * name other messages now. All new messages are stored after those that the device has, so it
-   * continues by time.
+   * The cluster has rolled back to a state earlier than the device's. The msgids of the cursors may
+   * refer to other messages now. All new messages are stored after those that the device has, so it
+   * resumes by timestamp.
    */
   #onRollback({ serverTimeMs }: ConnectedCluster): void {
     const { receiver, conversations, log } = this.#options
@@ -115,7 +117,7 @@ class Identity {
   }
 
   /**
-   * Reserves the next block of ids before the present one is used up.
+   * Reserves the next block of ids before the current one is used up.
    * @param onMore called when more ids are available.
    */
   tick(connSeq: number, onMore: () => void): void {
@@ -134,7 +136,7 @@ class Identity {
           this.#outbox.raiseCeiling(idCeiling)
           onMore()
         },
-        // The next tick tries again.
+        // The next tick retries.
         () => {}
       )
       .finally(() => {
@@ -162,7 +164,7 @@ export class Device {
   #uid = ''
   #cluster: string | undefined
   #formerClusters: readonly string[] = []
-  /** Sequence of the last connection of earlier runs. */
+  /** Sequence of the last connection from earlier runs. */
   connSeq = 0
   /** Set while a device that starts at the newest messages does not know them all yet. */
   starting = false
@@ -180,7 +182,7 @@ export class Device {
 
   /**
    * Reserves message ids and returns the positions of the sessions.
-   * @param uid of the user; empty if it is unknown before the sign-in.
+   * @param uid the user's uid; empty if it is unknown before the sign-in.
    */
   async start(values: StoredValues, uid: string): Promise<Progress> {
     const { deviceId, startAt } = this.#options
@@ -193,7 +195,7 @@ export class Device {
     // Without a store, the ids of earlier runs of this device are unknown. It then uses random ids
     // instead of a counter.
     const unknown = this.#saved === undefined && deviceId !== undefined
-    // The store may be a copy, or may have been put back, so ids above its own may have been used.
+    // The store may be a copy, or may have been restored, so ids above its own may have been used.
     const isNew = deviceId === undefined && state.deviceId === undefined
     const nextId = Math.max(state.nextClientMsgId, isNew ? 1 : firstIdAt(Date.now()))
     const firstId = unknown ? freshKeyId() : nextId
@@ -229,7 +231,7 @@ export class Device {
    * The device is connected to this cluster. Unless the result is `none`, its positions belong to
    * another one, where the same sessions had other messages.
    * - `replaced`: the device starts anew, unless this cluster is `restored`.
-   * - `returned`: the device was in this cluster before, as when a restore is taken back.
+   * - `returned`: the device was in this cluster before, as when a restore is reverted.
    */
   joined(clusterId: number, restored: boolean): 'none' | 'replaced' | 'returned' {
     const before = this.#cluster
@@ -273,7 +275,7 @@ export class Device {
   }
 }
 
-/** Unlike `crypto.randomUUID`, this also works on pages that were not loaded by HTTPS. */
+/** Unlike `crypto.randomUUID`, this also works on pages that were not loaded over HTTPS. */
 function randomId(): string {
   const bytes = crypto.getRandomValues(new Uint8Array(idBytes))
   return Array.from(bytes, byte => byte.toString(16).padStart(2, '0')).join('')

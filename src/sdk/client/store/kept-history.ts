@@ -10,8 +10,8 @@ import { isItem } from '../live/timeline.ts'
 import { fromWireText, wireText } from './wire-text.ts'
 
 /**
- * The limits of one conversation: the `messages` in its complete range, and the `threads` that have
- * a range of their own.
+ * One conversation's limits: the `messages` in its complete range, and the `threads` that have a
+ * range of their own.
  */
 export const historyLimits = { messages: 500, threads: 50 } as const
 
@@ -30,7 +30,7 @@ interface Row {
 
 function rowOf(text: string): Row {
   const json = JSON.stringify(text)
-  // The decoded copy does not keep the frame in memory in which the message has arrived.
+  // Unlike the original, the decoded copy does not pin the frame in which the message arrived.
   const message = fromWireText(layout, text)
   return { message, json, sizeBytes: platformBytes.encodedLength(json) + 1 }
 }
@@ -48,18 +48,18 @@ const covers = ({ root, from, to }: Span, message: Message): boolean =>
 export class KeptHistory {
   /** The messages include the effects of all messages up to this one. */
   to: number
-  /** When the conversation was last read or has got a message; ms since 1970. */
+  /** When the conversation was last read or received a message, in ms since 1970. */
   usedAtMs = 0
   /** Whether a page has extended the complete range. */
   hasPage = false
-  /** No timer of a message ends before this time. */
+  /** No message expires before this time. */
   #nextExpiryMs = 0
   #from: number
   /**
    * The first msgid of each thread that was read further back. The thread read last is at the end.
    */
   #threads = new Map<number, number>()
-  /** Pages that do not border on a range yet, such as those around the first unread message. */
+  /** Pages that are not adjacent to a range yet, such as those around the first unread message. */
   #detached: Span | undefined
   readonly #rows = new Map<number, Row>()
 
@@ -119,7 +119,7 @@ export class KeptHistory {
     this.applyEffect(message, uid)
   }
 
-  /** Changes the messages that a message of any kind concerns. A second call has no effect. */
+  /** Applies a message's effect to the messages that it targets. Idempotent. */
   applyEffect(message: Message, uid: string): void {
     const target = this.find(message.header?.target ?? 0)
     if (target) this.#put(amended(target, message, uid))
@@ -135,7 +135,7 @@ export class KeptHistory {
     this.#recountReplies(gone.first, message.msgid)
   }
 
-  /** Deletes the messages whose timers have ended. Returns whether there were any. */
+  /** Deletes the messages whose timers have expired. Returns whether there were any. */
   expire(wallMs: number): boolean {
     if (wallMs < this.#nextExpiryMs) return false
     const { size } = this.#rows
@@ -176,7 +176,10 @@ export class KeptHistory {
     }
   }
 
-  /** Above the size, detached pages are dropped first, then old threads, then the oldest rows. */
+  /**
+   * When over the size limit, detached pages are dropped first, then old threads, then the oldest
+   * rows.
+   */
   trim(limitBytes: number): void {
     const main = this.#sorted().filter(({ message }) => message.msgid >= this.#from)
     let start = main.length

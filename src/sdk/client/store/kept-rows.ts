@@ -1,7 +1,7 @@
 import { platformBytes } from '@ringset/core/base/platform-bytes.ts'
 import type { StoredValues } from './store.ts'
 
-/** The beginning of the keys of all that `MessageStore` keeps. */
+/** The key prefix of everything that `MessageStore` keeps. */
 export const keptPrefix = 'kept/'
 
 interface Row {
@@ -11,9 +11,9 @@ interface Row {
   readonly rank: number
 }
 
-/** The values that a store should have, within a limit of bytes, and how it differs from them. */
+/** The desired contents of a store, within a size limit, and the changes needed to reach them. */
 export class KeptRows {
-  /** The size limit of the rows. It falls while the store refuses the rows. */
+  /** The size limit of the rows. It shrinks while the store rejects writes. */
   limitBytes: number
   sizeBytes = 0
   readonly #rows = new Map<string, Row>()
@@ -66,7 +66,7 @@ export class KeptRows {
       for (const key of known.keys()) this.#unsaved.add(key)
   }
 
-  /** The changes that make the store equal to the rows. */
+  /** The changes that bring the store in line with the rows. */
   takeChanges(): Map<string, string | undefined> {
     const changes = new Map<string, string | undefined>()
     for (const key of this.#unsaved) {

@@ -55,7 +55,7 @@ export class LostMessages {
     return this.#notice && { ...this.#notice, messages, isComplete, discard: () => this.clear() }
   }
 
-  /** Reads a row of an earlier run. Throws if it is damaged. */
+  /** Reads a row from an earlier run. Throws if it is damaged. */
   restoreRow(session: string, value: string): void {
     const decode = (texts: string[]) => texts.map(text => fromWireText(layout, text))
     if (session === '') this.noteRestore(JSON.parse(value).restoredToMs)
@@ -79,7 +79,7 @@ export class LostMessages {
     this.#deleteWhere(session, ({ msgid }) => msgid <= throughMsgid)
   }
 
-  /** Deletes the messages whose timers have ended. */
+  /** Deletes the messages whose timers have expired. */
   expire(wallMs: number): void {
     for (const session of this.#copies.keys()) {
       this.#deleteWhere(session, message => endOfLifeMs(message) <= wallMs)

@@ -70,13 +70,12 @@ const listedPrefix = `${keptPrefix}listed/`
 const historyPrefix = `${keptPrefix}history/`
 const userKey = `${keptPrefix}user`
 /**
- * This number is added to the rank of an entry of the list, so that all histories are dropped
- * before it.
+ * This number is added to the rank of a list entry, so that all histories are dropped before it.
  */
 const listedRank = 2 ** 50
-/** A larger preview is stored only with the messages of its conversation. */
+/** A larger preview is stored only with its conversation's messages. */
 const previewBytes = 2_048
-/** One conversation has at most this part of the store. */
+/** The maximum fraction of the store that one conversation may use. */
 const historyShare = 1 / 8
 /** A page is not stored if more messages than this arrive during its read. */
 const arrivalsMax = 1_000
@@ -85,12 +84,12 @@ const isMember = ({ group }: Listed): boolean =>
   group === undefined || (group.state === 'member' && !group.dissolved)
 
 /**
- * The conversations and messages that a device shows without a network (ADR 412). All of
- * them are in memory, and are written in the same transaction as the cursors. If the device may
- * have missed a change of a conversation, its messages are deleted, because one may be recalled.
+ * The conversations and messages that a device shows while offline (ADR 412). All of them are in
+ * memory, and are written in the same transaction as the cursors. If the device may have missed a
+ * change to a conversation, its messages are deleted, because one may be recalled.
  */
 export class MessageStore implements Copies {
-  /** Resolves when the rows of an earlier run are read, or the client has ended. */
+  /** Resolves when the rows from an earlier run are read, or the client has closed. */
   readonly ready: Promise<void>
   readonly #options: MessageStoreOptions
   readonly #rows: KeptRows
@@ -144,12 +143,12 @@ export class MessageStore implements Copies {
   }
 
   /**
-   * Reads the rows of an earlier run.
+   * Reads the rows from an earlier run.
    * @param isNewDevice the cursors are unknown, so the rows may lack changes.
    */
   restore(values: StoredValues, isNewDevice: boolean): void {
     const rows = this.#isEnabled && !isNewDevice ? [...values] : []
-    // The entries of the list need the histories.
+    // List entries depend on the histories, so those are restored first.
     for (const prefix of [lostPrefix, historyPrefix, listedPrefix, userKey]) {
       for (const [key, value] of rows.filter(([key]) => key.startsWith(prefix))) {
         try {
@@ -174,7 +173,7 @@ export class MessageStore implements Copies {
     if (isConnected) void this.#lost.tick(this.#options.clock.nowMs())
   }
 
-  /** Resolves `ready`, because the client has ended. */
+  /** Resolves `ready`, because the client has closed. */
   end(): void {
     this.#setReady()
   }
@@ -186,7 +185,7 @@ export class MessageStore implements Copies {
     this.#clear()
   }
 
-  /** Deletes the messages whose timers have ended. */
+  /** Deletes the messages whose timers have expired. */
   expire(wallMs: number): void {
     this.#lost.expire(wallMs)
     for (const [session, history] of this.#histories) {
@@ -240,7 +239,7 @@ export class MessageStore implements Copies {
     return { ...common, ...span, messages: [preview] }
   }
 
-  /** A message of any kind, in the order of its session. */
+  /** Handles a message of any kind, in session order. */
   received(session: string, message: Message): void {
     if (!this.#isEnabled) return
     const { uid, clock, conversations } = this.#options
@@ -271,7 +270,7 @@ export class MessageStore implements Copies {
     history.usedAtMs = clock.wallMs()
   }
 
-  /** The newest state of the group of an open conversation. */
+  /** Records the newest group state for an open conversation. */
   noteGroup(session: string, info: GroupInfo): void {
     if (!this.#isEnabled) return
     this.#groups.set(session, { ...info, requests: [], invitation: undefined })
@@ -324,7 +323,7 @@ export class MessageStore implements Copies {
     return this.#isWriter ? this.#rows.refused() : []
   }
 
-  /** Of several tabs, the one with the connection writes, as it does for the cursors. */
+  /** With several tabs, the one with the connection writes, as it does for the cursors. */
   get #isWriter(): boolean {
     return this.#options.place.network.primary
   }
@@ -458,7 +457,7 @@ export class MessageStore implements Copies {
     this.#rows.set(listedPrefix + session, JSON.stringify(row), listedRank + atMs)
   }
 
-  /** An answer with the list may be older than an edit that the history has applied. */
+  /** A response with the list may be older than an edit that the history has applied. */
   #previewOf({ state, message }: Listed): Message {
     const history = this.#histories.get(state.session)
     return (history && history.to >= state.latest && history.find(message.msgid)) || message

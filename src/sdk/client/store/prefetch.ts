@@ -1,4 +1,4 @@
-/** The newest conversations whose last messages a device reads without being asked. */
+/** How many of the newest conversations a device prefetches messages for. */
 export const prefetchedMax = 100
 /** The pause leaves most of the user's rate limit to the application. */
 const pauseMs = 250
@@ -26,7 +26,7 @@ export class Prefetch {
     this.wake()
   }
 
-  /** Notes that `wanted` may have another result. */
+  /** Signals that the result of `wanted` may have changed. */
   wake(): void {
     this.#mayHaveWork = true
   }

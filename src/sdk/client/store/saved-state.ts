@@ -3,12 +3,12 @@ import type { Clock } from '@ringset/core/base/ports.ts'
 import { withTimeout } from '../promises.ts'
 import type { ClientStore, StoredValues } from './store.ts'
 
-/** Timeout of a write. */
+/** Timeout for a write. */
 const storeTimeoutMs = 10_000
 /** Cursors and other values that may be lost are written at most this often. */
 const pauseMs = 500
 
-/** Pause after a write that has failed. */
+/** Delay after a write that has failed. */
 const retryMs = 2_000
 
 interface SavedStateOptions {
@@ -17,7 +17,7 @@ interface SavedStateOptions {
   readonly isOptional: boolean
   /** Turns the loaded values into those to use and store. If it throws, nothing is written. */
   readonly admit?: (found: StoredValues) => StoredValues
-  /** The store has begun to fail, or works again (undefined). */
+  /** The store has started failing, or has recovered (undefined). */
   readonly onError: (error: RingsetError | undefined) => void
 }
 
@@ -29,7 +29,7 @@ type Changes = Map<string, string | undefined>
 
 /**
  * Values that the cluster has too. They are written together with the others, and are deleted if a
- * write fails: they must neither take the room of unsent messages, nor remain in an outdated form.
+ * write fails: they must neither crowd out unsent messages, nor remain in an outdated form.
  */
 export interface Copies {
   readonly hasChanges: boolean
@@ -52,7 +52,7 @@ export class SavedState {
   readonly #store: ClientStore
   readonly #options: SavedStateOptions
   #changes: Changes = new Map()
-  /** Ends the wait of the first write. */
+  /** Unblocks the first write. */
   #allowWrites = (): void => {}
   /** Writes wait for `load`: a store may replace everything that it has not loaded. */
   #lastWrite = new Promise<void>(resolve => {
@@ -85,7 +85,7 @@ export class SavedState {
     this.#copies = copies
   }
 
-  /** Rejects with CONFIG_INVALID for a wrong result, or with the error of the store. */
+  /** Rejects with CONFIG_INVALID for an invalid result, or with the store's error. */
   load(): Promise<StoredValues> {
     const values = this.#load()
     this.#loading = values.then(() => {})

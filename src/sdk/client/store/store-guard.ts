@@ -61,7 +61,7 @@ export class StoreGuard {
     if (owner?.entries && entry) {
       if (!isAmong(owner.entries, entry)) {
         if (hasSecret || hasUnsent) throw this.#refuse()
-        // The stored gateways must not get a token of this server.
+        // The stored gateways must not get a token for this server.
         values.delete(signInKey)
         values.delete('deviceKey')
       }

@@ -8,11 +8,11 @@ export type StoredValues = ReadonlyMap<string, string>
 export interface ClientStore {
   /** All values. */
   load(): Promise<StoredValues>
-  /** Resolves when the changes are persistent, all or none. `undefined` deletes a value. */
+  /** Resolves when the changes are persisted atomically. `undefined` deletes a value. */
   save(changes: ReadonlyMap<string, string | undefined>): Promise<void>
   /** Deletes all values. */
   clear(): Promise<void>
-  /** The client has ended and has saved everything. Another client may load the state. */
+  /** The client has closed and has saved everything. Another client may load the state. */
   close?(): Promise<void>
 }
 

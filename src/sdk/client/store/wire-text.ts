@@ -2,7 +2,7 @@ import { ByteReader, ByteWriter } from '@ringset/core/base/bytes.ts'
 import type { Codec } from '@ringset/core/base/fields.ts'
 import { platformBytes } from '@ringset/core/base/platform-bytes.ts'
 
-/** Encodes each byte as one character, because a store has only texts. */
+/** Encodes each byte as one character, because a store holds only strings. */
 export function binaryText(bytes: Uint8Array): string {
   let text = ''
   for (const byte of bytes) text += String.fromCharCode(byte)
@@ -16,7 +16,7 @@ export function bytesOf(text: string): Buffer {
   return bytes
 }
 
-/** A value in the encoding of the protocol, which later releases can read. */
+/** A value in the protocol's wire encoding, which later releases can read. */
 export function wireText<T>(codec: Codec<T>, value: T): string {
   const writer = new ByteWriter(256)
   codec.write(writer, value)
