@@ -7,13 +7,13 @@ import { requireGeneratedTables } from './generated-tables.ts'
 const error = (number: number) => refusal(number, 'A summary.', 'A remedy.')
 
 it.each([
-  ['the core and new both have the error TIMEOUT', { errors: { TIMEOUT: error(60_000) } }],
+  ['the core and new both declare the error TIMEOUT', { errors: { TIMEOUT: error(60_000) } }],
   [
-    'new and new both have the error number 60000',
+    'new and new both declare the error number 60000',
     { errors: { A: error(60_000), B: error(60_000) } }
   ],
   [
-    'the core and new both have the collection account',
+    'the core and new both declare the collection account',
     { records: { one: accountRecords.account } }
   ],
   ['run `npm run gen`', { errors: { NEW: error(60_000) } }]

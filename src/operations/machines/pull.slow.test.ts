@@ -85,7 +85,7 @@ it('a new folder needs a second machine too, and a damaged copy is reported', as
   const machines = { [a]: honest, [c]: forged }
   const { code, facts } = await pull(machines, a).catch(error => error)
   expect(code).toBe('COPY_UNCONFIRMED')
-  expect(onWarning).toHaveBeenCalledWith(expect.stringMatching(/^10.0.0.3 .* damaged/))
+  expect(onWarning).toHaveBeenCalledWith(expect.stringMatching(/^10.0.0.3 has no intact copy/))
   await pull(machines, a, facts.copies)
   expect(readSources(directory)).toEqual(readSources(honest))
 })

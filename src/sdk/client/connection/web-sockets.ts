@@ -129,7 +129,7 @@ class WebSocketClientTransport implements Transport {
     return this.#socket.bufferedAmount ?? 0
   }
 
-  /** Gateways authenticate with every packet of the cluster, from the first one on. */
+  /** This transport has no separate limits before authentication, so it has none to lift. */
   authenticated(): void {}
 
   write(bytes: Buffer): void {
