@@ -38,17 +38,20 @@ export interface LayoutOptions extends DeployedOptions {
   readonly layout: string
   /** A data directory that is kept. Default: a temporary one. */
   readonly data?: string | undefined
-  /** Fixed interval of the heartbeats of clients, in seconds. Default: that of the layout. */
+  /** Fixed client heartbeat interval, in seconds. Default: that of the layout. */
   readonly heartbeat?: number | undefined
-  /** The nodes run this `ringset.js` of another build. The load generator stays the same. */
+  /**
+   * The path of another build's `ringset.js`, which the nodes run instead. The load generator stays
+   * the same.
+   */
   readonly program?: string | undefined
-  /** Options of Node for the nodes. */
+  /** Node.js options for the node processes. */
   readonly nodeArguments?: readonly string[]
   /** How clients connect. Default: `tcp`. */
   readonly transport?: 'tcp' | 'ws'
 }
 
-/** All clients have one address, and few users produce the load of many. */
+/** Relaxed limits: all clients share one address, and a few users generate the load of many. */
 const generatorLimits = {
   sendBytesPerSecondPerUser: 0,
   readBytesPerSecondPerUser: 0,
@@ -78,13 +81,13 @@ export async function routersOnly(): Promise<BenchCluster> {
 
 let defaultProgram = programArguments()
 
-/** Lets a benchmark that runs from the sources start its nodes from this build. */
+/** Makes a benchmark that runs from source start its nodes from this build. */
 export function useProgram(path: string): void {
   defaultProgram = [path]
 }
 
 /**
- * The cluster of a configuration, but on this machine, without entry points and without TLS. Throws
+ * Starts the configured cluster on this machine, without entry points and without TLS. Throws
  * CONFIG_INVALID, and WRONG_CLUSTER if the data directory belongs to a real cluster.
  */
 export async function startLayout(options: LayoutOptions): Promise<BenchCluster> {
@@ -100,7 +103,7 @@ export async function layoutConfig(options: LayoutOptions): Promise<ClusterConfi
   const file = existsSync(included) ? included : layout
   const deployed = deployedLayout(options)?.text
   const checked = deployed ? checkConfigText(deployed).config! : loadConfig(file)
-  // Without the defaults of this version, which the program of another one may not know.
+  // Omit this version's defaults, which another version may not recognize.
   const {
     entry: _entry,
     tls: _tls,
@@ -134,7 +137,7 @@ export async function layoutConfig(options: LayoutOptions): Promise<ClusterConfi
   return { ...given, cluster, presence, nodes: nodes.filter(node => node.roles.length > 0) }
 }
 
-/** @param deadlineMs of each call. */
+/** @param deadlineMs the deadline for each call. */
 export function logicClientOf(
   { config, credential }: BenchCluster,
   deadlineMs = 10_000
@@ -147,13 +150,13 @@ const interrupted = new AbortController()
 
 const started: Promise<BenchCluster>[] = []
 
-/** For interruptions: stops running clusters and those that are starting. */
+/** Stops all running and starting clusters, for use on interrupt. */
 export async function closeBenchClusters(): Promise<void> {
   interrupted.abort()
   await Promise.all(started.map(one => one.then(cluster => cluster.close()).catch(() => {})))
 }
 
-/** @param kept a data directory that is not deleted. @param program the arguments of Node. */
+/** @param kept a data directory that is not deleted. @param program the Node.js arguments. */
 export function startBenchCluster(
   config: ClusterConfigInput,
   kept?: string,

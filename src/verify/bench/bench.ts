@@ -14,7 +14,7 @@ export interface BenchRow extends LatencySummary {
 /** The results of one measured period. */
 export interface BenchRun {
   readonly name: string
-  /** The whole operation, then its parts. */
+  /** One row for the whole operation, followed by one for each stage. */
   readonly rows: readonly BenchRow[]
   readonly usage?: Usage
   /** The work of the cluster, divided by the number of messages. */
@@ -24,7 +24,7 @@ export interface BenchRun {
 
 export interface BenchReport {
   readonly suite: string
-  /** When a counted operation is complete. */
+  /** The point at which an operation counts as complete. */
   readonly acked: string
   readonly runs: readonly BenchRun[]
   readonly environment: BenchEnvironment
@@ -62,7 +62,7 @@ export function describeEnvironment(): BenchEnvironment {
   }
 }
 
-/** A load that calls `onWindow` at the edges of its measured period. */
+/** A load that calls `onWindow` at the start and end of its measured period. */
 export type Load = (plan: Required<Pick<LoadPlan, 'onWindow'>>) => Promise<LoadResult>
 
 /** Runs a load, and measures the resources that it uses. */

@@ -20,21 +20,23 @@ import {
 /** A client is busy for this many ticks after an event. */
 const busyTicks = 10
 
-/** What the clients of a benchmark share. */
+/** State and callbacks shared by a benchmark's clients. */
 export interface ClientHost {
   readonly transports: ClientTransports
   readonly addresses: readonly string[]
   readonly random: Random
   token(uid: string): string
-  /** A message of another user has arrived. */
+  /** A message from another user has arrived. */
   onMessage(body: Buffer): void
   /** A client has compared its cursors with those of its set, and lacks no message. */
   onCaughtUp(client: LightClient): void
-  /** It needs frequent ticks now. The ticks of all would be most of the generator's work. */
+  /**
+   * The client now needs frequent ticks. Ticking every client would dominate the generator's work.
+   */
   onBusy(client: LightClient): void
   /** A connection has ended. */
   onDisconnected(client: LightClient): void
-  /** A client has ended and does not connect again. */
+  /** A client has failed permanently and will not reconnect. */
   onFailed(error: RingsetError): void
 }
 
@@ -102,7 +104,7 @@ export class LightClient {
     this.#core.pump()
   }
 
-  /** Ends the connection without a farewell, as a network does. The client connects again. */
+  /** Drops the connection abruptly, like a network failure. The client then reconnects. */
   interrupt(): void {
     this.#events?.onClose(undefined)
   }

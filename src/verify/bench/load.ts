@@ -13,7 +13,7 @@ export type Operation = (n: number, worker: number, startedMs: number) => Promis
 
 export interface LoadResult extends LatencySummary {
   readonly perSecond: number
-  /** Below the rate of an open loop if the generator is the limit. */
+  /** Lower than the open-loop target rate if the generator is the bottleneck. */
   readonly startedPerSecond: number
   readonly failed: number
   /** Number of failed operations by error code. */
@@ -66,7 +66,7 @@ export function openLoop(
   }, plan)
 }
 
-/** Ends the operation that was due at `dueMs`, with the code of its error if it has failed. */
+/** Completes the operation that was due at `dueMs`, with an error code if it failed. */
 export type OnDone = (dueMs: number, code: ErrorCode | undefined) => void
 
 /** An open loop without a promise per operation, for rates far above saturation. */
@@ -95,7 +95,7 @@ function codeOf(error: unknown): ErrorCode {
   return error instanceof RingsetError ? error.code : 'INTERNAL'
 }
 
-/** The measured period. Operations that end in it count. */
+/** The measured period. Only operations that complete within it are counted. */
 class Window {
   readonly #plan: LoadPlan
   readonly #latencies = new LatencyRecorder()

@@ -25,7 +25,7 @@ const listedPerMessage = 0.02
 
 /**
  * Counts the work of all processes of a cluster, including their idle work. It reads `/metrics` and
- * `/proc` only at the edges of a period. Write calls and wake-ups are known only on Linux.
+ * `/proc` only at the start and end of a period. Write calls and wake-ups are known only on Linux.
  */
 export async function readCosts({ cluster, config }: BenchCluster): Promise<Counters[]> {
   const processes = cluster.processes()
@@ -64,7 +64,7 @@ function addKernelCounters(counters: Counters, pid: number): void {
   }
 }
 
-/** The growth of the counters between two readings, divided among the messages. */
+/** The counter increase between two readings, per message. */
 export function costsPerMessage(
   before: readonly Counters[],
   after: readonly Counters[],

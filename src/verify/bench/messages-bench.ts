@@ -12,9 +12,9 @@ import { Population, type PopulationSetup } from './population/population.ts'
 const acked =
   'the sender has the msgid (fsynced on a majority of the home set), and the receiver has the message; further rows show each part'
 
-/** Conversations of `bench messages`: more than the caches of the routers hold, or fewer. */
+/** Working sets for `bench messages`: one exceeds the router caches, and one fits in them. */
 const workingSets = { large: 125_000, cached: 5_000 }
-/** For the counts. Reads of rows would depend on the size of the cache. */
+/** Contacts per user when counting work. With more, row reads would depend on the cache size. */
 const countedContacts = 10
 
 export interface MessagesOptions extends BenchOptions, DeployedOptions {
@@ -23,13 +23,13 @@ export interface MessagesOptions extends BenchOptions, DeployedOptions {
   readonly cached: boolean
   /** Conversations of each user, instead of a working set. */
   readonly contacts?: number | undefined
-  /** Messages per second of each measurement at a fixed rate. */
+  /** Messages per second for each fixed-rate measurement. */
   readonly rate?: readonly number[] | undefined
-  /** Unfinished messages of each measurement at saturation. */
+  /** Messages in flight for each saturation measurement. */
   readonly inFlight?: readonly number[] | undefined
-  /** Seconds at each fixed rate before it is measured. */
+  /** Warm-up time at each fixed rate, in seconds. */
   readonly warmUp: number
-  /** `ringset.js` of another build, which is measured alternately. */
+  /** Another build's `ringset.js`, to measure in alternation with this one. */
   readonly against?: string | undefined
   readonly rounds: number
   /** Default: both. */
@@ -37,8 +37,8 @@ export interface MessagesOptions extends BenchOptions, DeployedOptions {
 }
 
 /**
- * Chat messages: from the client to the disks of a majority, back as an acknowledgement, and on to
- * the receiver.
+ * Benchmarks chat messages end to end: replication to a majority of disks, acknowledgement and
+ * delivery.
  */
 export async function benchMessages(options: MessagesOptions): Promise<BenchReport> {
   const { against, rounds } = options
@@ -129,14 +129,14 @@ export interface Phase {
 
 export interface PopulationOptions extends BenchOptions, PopulationSetup {
   readonly phases: readonly Phase[]
-  /** Seconds before silence is measured. */
+  /** Seconds to wait before measuring the idle cluster. */
   readonly settle: number
   /** Messages per second of `steady` and `leader-change`. */
   readonly rate: number
   readonly inFlight: number
   /** Rate of `overload`, as a multiple of saturation. */
   readonly overload: number
-  /** Seconds after which a client gives up a message in `overload`. */
+  /** Seconds after which a client gives up on a message in `overload`. */
   readonly timeout: number
 }
 

@@ -15,7 +15,7 @@ export interface RoleUsage {
   readonly cpuPercent: number
   /** Sum of the highest resident memory of each process. */
   readonly rssMiB: number
-  /** The same without mapped files, which the system can take back. Only Linux reports it. */
+  /** Resident memory excluding mapped files, which the OS can reclaim. Only Linux reports it. */
   readonly anonymousMiB: number
 }
 
@@ -23,7 +23,7 @@ export interface RoleUsage {
 export interface Usage {
   readonly seconds: number
   readonly roles: readonly RoleUsage[]
-  /** Of all processes of the cluster. */
+  /** Summed over all cluster processes. */
   readonly cpuPercent: number
   readonly busiestSecondCpuPercent: number
   readonly rssMiB: number
@@ -57,7 +57,10 @@ export class UsageMeter {
   #sampling: Promise<void> | undefined
   #busiestPercent = 0
 
-  /** @param everyMs a sample takes some milliseconds of each process, and delays its messages. */
+  /**
+   * @param everyMs the sampling interval. A sample costs each process a few milliseconds and delays
+   *   its messages.
+   */
   static async start(control: ClusterControl, everyMs = sampleMs): Promise<UsageMeter> {
     return new UsageMeter(control, await control.sample(), everyMs)
   }

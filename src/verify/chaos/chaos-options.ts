@@ -9,9 +9,9 @@ export interface ChaosOptions {
   readonly seed: number
   /** Messages per second. Default: that of the scenario, or less after a calibration. */
   readonly rate?: number | undefined
-  /** Only the verdict on safety counts in `junit.xml`, and in a suite. */
+  /** Only the safety verdict counts in `junit.xml`, and in a suite. */
   readonly isSafetyOnly?: boolean | undefined
-  /** If raised, the load ends early, and the drill continues to its verdict. */
+  /** When aborted, the load ends early, and the drill continues to its verdict. */
   readonly finish?: AbortSignal | undefined
   /**
    * Created if missing. Receives the files of the report, the history and the logs of the nodes.
@@ -23,7 +23,7 @@ export interface ChaosOptions {
   readonly handlers?: string | undefined
   /** The faults to inject into the user's program. Default: all. */
   readonly programFaults?: readonly ProgramFault[] | undefined
-  /** The drill's own cluster gets the layout and the settings of this one. */
+  /** The configuration whose layout and settings the temporary cluster copies. */
   readonly config?: ClusterConfig | undefined
   /** If given, the drill's own cluster is not removed. Called with its data directory. */
   readonly onKept?: ((directory: string) => void) | undefined
@@ -33,8 +33,8 @@ export interface ChaosOptions {
   /** A running cluster; undefined: the drill starts its own cluster and deletes it afterwards. */
   readonly attach?: AttachOptions | undefined
   /**
-   * If raised, the drill repairs all faults, cleans up and reports what it observed. Before the
-   * load, it rejects with CANCELLED.
+   * When aborted, the drill repairs all faults, cleans up and reports what it observed. If the load
+   * has not started yet, the drill rejects with CANCELLED.
    */
   readonly signal: AbortSignal
 }

@@ -30,7 +30,7 @@ const commonClaims: readonly Claim[] = [
 /**
  * The claim of the liveness rule. It does not follow from the scenario, because the bound depends
  * on the cluster and on the nodes that a fault hits.
- * @param scopes the faults that have outlasted the bound, each with its kinds of requests.
+ * @param scopes the faults that outlasted the bound, each with the request kinds that it affected.
  */
 export function livenessClaim(scopes: readonly string[] = []): Claim {
   const tested = scopes.length === 0 ? '' : ` Tested: ${scopes.join('; ')}.`
@@ -70,7 +70,7 @@ export function claimsOf({ faults, workload, expect, roundTripMs }: Scenario): C
   const has = (is: (action: FaultAction) => boolean): boolean => faults.some(fault => is(fault.do))
   const claims = [...commonClaims]
   const add = (text: string, ...checks: Claim['checks']) => claims.push({ text, checks })
-  // A set that goes back in time forgets its connections.
+  // A set that is rolled back loses its connection records.
   if (!has(action => action === 'rollBack')) add('Lookups find connected devices.', 'presence')
   if (workload.groups > 0) add('Groups deliver to exactly their members.', 'groups')
   if (workload.handlerRequestsPerSecond)

@@ -17,8 +17,8 @@ export function firstRate({ workload }: Scenario, sets: number): number {
 }
 
 /**
- * Measures which share of the first rate leaves the machine room. It uses a few users of its own,
- * because the result decides how many users the drill connects.
+ * Measures what fraction of the initial rate the machine can sustain with CPU headroom. It uses a
+ * few users of its own, because the result decides how many users the drill connects.
  */
 export async function measureRoom(
   arena: Arena,
@@ -58,7 +58,7 @@ export async function measureRoom(
   }
 }
 
-/** The load of the scenario with a share of its users, and of their edits, sign-ins and files. */
+/** Scales down the scenario's users, along with their edits, sign-ins and files. */
 export function withFewerUsers(
   whole: Scenario['workload'],
   share: number,

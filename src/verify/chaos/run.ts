@@ -45,7 +45,7 @@ import { clearReport, historyFile, writeReport } from './report/report-folder.ts
 import { journeysOf, recordingOf } from './report/report-recording.ts'
 import { unfinished } from './unfinished.ts'
 
-/** Load without faults at the beginning, for comparison. */
+/** Duration of the initial fault-free load, which serves as the baseline. */
 const quietSeconds = 3
 const settleMs = 60_000
 /** Shorter wait for a cluster that could not be repaired. */
@@ -62,7 +62,7 @@ const baselineMs = 20_000
 /**
  * Runs a scenario against a cluster and checks the result. In all cases the drill's own cluster is
  * deleted, and a running cluster is repaired. Rejects with CANCELLED before the load, with the
- * error that kept the cluster from starting, and as `withRunningCluster`.
+ * error that kept the cluster from starting, and with the errors of `withRunningCluster`.
  */
 export async function runChaos(options: ChaosOptions): Promise<ChaosReport> {
   const { scenario, attach, reportDirectory } = options
@@ -124,7 +124,7 @@ class ChaosRun {
   #processorsAtEnd: CpuUsage | null = null
   #loadShare = 1
   #users = 0
-  /** The final reads that did not succeed; undefined: the drill did not get that far. */
+  /** The final reads that did not succeed; undefined if the drill did not get that far. */
   #unread: string[] | undefined
   /** Why the cluster did not serve the users before any fault. */
   #failedBaseline: string | undefined
@@ -152,7 +152,7 @@ class ChaosRun {
       },
       beforeFault: ended => this.#program?.beforeFault(ended)
     })
-    // Must be last: they poll the cluster until `end`.
+    // Create these last, because they poll the cluster until `end`.
     const processes = scenario.externalFaults ? undefined : arena.processes
     this.#crashes = processes && new ProcessCrashes(processes)
     this.#watch = new ClusterWatch(arena.cluster, this.#history, leaders)
@@ -187,14 +187,14 @@ class ChaosRun {
     this.#processorsAtEnd = processors.use()
     this.#phase = 'judging'
     this.#progress()
-    // Let an interruption be noticed before the synchronous work begins.
+    // Yield, so that an interrupt is handled before the synchronous work begins.
     await pause(0)
     this.#throwIfStopped()
     return this.#report(startMs, endMs, missing)
   }
 
   /**
-   * Connects the users, and starts their traffic. Undefined: the cluster does not serve them even
+   * Connects the users, and starts their traffic. Undefined if the cluster does not serve them even
    * without a fault, so faults would show nothing.
    */
   async #baseline(): Promise<Workload | undefined> {
@@ -236,7 +236,7 @@ class ChaosRun {
     this.#loadShare = await measureRoom(this.#arena, scenario, signal)
   }
 
-  /** Repairs the cluster and checks what was observed; undefined: nothing was observed. */
+  /** Repairs the cluster and checks what was observed; undefined if nothing was observed. */
   async interrupted(): Promise<ChaosReport | undefined> {
     if (this.#startMs === 0) return undefined
     const endMs = performance.now()
@@ -255,7 +255,7 @@ class ChaosRun {
     }
   }
 
-  /** Resolves with the failures; undefined: the data ends with the cluster. */
+  /** Resolves with the failures, or undefined if the data is deleted along with the cluster. */
   #removeUsers(): Promise<string[] | undefined> {
     const remove = async (): Promise<string[] | undefined> => {
       await Promise.all([
@@ -308,7 +308,7 @@ class ChaosRun {
       plan
     }
     const entries = await entryUrls(cluster)
-    // Only entry points lead users to the gateways in the home of their set.
+    // Only entry points direct users to the gateways in their set's home site.
     const entry = scenario.roundTripMs === undefined ? config.entry.publicUrl : entries
     const history = this.#history
     const workload = new Workload({ ...shared, secret, credential, entry, history, seed })
@@ -336,7 +336,7 @@ class ChaosRun {
     return workload
   }
 
-  /** Set → the nodes in its home. Empty unless the drill has made sites. */
+  /** Set → the nodes in its home site. Empty unless the drill simulates sites. */
   get #homes(): Map<string, string[]> {
     const { config } = this.#arena.cluster
     const sets = this.#options.scenario.roundTripMs === undefined ? [] : config.sets
@@ -344,7 +344,7 @@ class ChaosRun {
     return new Map(homes.filter(([, nodes]) => nodes.length > 0))
   }
 
-  /** The check `homes` reports a leader that does not return in time. */
+  /** The `homes` check reports a leader that does not return in time. */
   async #leadersAtHome(): Promise<void> {
     const areHome = () =>
       [...this.#homes].every(([set, nodes]) => nodes.includes(this.#leaders.get(set) ?? ''))
@@ -407,7 +407,7 @@ class ChaosRun {
     this.#throwIfStopped()
   }
 
-  /** @param isSettled false: the cluster has had its time already. */
+  /** @param isSettled false if the cluster has already failed to settle in time. */
   async #verifyFeatures(workload: Workload, isSettled: boolean): Promise<void> {
     const { scenario, signal } = this.#options
     await this.#unlessStopped(this.#features!.verify())
@@ -444,7 +444,7 @@ class ChaosRun {
       }
       const ends = AbortSignal.any([over.signal, ...(finish ? [finish] : [])])
       await this.#wait(Math.max(0, this.#loadEndMs - performance.now()), ends)
-      // Faults that have waited for the user's program prolong the load.
+      // Extend the load by the time that faults spent waiting for the user's program.
       if (this.#program) await this.#wait(this.#schedule.delayMs, ends)
       this.#phase = 'healing'
       this.#progress()
@@ -474,7 +474,8 @@ class ChaosRun {
 
   get #patienceMs(): number {
     if (this.#failures.length > 0) return failedSettleMs
-    // A device finds the last message of a session with its next heartbeat, if the push was lost.
+    // A device discovers the last message of a session with its next heartbeat, if the push was
+    // lost.
     return Math.max(settleMs, this.#arena.cluster.config.presence.heartbeatMinMs + settleMs / 2)
   }
 
@@ -516,8 +517,8 @@ class ChaosRun {
   }
 
   /**
-   * Reads all messages back, even if devices are behind: only a read can show a loss then. Returns
-   * what new devices did not get from the replicas.
+   * Reads all messages back, even if devices are behind: in that case only a read can reveal a
+   * loss. Returns what new devices did not get from the replicas.
    */
   async #readBack(workload: Workload, isSettled: boolean): Promise<string[]> {
     const { cluster, lasting } = this.#arena
@@ -551,7 +552,7 @@ class ChaosRun {
     })
   }
 
-  /** @param over if raised, the wait ends. */
+  /** @param over when aborted, the wait ends. */
   async #wait(ms: number, over?: AbortSignal): Promise<void> {
     const { signal: stopped } = this.#options
     const signal = over === undefined ? stopped : AbortSignal.any([stopped, over])
@@ -574,7 +575,7 @@ class ChaosRun {
     return whole
   }
 
-  /** Node → its log. The logs are copied into the report only after the nodes have ended. */
+  /** Node → its log. The logs are copied into the report only after the nodes have exited. */
   #logFiles(): Map<string, string> {
     const { processes } = this.#arena
     if (processes === undefined) return new Map()
@@ -582,7 +583,7 @@ class ChaosRun {
     return new Map(this.#watch.nodes.map(({ id }) => [id, folder.nodeLogFile(id)]))
   }
 
-  /** Omits the traffic of the calibration, and copies what the end of the clients would change. */
+  /** Excludes calibration traffic, and copies any state that closing the clients would change. */
   #trafficBetween(startMs: number, endMs: number) {
     const { cluster, receiver } = this.#arena
     const workload = this.#workload

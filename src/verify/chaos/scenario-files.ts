@@ -29,7 +29,10 @@ const mostImportant = [
   'add-set-under-load'
 ]
 
-/** The scenarios of a default suite. The most important are first, because its time may run out. */
+/**
+ * The scenarios of a default suite. The most important are first, because the suite may run out of
+ * time.
+ */
 export function suiteScenarios(): Scenario[] {
   const all = shippedScenarios().filter(({ byNameOnly }) => !byNameOnly)
   const first = mostImportant.map(name => all.find(one => one.name === name)!)

@@ -2,8 +2,8 @@ import { RingsetError } from '@ringset/core/base/errors.ts'
 import type { Scenario } from './scenario.ts'
 
 /**
- * The scenario with another duration. If that is shorter, its faults are shortened with it. Throws
- * USAGE if the faults do not fit.
+ * Returns the scenario with a different duration, scaling its faults down if that is shorter.
+ * Throws USAGE if the faults do not fit.
  */
 export function withDuration(scenario: Scenario, seconds: number): Scenario {
   const { name, leastSeconds = 0, untilDone } = scenario
@@ -21,8 +21,8 @@ export function withDuration(scenario: Scenario, seconds: number): Scenario {
 }
 
 /**
- * Shortens a scenario as far as possible: faults are closer together and shorter. A scenario with
- * `untilDone` keeps its duration.
+ * Shortens a scenario as far as possible: faults become closer together and shorter. A scenario
+ * with `untilDone` keeps its duration.
  */
 export function shortened(scenario: Scenario, wantedSeconds: number): Scenario {
   const seconds = Math.max(wantedSeconds, scenario.leastSeconds ?? 0)

@@ -24,7 +24,7 @@ type Planned = ClusterNames & Pick<Scenario, 'layout'>
 type Fits = (action: FaultAction, mayHitGateway: boolean) => boolean
 
 const movers: readonly FaultAction[] = faultActions.filter(movesSlots)
-/** Faults that are complete when they end, and need not be undone. */
+/** Faults that need no repair when they end. */
 const lasting: readonly FaultAction[] = [...movers, 'handOver', 'roll']
 const links = faultActions.filter(isLinkAction)
 
@@ -77,8 +77,8 @@ const subjects: Readonly<Partial<Record<keyof Scenario['expect'], readonly [stri
 }
 
 /**
- * All rules that the schema of single fields cannot express. Each rule reads only the fields that
- * it needs, so that an invalid field does not hide problems of others.
+ * All rules that the schema of an individual field cannot express. Each rule reads only the fields
+ * that it needs, so that an invalid field does not hide problems in other fields.
  */
 export function violations(written: unknown, cluster: ClusterKind): Violation[] {
   const file = asObject(written)
@@ -227,7 +227,7 @@ function workloadViolations(file: Written): Violation[] {
   return found
 }
 
-/** Expectations and operations that need a fault which the scenario does not have. */
+/** Expectations and operations that need a fault which the scenario does not include. */
 function unmetNeeds(file: Written, faults: readonly Written[], names?: Planned): Violation[] {
   const actions = faults.flatMap(fault => faultActions.find(known => known === fault.do) ?? [])
   // A misspelled fault may be the one that is needed.

@@ -13,8 +13,8 @@ import { z } from 'zod'
  * - `bitRot`: SIGKILL, one bit of the newest log file flipped, restart
  * - `oldDirectory`: the data directory is copied at the beginning and restored at the end, after
  *   SIGKILL
- * - `rollBack`: all nodes of a set run on earlier copies of their folders, and get the newest ones
- *   back at the end
+ * - `rollBack`: all nodes of a set run on stale data directories; the current ones are restored at
+ *   the end
  * - `nearlyFullDisk`: restart with a disk that counts as nearly full
  * - `diskFull`, `syncError`: the next write fails, which stops the node; restart
  */
@@ -42,7 +42,7 @@ const nodeActions = [
 ] as const
 /** Faults of the links between nodes, or between nodes and clients. */
 const linkActions = ['cut', 'cutOneWay', 'flap', 'delay', 'loss', 'bandwidth'] as const
-/** Operations of an administrator. */
+/** Administrative operations. */
 const operations = [
   'handOver',
   'moveSlots',
@@ -78,7 +78,7 @@ export const movesSlots = (action: FaultAction): boolean =>
 /** The fault begins with SIGKILL, and its nodes are down until it ends. */
 export const killsNodes = (action: FaultAction): boolean =>
   ['kill', 'wipe', 'bitRot', 'powerLoss'].includes(action)
-/** The fault can end the connections of users. */
+/** Whether the fault can disconnect users. */
 export const mayDisconnect = (action: FaultAction): boolean =>
   !isOperation(action) && !isNodeAction(action)
 
@@ -96,11 +96,11 @@ const fault = z.strictObject({
   to: selection.optional(),
   /** `delay`, and each write of `slowDisk`: added delay. */
   delayMs: withUnits(timeUnits, z.number().int().min(1).max(10_000)).default(50),
-  /** Maximum of the additional random delay. */
+  /** Maximum additional random delay. */
   jitterMs: withUnits(timeUnits, z.number().int().min(0).max(10_000)).default(10),
   /** `loss`: share of lost segments. */
   share: z.number().min(0.001).max(0.9).default(0.05),
-  /** `bandwidth`: limit of a link. */
+  /** `bandwidth`: the link's rate limit. */
   bytesPerSecond: z.number().int().min(100).max(1e9).default(20_000),
   /** `clockOffset`: how far the clock is ahead; negative: behind. */
   offsetMs: withUnits(timeUnits, z.number().int().min(-1e11).max(1e11)).default(3_600_000),
@@ -133,7 +133,7 @@ const fault = z.strictObject({
   times: z.number().int().min(1).max(10_000).optional()
 })
 
-/** The groups of `ringset chaos list`, in its order. */
+/** The topic headings of `ringset chaos list`, in display order. */
 export const topics = ['processes', 'outages', 'network', 'disks', 'operations', 'clients'] as const
 
 export const roundTripMaxMs = 500
@@ -143,7 +143,7 @@ export const scenarioSchema = z.strictObject({
   topic: z.enum(topics).optional(),
   /** What happens in the drill. Its claims follow from its checks: see `claimsOf`. */
   about: z.string().max(300).default(''),
-  /** Duration of the load, in which all faults occur. */
+  /** Duration of the load, during which all faults occur. */
   seconds: seconds.default(30),
   /** Minimum duration of the shortened scenario, because some effects take a fixed time. */
   leastSeconds: seconds.optional(),
@@ -153,7 +153,7 @@ export const scenarioSchema = z.strictObject({
   byNameOnly: z.boolean().default(false),
   /** The operator or another tool causes the faults, in a running cluster. */
   externalFaults: z.boolean().default(false),
-  /** Adds faults that the seed chooses: see `withRandomFaults`. */
+  /** Adds faults chosen by the seed: see `withRandomFaults`. */
   randomFaults: z.boolean().default(false),
   sets: z.number().int().min(1).max(8).default(2),
   /** One arbiter is enough unless a fault hits it, and leaves a small machine more CPU time. */
@@ -165,8 +165,8 @@ export const scenarioSchema = z.strictObject({
    */
   layout: z.enum(['together', 'apart', 'split']).default('together'),
   /**
-   * The zones of a temporary cluster are sites at this distance, and the sets have homes in them.
-   * A running cluster keeps its own distances.
+   * The round-trip time between the zones of a temporary cluster, which then serve as the sets'
+   * home sites. No latency is added to a running cluster.
    */
   roundTripMs: withUnits(timeUnits, z.number().int().min(2).max(roundTripMaxMs)).optional(),
   workload: z
@@ -196,8 +196,8 @@ export const scenarioSchema = z.strictObject({
       signInsPerSecond: z.number().min(0).max(100).default(1),
       filesPerSecond: z.number().min(0).max(100).default(0.5),
       /**
-       * The rate of requests to handlers. If it is set, three instances of handlers run, and are
-       * killed and frozen one at a time.
+       * The rate of requests to handlers. If it is set, three handler instances run, and are killed
+       * and frozen one at a time.
        */
       handlerRequestsPerSecond: z.number().min(1).max(1_000).optional(),
       /** A temporary cluster gets a webhook sink. The sinks of a running one must catch up. */
@@ -210,9 +210,9 @@ export const scenarioSchema = z.strictObject({
   faults: z.array(fault).max(100).default([]),
   expect: z
     .strictObject({
-      /** For a page of history, by users whose own set has no fault, at the 99th percentile. */
+      /** p99 latency limit for reading a history page, for users whose own set has no fault. */
       readMs: withUnits(timeUnits, z.number().min(1)).default(3_000),
-      /** From due to acknowledged, without faults, at the 99th percentile. */
+      /** p99 limit for the time from due to acknowledged, without faults. */
       ackMs: withUnits(timeUnits, z.number().min(1)).default(1_000),
       /**
        * From acknowledgement to delivery on the last connected device, at the 99th percentile. See
@@ -224,7 +224,7 @@ export const scenarioSchema = z.strictObject({
        * percentile of the drill.
        */
       firstAckMs: withUnits(timeUnits, z.number().min(1)).optional(),
-      /** The same at the median. */
+      /** Like `firstAckMs`, but for the median. */
       firstAckMedianMs: withUnits(timeUnits, z.number().min(1)).optional(),
       /**
        * Limit for the p99 of sets without a fault, as a multiple of their p99 before the faults.
@@ -239,25 +239,27 @@ export const scenarioSchema = z.strictObject({
        * percentile.
        */
       drainedMs: withUnits(timeUnits, z.number().min(1)).optional(),
-      /** Maximum time from the first node with a new routing table to the last. */
+      /** Maximum time for a new routing table to spread from the first node to the last. */
       convergeMs: withUnits(timeUnits, z.number().min(1)).optional(),
       /**
        * Limit for the resident memory in the last quarter, as a multiple of that in the second
-       * quarter, of the nodes that ran all the time.
+       * quarter, of the nodes that ran throughout.
        */
       memoryTimes: z.number().min(1).optional(),
       /** Maximum number of operations that the cluster may refuse; default: all but one. */
       refusals: z.number().int().min(0).optional(),
       /** Minimum number of operations that succeed. */
       operations: z.number().int().min(1).optional(),
-      /** Maximum time for which lookups return a dead gateway. An election restarts it. */
+      /** Maximum time for which lookups return a dead gateway. An election restarts this timer. */
       wrongOnlineMs: withUnits(timeUnits, z.number().min(1)).optional(),
       /**
        * From a fault until the devices that lost their gateway have reconnected, at the 99th
        * percentile of the drill.
        */
       usersBackMs: withUnits(timeUnits, z.number().min(1)).optional(),
-      /** Limit for the mean number of attempts of a device that has lost its connection. */
+      /**
+       * Limit for the mean number of reconnect attempts by a device that has lost its connection.
+       */
       attempts: z.number().min(1).optional(),
       /**
        * Limit for the p99 of the users who stay connected while the others return, as a multiple of
@@ -266,10 +268,7 @@ export const scenarioSchema = z.strictObject({
       connectedTimes: z.number().min(1).optional(),
       /** Minimum number of slots that move to another set. */
       slotsMoved: z.number().int().min(1).optional(),
-      /**
-       * How long a moving slot is unavailable, from its seal on, at the 99th percentile of the
-       * drill.
-       */
+      /** p99 limit for how long a moving slot is unavailable after it is sealed. */
       sealedMs: withUnits(timeUnits, z.number().min(1)).optional(),
       /** Maximum number of operations that fail after all retries. */
       errors: z.number().int().min(0).optional()

@@ -30,9 +30,9 @@ export interface SuiteOptions extends Omit<ChaosOptions, 'scenario'> {
   readonly scenarios: readonly Scenario[]
   /** Number of runs per scenario. Their seeds count up from `seed`. */
   readonly runs: number
-  /** For all runs together; undefined: each scenario has its full duration. */
+  /** Time budget for all runs. If undefined, each scenario runs for its full duration. */
   readonly budgetSeconds?: number | undefined
-  /** @param index over all runs. */
+  /** @param index the index among all runs. */
   readonly onScenario: (scenario: Scenario, seed: number, index: number) => void
   readonly onRun: (run: SuiteRun, scenario: Scenario) => void
 }
@@ -47,8 +47,9 @@ const leastSeconds = 8
 
 /**
  * Runs scenarios one after the other. Each scenario runs once before any runs again, so that an
- * early end leaves results for all. Writes `suite.json` after every run. If the signal is raised,
- * it cleans up and resolves with the completed runs, or rejects with CANCELLED if there are none.
+ * interrupted suite still has results for all of them. Writes `suite.json` after every run. If the
+ * signal is aborted, it cleans up and resolves with the completed runs, or rejects with CANCELLED
+ * if there are none.
  */
 export async function runSuite(
   options: SuiteOptions,

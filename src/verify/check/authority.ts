@@ -5,7 +5,7 @@ interface SlotOwner {
   set: string
   epoch: number
   line: number
-  /** The set will record when it stops serving the slot. */
+  /** Whether the set will record when it stops serving the slot. */
   held: boolean
 }
 
@@ -87,7 +87,7 @@ export class Authority {
     const { slot, set, epoch } = claim
     const before = `${quote(known.set)} under epoch ${known.epoch} (line ${known.line})`
     const now = `line ${line}: slot ${slot} is with ${quote(set)} under epoch ${epoch}`
-    // The release of a slot that another set owns by now adds no information.
+    // The release of a slot that another set owns now adds no information.
     if (claim.released === true && set !== known.set) return false
     if (epoch < known.epoch) {
       this.#ownership.bad(() => `${now}, after ${before}`)

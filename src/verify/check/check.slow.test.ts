@@ -57,8 +57,7 @@ function receiveOf(clientMsgId: number, msgid: number) {
 }
 
 /**
- * Two receives of one inbox, next to each other, of messages that were both sent before the first
- * came.
+ * Two consecutive receives in one inbox, where both messages were sent before the first arrived.
  */
 function neighbours(): [number, number] {
   const own = inbox('u0/phone')

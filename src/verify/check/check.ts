@@ -1,9 +1,9 @@
 /*
  * Checks a recorded *history* against ringset's guarantees, in the manner of Jepsen. A history
  * lists in time order what clients invoked, how each operation ended, and what devices received
- * (docs/reference/history-format.md). This file pairs invocations with their ends, and feeds the
- * models that look for loss, duplicates, wrong order and results that are not linearizable. Lines
- * of the *nemesis*, which injects the faults, are skipped.
+ * (docs/reference/history-format.md). This file pairs invocations with their completions, and feeds
+ * the models that look for loss, duplicates, wrong order and results that are not linearizable.
+ * Lines of the *nemesis*, which injects the faults, are skipped.
  *
  * An operation with an unknown outcome may take effect at any later time, or never. A search that
  * runs out of steps, or a history with nothing to check, gives `unknown` and never `pass`.

@@ -5,7 +5,7 @@ export const exampleLengthMax = 400
 /** The result of one check. */
 export interface Check<Name extends string = string> {
   readonly name: Name
-  /** `unknown`: the history has too little information, or the search reached its limit. */
+  /** `unknown`: the history has too little information, or the search hit its step limit. */
   readonly ok: true | false | 'unknown'
   /** How many facts were checked; 0: the history has none for this check. */
   readonly judged: number

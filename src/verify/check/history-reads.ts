@@ -7,11 +7,11 @@ import type { HistoryPage, HistoryRequest, Receive } from './values.ts'
 export interface HistoryRead extends HistoryRequest {
   /** The newest msgid of the session in any line before the invocation. */
   readonly known: number
-  /** The newest msgid that the reader had received from others before; 0: none. */
+  /** The newest msgid that the reader had received from others before; 0 if none. */
   readonly received: number
 }
 
-/** The check `reads`: pages of history are complete, and not older than what was known before. */
+/** The `reads` check: history pages are complete, and not older than what was known before. */
 export class HistoryReads {
   readonly #messages: Messages
   readonly #recipients: Recipients
@@ -24,7 +24,9 @@ export class HistoryReads {
     this.#recipients = recipients
   }
 
-  /** Messages of others come from the copy in the user's set, so stale pages have them too. */
+  /**
+   * Messages from other users come from the copy in the user's set, so stale pages have them too.
+   */
   received({ session, uid, sender, msgid }: Receive): void {
     if (uid === undefined || uid === sender) return
     const key = keyOf(session, uid)
@@ -79,7 +81,9 @@ function lateness(read: HistoryRead, { latest, stale }: HistoryPage): string | u
   return `says that ${latest} is the newest msgid, but ${known} was known before the read`
 }
 
-/** Describes messages that are missing in the page. Those before `expiredTo` may be. */
+/**
+ * Describes the messages missing from the page. Those before `expiredTo` are allowed to be missing.
+ */
 function gap(
   { from, settled }: HistoryRead,
   page: HistoryPage,

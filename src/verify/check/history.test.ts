@@ -30,7 +30,7 @@ const line: fc.Arbitrary<HistoryLine> = fc.record(
 )
 
 function* cut(bytes: Uint8Array, sizes: readonly number[]): Generator<Uint8Array> {
-  // One buffer for all chunks, as a reader of files would.
+  // Reuse one buffer for all chunks, as a file reader would.
   const buffer = Buffer.alloc(64)
   let at = 0
   for (let turn = 0; at < bytes.length; turn++) {

@@ -7,7 +7,7 @@ const never = Number.POSITIVE_INFINITY
 
 type RegisterInput = { write: number } | { read: number } | { from: number; to: number }
 
-/** A register with compare-and-set, the model of the literature's examples. */
+/** A register with compare-and-set, the standard example in the literature. */
 const register: Model<number, RegisterInput> = {
   initial: 0,
   step(state, input) {

@@ -7,7 +7,7 @@ import { LinearizedSet } from './linearized-set.ts'
 export interface Operation<Input> {
   readonly call: number
   /**
-   * Infinity: the outcome is unknown, and the operation may take effect at any time after `call`,
+   * Infinity if the outcome is unknown, and the operation may take effect at any time after `call`,
    * or never.
    */
   readonly return: number
@@ -45,7 +45,7 @@ export interface Stuck {
   readonly known: number
   /** Key of the state after it. */
   readonly state: string
-  /** Indexes of the operations of which one would have had to be next. */
+  /** Indexes of the candidate operations, one of which had to come next. */
   readonly candidates: readonly number[]
 }
 
@@ -296,7 +296,7 @@ class Searcher<State, Input> {
     this.#previous[this.#head] = previous
   }
 
-  /** Node → the node of the previous operation in its chain; −1: none. */
+  /** Node → the node of the previous operation in its chain; −1 if none. */
   #predecessors(): Int32Array {
     const nodeOf = new Int32Array(this.#order.length)
     for (let node = 0; node < this.#order.length; node++) nodeOf[this.#order[node]!] = node
@@ -313,12 +313,12 @@ class Searcher<State, Input> {
 }
 
 /**
- * Maximum number of remembered ways to one point. Forgetting one costs time, but the result stays
- * correct.
+ * Maximum number of cached paths to one search state. Forgetting one costs time, but the result
+ * stays correct.
  */
 const waysMax = 32
 
-/** The points that the search has left without success. */
+/** Search states that were explored without success. */
 class SeenPoints {
   readonly #used = new Map<string, Uint32Array[]>()
   #last: Uint32Array = new Uint32Array(0)

@@ -5,7 +5,7 @@ export interface MessageContent {
   readonly bytes: number
   readonly checksum: number
 }
-/** Of a line whose history may not contain it. */
+/** The content recorded in a line. Some histories omit it. */
 export type RecordedContent = { readonly [K in keyof MessageContent]?: number | undefined }
 
 export function contentOf(type: number, body: Uint8Array): MessageContent {

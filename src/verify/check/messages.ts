@@ -22,7 +22,7 @@ interface Sender {
 interface Message {
   readonly sender: Sender
   readonly clientMsgId: number
-  /** As it was sent; undefined: not recorded. */
+  /** The content as sent, if it was recorded. */
   content?: MessageContent
   /** Its time, as it was first received or read. */
   atMs?: number
@@ -32,15 +32,15 @@ interface Message {
   msgid?: number
   /** Line of the first receive. */
   receivedAt?: number
-  /** It was received before it was sent. */
+  /** Whether it was received before it was sent. */
   early?: true
 }
 
-/** The messages of one session, numbered from 0 in the order of their first occurrence. */
+/** The messages of one session, numbered from 0 in the order of their first appearance. */
 export class SessionMessages {
   readonly session: string
   readonly acked = new RunSet()
-  /** The msgids that a page of history has shown. */
+  /** The msgids that a history page has shown. */
   readonly stored = new RunSet()
   /** The msgids that were known before a read, and that its current page did not reach. */
   readonly denied: { readonly first: number; readonly last: number }[] = []
@@ -58,7 +58,7 @@ export class SessionMessages {
     this.session = session
   }
 
-  /** Highest msgid in any response or receive; 0: none. */
+  /** Highest msgid in any response or receive; 0 if none. */
   get newest(): number {
     return this.#newest
   }
@@ -104,12 +104,12 @@ export class SessionMessages {
     if (bytes !== undefined && checksum !== undefined) message.content = { bytes, checksum }
   }
 
-  /** The content that was sent; undefined: not recorded. */
+  /** The content that was sent; undefined if not recorded. */
   contentOf(number: number): MessageContent | undefined {
     return this.#messages[number]!.content
   }
 
-  /** The time that the message had when it was first seen with one. */
+  /** The first timestamp observed for the message. */
   firstTime(number: number, atMs: number): number {
     const message = this.#messages[number]!
     message.atMs ??= atMs
@@ -274,7 +274,7 @@ export class Messages {
     return this.#phantoms.check('phantoms', 'received messages')
   }
 
-  /** The other session in which the message was sent, as text; empty: there is none. */
+  /** The other session in which the message was sent, as text; empty if there is none. */
   #originOf(messages: SessionMessages, number: number): string {
     for (const other of this.#sessions.values()) {
       if (other === messages || !messages.isOf(other, number)) continue

@@ -37,7 +37,7 @@ describe('presence', () => {
     kind: 'lookup',
     routes: connections.map(connection => ({ device: connection.split('#')[0]!, connection }))
   })
-  /** One after the other. */
+  /** Runs the operations sequentially. */
   const inOrder = (...inputs: PresenceInput[]) =>
     presence(inputs.map((input, index) => ({ call: 2 * index + 1, return: 2 * index + 2, input })))
 

@@ -23,8 +23,8 @@ export interface Pending<Request> {
 }
 
 /**
- * Matches invocations with their ends. A process has one operation at a time. After `info` or the
- * end of the history, the operation stays open.
+ * Matches invocations with their completions. A process has one operation at a time. After `info`
+ * or the end of the history, the operation stays open.
  */
 export class Operations<Request> {
   readonly #pending = new Map<string, Pending<Request>>()

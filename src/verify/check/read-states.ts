@@ -13,7 +13,7 @@ export interface StateRead {
   readonly request: ReadRequest | ListRequest
 }
 
-/** The answer to an operation, with the line of its end. */
+/** The result of an operation, with the line number of its completion. */
 interface Answered {
   readonly uid: string
   readonly state: ReadState
@@ -26,19 +26,21 @@ const none: Positions = { readTo: 0, peerReadTo: 0, peerDeliveredTo: 0 }
 const spanMax = 1_000_000
 
 /**
- * The check `read-state`: read cursors and receipts never move back, unread counts are exact, and
+ * The `read-state` check: read cursors and receipts never move back, unread counts are exact, and
  * the conversation list is complete and in order.
  */
 export class ReadStates {
   readonly #messages: Messages
   readonly #findings = new Findings()
-  /** uid → session → the highest positions in any answer to the user. */
+  /** uid → session → the highest positions in any response to the user. */
   readonly #known = new Map<string, Map<string, Positions>>()
   /** Session → uid → the highest msgid that the user has asked to mark as read. */
   readonly #asked = new Map<string, Map<string, number>>()
   readonly #answers: Answered[] = []
   readonly #settled: Answered[] = []
-  /** The sessions with an expiry since the first settled list began; undefined before that. */
+  /**
+   * The sessions that had an expiry after the first settled list read began; undefined until then.
+   */
   #lateExpiries: Set<string> | undefined
 
   constructor(messages: Messages) {
@@ -57,7 +59,7 @@ export class ReadStates {
     return { uid, request, known: new Map(this.#knownOf(uid)) }
   }
 
-  /** A set announces an expiry when it chooses to, even after all clients have become idle. */
+  /** A set may announce an expiry at any time, even after all clients have become idle. */
   expired(session: string): void {
     this.#lateExpiries?.add(session)
   }
@@ -76,7 +78,7 @@ export class ReadStates {
     const sessions = new Set<string>()
     for (const [i, state] of states.entries()) {
       this.#answered(read, state, line)
-      // The pages of a list are read one after the other, and sessions may change places meanwhile.
+      // The pages of a list are read one after the other, and sessions may be reordered meanwhile.
       if (!settled) continue
       if (sessions.has(state.session)) this.#bad(read.uid, state, line, 'is in the list twice')
       if (i > 0 && (states[i - 1]!.atMs ?? 0) < (state.atMs ?? 0)) {
@@ -131,7 +133,7 @@ export class ReadStates {
     let unknown = 0
     for (let msgid = readTo + 1; msgid <= latest; msgid++) {
       const sender = messages.senderAt(msgid)
-      // The message may have expired before the answer.
+      // The message may have expired before the response.
       if (sender === undefined || msgid < messages.first) unknown++
       else if (sender !== uid) others++
     }
@@ -150,7 +152,7 @@ export class ReadStates {
     }
   }
 
-  /** When all sets have settled, both members see the same, and everything. */
+  /** When all sets have settled, both members see the same, complete state. */
   #checkSettled({ uid, state, line }: Answered): void {
     const { session, latest, peerReadTo } = state
     if (this.#lateExpiries?.has(session)) return

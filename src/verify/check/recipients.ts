@@ -8,7 +8,7 @@ interface Share {
   count: number
 }
 
-/** The check `recipients`: only members of a session receive or read its messages. */
+/** The `recipients` check: only members of a session receive or read its messages. */
 export class Recipients {
   /** session → uid → the messages that the user received */
   readonly #shares = new Map<string, Map<string, Share>>()
@@ -23,7 +23,7 @@ export class Recipients {
 
   /**
    * Call once, after the last line.
-   * @param membersOf the users of a session; empty: unknown.
+   * @param membersOf a session's users; empty if unknown.
    */
   check(membersOf: (session: string) => ReadonlySet<string>) {
     const findings = new Findings()

@@ -20,7 +20,7 @@ interface SessionRecords {
 
 /**
  * Checks the linearizability of the router's operations for each key: a history is linearizable if
- * the part of each key is (Herlihy and Wing).
+ * each key's subhistory is (Herlihy and Wing).
  */
 export class ReplicatedState {
   readonly #sessions = new Map<string, SessionRecords>()

@@ -83,7 +83,7 @@ export class RunSet {
     }
   }
 
-  /** Index of the last run that starts at or below `value`; −1: none. */
+  /** Index of the last run that starts at or below `value`; −1 if none. */
   #runAt(value: number): number {
     const starts = this.#starts
     let high = starts.length - 1

@@ -3,8 +3,8 @@ import type { SequenceResult } from './values.ts'
 
 /**
  * A sequence returns numbers that never repeat, may have gaps, and grow in real time. Every valid
- * order is therefore the order of the numbers, which the chain states. Requests of unknown outcome
- * are omitted: the numbers they may have taken are gaps.
+ * order is therefore the order of the numbers, which the chain enforces. Requests of unknown
+ * outcome are omitted: the numbers they may have taken are gaps.
  */
 export function prepareSequence(operations: readonly Operation<SequenceResult>[]): {
   readonly operations: readonly Operation<SequenceResult>[]

@@ -89,10 +89,10 @@ describe('a session as a log', () => {
 
   it('limits a send of unknown outcome to the received msgid and its time', () => {
     const unknown = send(5, never, 1, 0)
-    // It cannot have come before what was acknowledged first.
+    // It cannot be ordered before a message that was acknowledged earlier.
     expect(sessionLog([send(1, 2, 0, 2), unknown], [], [[1, 1, 7]])).toBe('violation')
     expect(sessionLog([send(1, 2, 0, 1), unknown], [], [[1, 2, 7]])).toBe('linearizable')
-    // Nor after what was sent once it was received.
+    // Nor can it be ordered after a message that was sent after it was received.
     expect(sessionLog([unknown, send(8, 9, 0, 1)], [], [[1, 2, 7]])).toBe('violation')
     expect(sessionLog([unknown, send(6, 9, 0, 1)], [], [[1, 2, 7]])).toBe('linearizable')
     // No other message has this msgid.
@@ -189,8 +189,8 @@ function applyLog(
 }
 
 /**
- * Each message is received once at most, as its first receive counts, and never as another msgid
- * than it was acknowledged, nor as that of another message: these others judge.
+ * Each message is received at most once, because only the first receive counts. Its msgid never
+ * conflicts with its acknowledgement or another message; other checks cover that.
  */
 function randomLog(random: Prng): Attempt<LogInput>[] {
   const msgids = new Map<number, number>()
@@ -233,7 +233,7 @@ function receives(random: Prng, history: readonly Timed[]): Timed[] {
   return [...received.values()]
 }
 
-/** The same with positions in a history for times; a receive is one line. */
+/** The same log, with history line numbers as times. A receive takes one line. */
 function inLines(history: readonly Timed[]): Attempt<LogInput>[] {
   const all = history.flatMap(({ call, return: end }) => [call, end]).filter(at => at !== never)
   const lines = new Map([...new Set(all)].sort((a, b) => a - b).map((at, i) => [at, i + 1]))

@@ -6,7 +6,7 @@ const never = Number.POSITIVE_INFINITY
 /** A send that may have succeeded. */
 export interface SendRecord {
   readonly call: number
-  /** Infinity: the outcome is unknown. */
+  /** Infinity if the outcome is unknown. */
   readonly return: number
   /** Number of the message within the session. */
   readonly message: number
@@ -28,7 +28,7 @@ export interface Receipt {
   readonly line: number
 }
 
-/** Routers append the messages `expiries`. Before `first` there may be unobserved ones. */
+/** `expiries` are the expiry notices that routers appended. Unobserved ones may precede `first`. */
 interface Expired {
   readonly first: number
   readonly expiries: ReadonlySet<number>
@@ -47,7 +47,7 @@ export type Prepared<State, Input> =
 /** The sends of one message. */
 interface Sends {
   readonly firstCall: number
-  /** First call of a send with unknown outcome; Infinity: there is none. */
+  /** First call of a send with unknown outcome; Infinity if there is none. */
   readonly unknownSince: number
   /** The send that first returned the msgid. */
   readonly answered: SendRecord | undefined
@@ -129,7 +129,7 @@ function withSend(before: Sends | undefined, send: SendRecord): Sends {
   return { ...one, answered: first, fresh: send.duplicate ? fresh : send }
 }
 
-/** Further operations of messages with a known msgid. */
+/** Additional operations of messages with a known msgid. */
 function* furtherOperations(
   { firstCall, unknownSince, answered, fresh }: Sends,
   receipt: Receipt | undefined

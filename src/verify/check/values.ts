@@ -25,7 +25,7 @@ export type SendResult = ReturnType<typeof readSendResult>
 
 /**
  * The message in `receive` and `history`. The deviceId of the sender may be omitted if clientMsgId
- * is unique over the devices of the sender.
+ * is unique over the sender's devices.
  */
 const identity = {
   clientMsgId: count,
@@ -65,7 +65,7 @@ export const readUnfinished = valueAs(z.object({ uid: name, device: name }))
 /** `expiry`: the message `msgid` says that those before `first` have expired. */
 export const readExpiry = valueAs(z.object({ session: name, msgid: position, first: position }))
 
-/** `handler.run`: the process, one start of an instance, has begun a request. */
+/** `handler.run`: the process (one run of an instance) has started handling a request. */
 export const readHandlerRun = valueAs(z.object({ hasKey: flag }))
 
 /** `latest`, ok. */

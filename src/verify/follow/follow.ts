@@ -19,14 +19,14 @@ const notesMax = 40
 /** A fault that began earlier may still be in force, so the last ones are shown too. */
 const earlierFaults = 3
 const marginMs = 100
-/** The notes that follow a message which did not arrive cover this time. */
+/** How long to keep showing notes after a message that never arrived. */
 const unfinishedMs = 10_000
 
 /**
- * Follows messages through a recording. It reads the recording a fixed number of times, and keeps
+ * Traces messages through a recording. It reads the recording a fixed number of times, and keeps
  * only what concerns their sessions.
  * @param texts see `messagesIn`.
- * @returns for each text a journey; undefined: the text names no recorded message.
+ * @returns a journey for each text, or undefined if the text refers to no recorded message.
  */
 export function follow(recording: Recording, texts: readonly string[]): (Journey | undefined)[] {
   const names = messagesIn(texts, recording.history())
@@ -45,7 +45,7 @@ export function follow(recording: Recording, texts: readonly string[]): (Journey
 interface Story {
   readonly summary: string
   readonly steps: readonly TimedStep[]
-  /** The time in which the message was on its way. Later devices may still receive it. */
+  /** The period during which the message was in flight. Later devices may still receive it. */
   readonly fromMs: number
   readonly toMs: number
 }
@@ -94,7 +94,9 @@ function excerptOf(recording: Recording, sessions: ReadonlySet<string>): Excerpt
   return excerpt
 }
 
-/** The hops of the sessions and their answers, by time. An answer may be in another node's file. */
+/**
+ * The hops of the sessions and their responses, by time. A response may be in another node's file.
+ */
 function hopsOf(recording: Recording, sessions: ReadonlySet<string>): MessageHop[] {
   const hops: MessageHop[] = []
   for (const hop of recording.hops()) if (sessions.has(hop.session ?? '')) hops.push(hop)

@@ -4,7 +4,7 @@ import type { MessageName } from './message-name.ts'
 
 /**
  * Whether `seen` belongs to the named message. An equal label or an equal msgid is enough, so that
- * a msgid which was given twice shows both of its messages.
+ * a msgid which was assigned twice shows both of its messages.
  */
 export function isOfMessage(seen: Partial<MessageName>, name: MessageName): boolean {
   if (seen.session !== name.session) return false
@@ -13,8 +13,8 @@ export function isOfMessage(seen: Partial<MessageName>, name: MessageName): bool
 }
 
 /**
- * The packets that have carried a message, and their answers.
- * @param hops by time.
+ * The packets that have carried a message, and their responses.
+ * @param hops sorted by time.
  */
 export function hopSteps(hops: readonly MessageHop[], name: MessageName): TimedStep[] {
   const answered = answeredWith(hops, name.msgid)
@@ -34,7 +34,7 @@ export function hopSteps(hops: readonly MessageHop[], name: MessageName): TimedS
       )
     }
     if (hop.session === undefined) return requests.has(exchangeOf(hop))
-    // A message without a label is found by the msgid in its answer.
+    // A message without a label is found by the msgid in its response.
     const isAnswered =
       kind === 'APPEND' && hop.session === name.session && answered.has(exchangeOf(hop))
     if (!isAnswered && !isOfMessage(hop, name)) return false
@@ -61,13 +61,13 @@ export function storedAs(hops: readonly MessageHop[], { session, label }: Messag
   return [...own, ...answers].flatMap(({ msgid }) => msgid ?? [])
 }
 
-/** A logic only passes the answer of the router on. */
+/** A logic only forwards the router's response. */
 const isCommit = ({ kind, from }: MessageHop): boolean =>
   kind.endsWith('_OK') && !from.startsWith('logic/')
 
 /**
- * A key that is equal for a request and its answer. The id alone is not unique: each role counts
- * for itself.
+ * A key that is equal for a request and its response. The id alone is not unique: each role has its
+ * own counter.
  */
 function exchangeOf({ id, from, to, session }: MessageHop): string {
   return session === undefined ? `${id} ${to} ${from}` : `${id} ${from} ${to}`

@@ -1,11 +1,11 @@
 import type { MessageHop } from '@ringset/core/protocol/content/message-hop.ts'
 import type { HistoryLine } from '../check/history.ts'
 
-/** What was recorded of a drill or of a simulation. Each method may be called several times. */
+/** The recording of a drill or a simulation. Each method may be called several times. */
 export interface Recording {
-  /** The time of the history's 0 on the clock of the hops and notes. */
+  /** The history's time origin, on the clock used by hops and notes. */
   readonly historyStartMs: number
-  /** The time from which the steps count their time. */
+  /** The origin of the step times. */
   readonly startMs: number
   history(): Iterable<HistoryLine>
   hops(): Iterable<MessageHop>
@@ -40,11 +40,11 @@ export interface Step {
 /** A step with the time of the recording. */
 export type TimedStep = Omit<Step, 'at'> & { readonly atMs: number }
 
-/** What happened to one message, in the order of time. */
+/** What happened to one message, in chronological order. */
 export interface Journey {
   /** The journey in one sentence. */
   readonly summary: string
   readonly steps: readonly Step[]
-  /** Number of further steps that were left out. */
+  /** Number of additional steps that were left out. */
   readonly omitted: number
 }

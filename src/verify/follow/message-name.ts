@@ -29,8 +29,8 @@ export function labelOf(line: HistoryLine): string | undefined {
 }
 
 /**
- * For each text, the message that it names; undefined: none of the history. A text is a label such
- * as `17` or `m17`, `SESSION#MSGID`, or the description of a violation.
+ * The message that each text refers to, or undefined if it is not in the history. A text is a label
+ * such as `17` or `m17`, `SESSION#MSGID`, or the description of a violation.
  */
 export function messagesIn(
   texts: readonly string[],

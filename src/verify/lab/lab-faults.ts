@@ -13,7 +13,7 @@ type Election = {
   -readonly [Field in keyof Incident['elections'][number]]: Incident['elections'][number][Field]
 }
 
-/** A command that the lab has carried out. `startMs`: by `performance.now`. */
+/** A command that the lab has carried out. `startMs`: on the `performance.now` clock. */
 export interface Injected {
   readonly fault: Fault
   readonly node: string
@@ -22,11 +22,11 @@ export interface Injected {
   elections: Election[]
 }
 
-/** The resolution of the time of an election. */
+/** The polling interval, which determines the resolution of election times. */
 const watchEveryMs = 10
 /** Replicas on a starved machine lengthen their election timeouts. */
 const watchMs = 60_000
-/** A fault does not wait longer for the nodes that report its effect. */
+/** The maximum time that a fault waits for the nodes that will report its effect. */
 const watchersReadyMs = 500
 
 /** Injects faults into the nodes of a local cluster, and measures the elections that follow. */
@@ -42,7 +42,7 @@ export class LabFaults {
     this.#leased = new LeasedFaults(cluster)
   }
 
-  /** Never rejects. `onStart` gets the result, whose fields are completed later. */
+  /** Never rejects. `onStart` receives the result, whose fields are filled in later. */
   async inject(
     fault: Fault,
     node: string,
@@ -65,7 +65,7 @@ export class LabFaults {
     }
   }
 
-  /** Whether a fault lasts that only this process knows of. */
+  /** Whether there is an active fault that only this process knows about. */
   get isHolding(): boolean {
     return [...this.active.values()].some(fault => fault !== 'kill')
   }

@@ -11,7 +11,7 @@ export interface TrafficGround {
   wasDown(sinceMs: number): boolean
 }
 
-/** The messages of one probe. Times by `performance.now`. */
+/** The messages of one probe. Times are `performance.now` timestamps. */
 interface Round {
   readonly probe: Probe
   readonly startMs: number
@@ -34,7 +34,7 @@ export class LabTraffic {
   #rounds: Round[] = []
   #isWanted = false
   #isConnecting = false
-  /** The present round ends at this time, if the cluster is available then. */
+  /** The current round ends at this time, if the cluster is available then. */
   #dueMs = 0
   #checked: Checked = { messages: 0, lost: 0, duplicated: 0 }
   #findings: string[] = []
@@ -57,7 +57,7 @@ export class LabTraffic {
     if (!isWanted) this.#endPresent()
   }
 
-  /** Lets the checker see the messages around a fault soon. */
+  /** Ends the round early, so that the messages around a fault are checked promptly. */
   onFault(atMs: number): void {
     this.#dueMs = atMs + effectMs
   }
@@ -131,7 +131,7 @@ export class LabTraffic {
     void round.probe.end(this.#ground.wasDown).then(({ acked, lost, duplicated, findings }) => {
       round.checked = { messages: acked, lost, duplicated }
       this.#checked = sum(this.#checked, round.checked)
-      // The checker decides nothing about a round without messages.
+      // The checker gives no verdict on a round without messages.
       if (acked > 0) this.#note(findings.map(explained))
     })
   }

@@ -17,17 +17,17 @@ import { LabTraffic } from './lab-traffic.ts'
 const commandPollMs = 50
 const publishMs = 200
 const lookMs = 1_000
-/** Traffic, pauses and cuts end this long after the last order. */
+/** Traffic, pauses and cuts end this long after the last command. */
 const labMs = 10 * 60_000
 /** Time for the checker after that. */
 const checkMs = 60_000
-/** Without traffic or a fault, the process waits this long for the next order. */
+/** Without traffic or a fault, the process waits this long for the next command. */
 const lingerMs = 30_000
 const incidentsMax = 20
 
 /**
- * Carries out the commands of the console for the local cluster of a folder, until there is nothing
- * to do or the cluster has stopped. Returns at once if another process does that. Throws
+ * Runs console commands against the local cluster in a directory, until there is nothing to do or
+ * the cluster has stopped. Returns at once if another process is already doing so. Throws
  * NOT_RUNNING, SUPERVISED.
  */
 export async function runLab(dataDirectory: string, stop: AbortSignal): Promise<void> {
@@ -51,12 +51,12 @@ class Lab {
   readonly #traffic: LabTraffic
   /** Does not wait for a paused node. */
   readonly #observed: ClusterControl
-  /** Has only the nodes without a fault. */
+  /** Includes only the nodes without a fault. */
   readonly #sound: ClusterControl
   #incidents: { readonly injected: Injected; effect?: ReturnType<LabTraffic['effectAt']> }[] = []
   #orderedAtMs = performance.now()
   #downAtMs = Number.NEGATIVE_INFINITY
-  /** Node → the end of its last order. */
+  /** Node → a promise that settles when its last command completes. */
   readonly #queues = new Map<string, Promise<void>>()
 
   constructor(cluster: RunningCluster, files: LabFiles) {

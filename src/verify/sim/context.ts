@@ -10,13 +10,13 @@ import type { SendingOrder } from './users/sending-order.ts'
 
 /** What the checks need to know about the rollback of a set: see `SetRollback`. */
 export interface Rollback {
-  /** Undefined if any group may go back: see `TimeTravel`. */
+  /** Undefined if any group may be rolled back: see `TimeTravel`. */
   readonly setId: string | undefined
   readonly hasHappened: boolean
   acknowledged(session: string, msgid: number, message: number): boolean
   /** A device has received the message with this number. */
   received?(device: string, session: string, message: Message): void
-  /** A device has got the report of a rollback. */
+  /** A device has been notified of a rollback. */
   reset?(device: string): void
 }
 
@@ -33,7 +33,7 @@ export interface SimContext {
   readonly invariants: Invariants
   readonly marks: Coverage
   readonly history: SimHistory
-  /** The rollback, in a world in which a set goes back in time. */
+  /** The rollback, in a world in which a set is rolled back. */
   readonly rollback: Rollback | undefined
   counted(what: string): void
 }

@@ -1,6 +1,6 @@
 /**
- * Rare situations that a simulation must reach to be useful. Each is detected from outside, by sent
- * packets, logs, writes and elections.
+ * Rare conditions that a simulation must reach to be useful. Each is detected from outside, from
+ * sent packets, logs, writes and elections.
  */
 export const coveragePoints = [
   // Raft

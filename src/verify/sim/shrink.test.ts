@@ -5,7 +5,7 @@ import type { SimOptions, SimVerdict } from './simulate.ts'
 
 const all = Array.from({ length: 40 }, (_, i) => i + 1)
 
-/** A world of 40 faults, 100 ms apart, that fails at the last of the faults `needed`. */
+/** A world with 40 faults, 100 ms apart, that fails at the last of the faults `needed`. */
 function world(needed: readonly number[], users = 2) {
   return (options: SimOptions): SimVerdict => {
     const faults = all

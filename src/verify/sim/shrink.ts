@@ -109,7 +109,7 @@ class Shrinker {
   }
 
   /**
-   * Removes the first of `parts` parts of `kept` that the failure does not need; undefined: it
+   * Removes the first of `parts` parts of `kept` that the failure does not need; undefined if it
    * needs all.
    */
   #withoutPart(kept: readonly number[], parts: number): number[] | undefined {

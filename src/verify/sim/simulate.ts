@@ -41,7 +41,10 @@ export interface SimOptions {
   readonly variant?: Variant | undefined
   /** Overrides values that the seed would choose. */
   readonly swarm?: Partial<Swarm> | undefined
-  /** Numbers of the only faults that happen. Each has the same kind and time as with the others. */
+  /**
+   * Numbers of the only faults that happen. Each keeps the kind and time that it has in the full
+   * run.
+   */
   readonly faults?: readonly number[] | undefined
   /**
    * Called with the world before its first event, to schedule events that the seed would not
@@ -50,13 +53,13 @@ export interface SimOptions {
   readonly script?: ((world: World) => void) | undefined
   /** Chooses the permanent faults that follow the recovery, instead of the seed. */
   readonly freeze?: ((world: World) => Faults) | undefined
-  /** Checks to omit, because they do not know the events of a script. */
+  /** Checks to omit, because they cannot account for the events of a script. */
   readonly unjudged?: readonly JudgeName[] | undefined
-  /** Gets the history at the end, in the format of `ringset chaos check`. */
+  /** Receives the history at the end, in the format of `ringset chaos check`. */
   readonly history?: ((lines: readonly HistoryLine[]) => void) | undefined
-  /** Gets a log of the run, line by line. */
+  /** Receives a log of the run, line by line. */
   readonly story?: ((line: string) => void) | undefined
-  /** Gets the hops of all messages, and the lines of the log. */
+  /** Receives the hops of all messages, and the lines of the log. */
   readonly record?: TraceRecord | undefined
 }
 
@@ -82,10 +85,10 @@ export interface SimVerdict {
 }
 
 const defaultCalmMs = 120_000
-/** A lost receipt arrives when it is stored, and a new leader begins that delay again. */
+/** A lost receipt is delivered once it is stored, and a new leader restarts that delay. */
 const settleMs = 2 * storeAfterMs
 const pollMs = 100
-/** For this long no banned user may be served. */
+/** How long to check that no banned user is served. */
 const servedMs = 1_000
 const unbannedMs = 60_000
 /**
@@ -112,7 +115,7 @@ const notAfterLoss: readonly JudgeName[] = [
   'read-state'
 ]
 
-/** Packets on a link without faults take less. */
+/** Packets on a healthy link take less time than this. */
 const latePacketMs = 500
 
 /** Runs one seed to its end, or to the first violation. */
@@ -241,7 +244,7 @@ class Run {
     }
   }
 
-  /** The violation, if the present state is permanent. */
+  /** The violation to report if the current state persists. */
   #problem(world: World): SimFailure | undefined {
     const missing = this.#missing(world)
     if (missing !== undefined) return new SimFailure('liveness', missing)
@@ -354,7 +357,7 @@ class Run {
     }
   }
 
-  /** No set keeps a recalled body, also not one that a slot has left or has not reached. */
+  /** No set keeps a recalled body, not even a set that a slot has left or has not reached. */
   #checkErasure(world: World): void {
     const view = world.nodes.find(({ retired }) => !retired)!.keeper.view()
     for (const { session, msgid } of world.amender?.erased() ?? []) {

@@ -92,29 +92,29 @@ export interface Swarm extends ClusterShape {
   readonly snapshotChunkBytes: number
   readonly heartbeatMaxMs: number
   readonly transferLeaseMs: number
-  /** Batches, windows, pages and caches of the routers are very small. */
+  /** Whether the routers use very small batches, windows, pages and caches. */
   readonly tiny: boolean
   /** Clocks run fast or slow by up to this share. */
   readonly drift: number
-  /** Packets between processes pass the frame codec. */
+  /** Whether packets between processes go through the frame codec. */
   readonly wire: boolean
   readonly carry: 'stamp' | 'always'
-  /** Share of Raft messages that are repeated late. */
+  /** Share of Raft messages that are duplicated after a delay. */
   readonly repeats: number
-  /** When the faults end, a minority of each group dies permanently. */
+  /** When the faults end, a minority of each group fails permanently. */
   readonly lasting: boolean
   /** After the recovery, random faults begin and never end: see `checkLiveness`. */
   readonly frozen: boolean
-  /** Without detours, as before finalization, the roles themselves meet partial partitions. */
+  /** Without detours, as before finalization, the roles are exposed to partial partitions. */
   readonly detours: boolean
-  /** Back ends look up users all the time, for the check `presence`. */
+  /** Back ends look up users continuously, for the `presence` check. */
   readonly lookups: boolean
   /**
    * Urgent packets do not wait for others on the same link, like on a real link with a full socket.
    */
   readonly lanes: boolean
   /**
-   * Half of the processes have another version: no pre-vote, the table in every packet, and
+   * Half of the processes run a different version: no pre-vote, the table in every packet, and
    * sometimes packets of an unknown kind.
    */
   readonly mixed: boolean
@@ -128,38 +128,44 @@ export interface Swarm extends ClusterShape {
   readonly handlers: boolean
   /** A service sends messages with permits, and cancels some of them. */
   readonly permits: boolean
-  /** A back end replays hundreds of keyed messages. That is slow, so no seed draws it. */
+  /**
+   * A back end replays hundreds of keyed messages. This is slow, so it is never enabled at random.
+   */
   readonly replays?: boolean
-  /** Further users have groups. */
+  /** Additional users chat in groups. */
   readonly groups: boolean
   /** A group becomes large with its third member. */
   readonly largeGroups: boolean
-  /** Whether, with `groups`, a guest of one group tries to use all of them. No seed draws it. */
+  /**
+   * Whether, with `groups`, a guest of one group tries to use all of them. Never enabled at random.
+   */
   readonly guests: boolean
-  /** Further users edit, recall, react and block. */
+  /** Additional users edit, recall, react and block. */
   readonly amendments: boolean
   /** The conversations of those users exist too, and their messages expire. */
   readonly retention: boolean
   /** With `retention` and without `groups`: all conversations keep this many messages; 0: all. */
   readonly keptMessages: number
   /**
-   * After the faults, all replicas of one set start from older disks: see `SetRollback`. With
-   * `isolated` they first reach no other node, and with `any`, any nodes go back: see `TimeTravel`.
-   * It needs a world for which `mayRollBack` holds.
+   * After the faults, all replicas of one set start from stale disks: see `SetRollback`. With
+   * `isolated` they initially cannot reach other nodes, and with `any`, arbitrary nodes are rolled
+   * back: see `TimeTravel`. It needs a world for which `mayRollBack` holds.
    */
   readonly rollback: 'none' | 'connected' | 'isolated' | 'any'
   /** Lifetime of a token; 0: unlimited. */
   readonly tokenMs: number
-  /** Never random: share of the pushes and notices that devices lose until the faults end. */
+  /**
+   * The fraction of pushes and notices that devices lose during the faults. Never set at random.
+   */
   readonly pushLoss: number
   /**
    * Whether the world has no faults except a shortage of bandwidth or CPUs. This is never drawn at
    * random. In such a world, transfers must neither be repeated nor cancelled.
    */
   readonly scarce?: boolean
-  /** Never random: a leader dies when a slot has reached this step of its move. */
+  /** Kills a leader when a slot reaches this step of its move. Never set at random. */
   readonly stepKill?: StepKill
-  /** Faults of this seed, each with the mean time between two. */
+  /** Faults of this seed, each with its mean interval. */
   readonly faults: readonly { readonly kind: FaultKind; readonly everyMs: number }[]
 }
 
@@ -194,7 +200,9 @@ export const withRollback = {
   retention: false
 } as const
 
-/** The properties of each world in which any nodes go back. It has checks of its own. */
+/**
+ * The properties of each world in which arbitrary nodes are rolled back. It has checks of its own.
+ */
 export const withTimeTravel = {
   lasting: false,
   mixed: false,
@@ -227,13 +235,14 @@ function mayRollBack(swarm: Swarm): boolean {
   )
 }
 
-/** The world without its rollback, if properties that were not drawn exclude one. */
+/** Removes the world's rollback if explicitly set properties rule it out. */
 export function checkedSwarm(swarm: Swarm): Swarm {
   return mayRollBack(swarm) ? swarm : { ...swarm, rollback: 'none' }
 }
 
 /**
- * The world of a seed. In an eighth of the worlds a set goes back, and in another one any nodes.
+ * The world of a seed. One world in eight rolls back a set, and another one in eight rolls back
+ * arbitrary nodes.
  */
 export function drawSwarm(seed: number): Swarm {
   const swarm = drawWithoutRollback(seed)
@@ -328,7 +337,7 @@ function drawWithoutRollback(seed: number): Swarm {
   }
 }
 
-/** The fault in a quarter of the seeds, with one of these mean times. */
+/** Enables the fault in a quarter of the seeds, with one of these mean intervals. */
 function sometimes(kind: FaultKind, random: Random, timesMs: number[]): Swarm['faults'] {
   return random.below(4) === 0 ? [{ kind, everyMs: pick(random, timesMs) }] : []
 }

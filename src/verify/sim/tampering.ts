@@ -24,12 +24,12 @@ export interface Site {
 }
 
 /**
- * How a test wraps or changes the parts of a process when they are created. The code of the roles
- * contains no switch, so a real node cannot run a variant.
+ * How a test wraps or changes the parts of a process when they are created. The roles contain no
+ * test switches, so a real node cannot run a variant.
  */
 export interface Tampering {
   store?(store: ReplicaStore, site: Site): ReplicaStore
-  /** Surrounds the creation of a replica. */
+  /** Wraps the creation of a replica. */
   createReplica?(create: () => ReplicaApi, site: Site): ReplicaApi
   replica?(replica: ReplicaApi, site: Site): ReplicaApi
   machine?(machine: StateMachine, site: Site): StateMachine

@@ -20,7 +20,7 @@ export interface ReplicaPlace {
   readonly founder: boolean
 }
 
-/** The size of a cluster. */
+/** A cluster's size. */
 export interface ClusterShape {
   readonly sets: number
   /** Router replicas per set. */

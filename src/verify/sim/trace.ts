@@ -10,14 +10,14 @@ export interface TraceRecord {
   readonly notes: Note[]
 }
 
-/** The result of a seed: a hash of all events and, on request, a readable log. */
+/** The trace of one seed: a hash of all events and, on request, a readable log. */
 export class Trace {
   readonly #story: ((line: string) => void) | undefined
   readonly #record: TraceRecord | undefined
   readonly #numbers = new Map<string, number>()
   #hash = 0x811c9dc5
 
-  /** @param story gets the lines of the log. Without it, none are created. */
+  /** @param story receives the lines of the log. Without it, none are created. */
   constructor(story?: (line: string) => void, record?: TraceRecord) {
     this.#record = record
     this.#story = story

@@ -274,7 +274,7 @@ export class World {
     if (this.latestOf(session) < eraMessages) this.#latest.set(session, msgid)
   }
 
-  /** Forgets the messages so far, because their msgids may belong to several histories. */
+  /** Forgets all earlier messages, because their msgids may belong to several histories. */
   forgetMessages(): void {
     this.acks.clear()
     this.#latest.clear()

@@ -4,9 +4,9 @@ export interface NodeSize extends HeapCensus {
   readonly descriptors: number
 }
 
-/** How one quantity has developed. */
+/** How one metric changed over time. */
 export interface Series {
-  /** `heap`, `descriptors`, `timers`, `listeners`, a holder of `HeapCensus`, or a buffer. */
+  /** `heap`, `descriptors`, `timers`, `listeners`, a retainer from `HeapCensus`, or a buffer. */
   readonly name: string
   readonly unit: 'bytes' | 'count'
   readonly values: readonly number[]
@@ -23,13 +23,13 @@ const countTolerance = 30
 const kib = 1_024
 const mib = 1_024 * kib
 
-/** The setting `storage.cacheBytes` of a soak. The smallest caches fill during the warm-up. */
+/** The `storage.cacheBytes` setting of a soak. The smallest caches fill during the warm-up. */
 export const cacheBytes = 8 * mib
 /** Each node of a soak has a gateway and a router of both sets, and an arbiter. */
 const perNode = { gateways: 2, routers: 2, replicas: 3 }
 
 /**
- * The buffers that reach their limit only after longer than a soak. A ceiling covers all matching
+ * Buffers that take longer than a soak test to reach their limit. A ceiling covers all matching
  * holders of a node. It is the number of buffers, times the limit of each, times the heap that one
  * unit of the limit may take. The limits are not imported, so that raising one fails the soak.
  */
@@ -60,8 +60,8 @@ export function isGrowing(values: readonly number[], tolerance: number): boolean
 }
 
 /**
- * Whether at most a tenth of all pairs of values fall, as in the Mann–Kendall test. Among thousands
- * of holders, some that merely fluctuate would pass `isGrowing` by chance.
+ * Whether at most a tenth of all pairs of values decrease, as in the Mann–Kendall test. Among
+ * thousands of holders, some that merely fluctuate would pass `isGrowing` by chance.
  */
 export function isNearlySorted(values: readonly number[]): boolean {
   const falls = values.flatMap((earlier, i) => values.slice(i + 1).map(later => later < earlier))
@@ -107,7 +107,7 @@ export function seriesOf(sizes: readonly NodeSize[]): Series[] {
   ]
 }
 
-/** Why a series fails the soak; undefined: it passes. */
+/** Why a series fails the soak; undefined if it passes. */
 export function problemOf({
   name,
   unit,

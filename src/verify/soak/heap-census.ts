@@ -1,6 +1,6 @@
 /*
- * Divides a heap snapshot among the fields that hold its memory. The total of a heap varies by more
- * than a small leak adds in an hour, but the one map or list that leaks grows steadily.
+ * Attributes the memory in a heap snapshot to the fields that retain it. The total heap size varies
+ * by more than a small leak adds in an hour, but the one map or list that leaks grows steadily.
  */
 
 /** The parts of V8's snapshot format that the census reads. */

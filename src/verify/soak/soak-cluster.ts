@@ -23,7 +23,7 @@ const retentionMs = 60_000
 
 /**
  * Each node of a soak preloads this script, so that the program itself has no way to dump its
- * secrets. The node stops itself afterwards, and continues together with the others.
+ * secrets. The node then suspends itself, and is resumed together with the others.
  */
 const probeScript = (folder: string): string => `const fs = require('node:fs')
 process.on('SIGUSR2', () => {
@@ -106,8 +106,8 @@ export const snapshotFile = (cluster: RunningCluster, id: string): string =>
   join(cluster.dataDirectory, `${id}.heapsnapshot`)
 
 /**
- * Measures each of `measuredNodes`, after a full garbage collection. The whole cluster stands still
- * meanwhile. Rejects with NODE_FAILED, even if the signal aborts.
+ * Measures each of `measuredNodes`, after a full garbage collection. The whole cluster is paused
+ * during the measurement. Rejects with NODE_FAILED, even if the signal aborts.
  */
 export async function measureNodes(
   cluster: RunningCluster,
@@ -122,7 +122,7 @@ export async function measureNodes(
   const areWritten = () => stems.every(stem => existsSync(`${stem}.descriptors`))
   if (!(await waitUntil(areWritten, { timeoutMs: snapshotTimeoutMs, intervalMs: 100, signal })))
     throw new RingsetError('NODE_FAILED', 'a node did not write a heap snapshot')
-  // This takes seconds, so each node has stopped itself before it is continued.
+  // This takes seconds, so each node has suspended itself before it is resumed.
   const censuses = stems.map((stem, i) => {
     const file = snapshotFile(cluster, measuredNodes[i]!)
     renameSync(`${stem}.heapsnapshot`, file)
@@ -136,7 +136,7 @@ export async function measureNodes(
   })
 }
 
-/** The size of the logs of all nodes, without the line that each sign-in leaves for security. */
+/** The size of the logs of all nodes, excluding the security log line for each sign-in. */
 export function logBytes({ dataDirectory }: RunningCluster): number {
   const folder = dataFolder(dataDirectory)
   const logs = nodeIds.map(id => readFileSync(folder.nodeLogFile(id), 'latin1'))
@@ -145,7 +145,7 @@ export function logBytes({ dataDirectory }: RunningCluster): number {
 
 const faultMs = 5_000
 
-/** The faults, which take turns. Each resolves when it has ended. */
+/** The faults, which are injected in rotation. Each resolves when it has ended. */
 export const soakFaults: Readonly<Record<string, (cluster: RunningCluster) => Promise<unknown>>> = {
   async 'kill m3'(cluster) {
     await cluster.killNode('m3')

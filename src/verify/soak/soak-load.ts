@@ -19,7 +19,7 @@ export interface OperationCounts {
   readonly failed: Record<string, number>
 }
 
-/** The number of users in each part: connected, visiting, by MQTT and by HTTP. It is prime. */
+/** The number of users of each kind: connected, visiting, MQTT and HTTP. It is prime. */
 const population = 23
 const groups = 4
 const timeoutMs = 20_000
@@ -35,7 +35,7 @@ export class SoakLoad {
   readonly #secret: Buffer
   readonly #backend: LogicClient
   readonly #members: BasicClient[] = []
-  /** By the uid of a user of HTTP. */
+  /** Keyed by the uid of an HTTP user. */
   readonly #positions = new Map<string, string>()
   #driver: Driver | undefined
 
@@ -122,7 +122,7 @@ export class SoakLoad {
     await member.history(session, { from: msgid, limit: 5 }, { timeoutMs })
   }
 
-  /** A new device signs in and speaks in a room. Every second one signs out. */
+  /** A new device signs in and posts in a room. Every other device signs out. */
   async #visit(turn: number): Promise<void> {
     const user = uidOf('visitor', turn)
     await using client = await connect({ entry: this.#url('entry', turn), user, log: silentLog })

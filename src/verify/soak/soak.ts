@@ -25,7 +25,7 @@ import {
 import { type OperationCounts, SoakLoad } from './soak-load.ts'
 
 export interface SoakOptions {
-  /** The duration of the load. The measurements add to it. */
+  /** The duration of the load. Measurements take additional time. */
   readonly durationMs: number
   /** An existing folder for `soak.json`, the logs, and the first and last heap snapshots. */
   readonly reportDirectory?: string | undefined
@@ -38,22 +38,22 @@ export interface SoakReport {
   /** One sentence for each reason why the soak has failed. */
   readonly problems: readonly string[]
   readonly operations: Readonly<Record<string, OperationCounts>>
-  /** By node: its sizes after the warm-up. */
+  /** Keyed by node: its sizes after the warm-up. */
   readonly nodes: Readonly<Record<string, readonly Series[]>>
   /** What all nodes have logged in the undisturbed half of each round after the warm-up. */
   readonly quietLogBytes: readonly number[]
 }
 
 const warmUpRounds = 6
-/** Each third has each fault once. */
+/** Each fault occurs once in each third of the rounds. */
 const measuredRounds = 9
 const rounds = warmUpRounds + measuredRounds
 /** Operations may fail during a fault, but a load that mostly fails would prove nothing. */
 const leastSuccessShare = 0.8
 
 /**
- * Runs the soak on a temporary cluster, and deletes that in any case. Rejects with CANCELLED, and
- * with NODE_FAILED or TIMEOUT if a node stops or the cluster does not recover.
+ * Runs the soak on a temporary cluster, which is always deleted afterwards. Rejects with CANCELLED,
+ * and with NODE_FAILED or TIMEOUT if a node stops or the cluster does not recover.
  */
 export async function runSoak(options: SoakOptions): Promise<SoakReport> {
   const { reportDirectory, signal } = options
@@ -136,7 +136,8 @@ function* problemsOf({
   for (const [node, series] of Object.entries(nodes)) {
     for (const problem of series.flatMap(one => problemOf(one) ?? [])) yield `${node}: ${problem}`
   }
-  // A busy machine can cause an election in some rounds. A line for each request appears in all.
+  // A busy machine can cause an election in some rounds. A line that is logged per request would
+  // appear in every round.
   if (Math.min(...quietLogBytes) > 0) yield 'the logs grew in every round while there was no fault'
   for (const [name, { succeeded, failed }] of Object.entries(operations)) {
     const total = Object.values(failed).reduce((sum, count) => sum + count, succeeded)

@@ -3,7 +3,7 @@ import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
 import { describe, expect, it } from 'vitest'
 import { gatewaysAreEqual } from './addresses.ts'
 
-/** One set with two gateways, each with the given further fields. */
+/** One set with two gateways, each with the given additional fields. */
 function cluster(first: object, second: object, entry: object = {}): ClusterConfig {
   const roles = [
     { role: 'arbiter', replica: 1 },

@@ -5,8 +5,8 @@ import type { ClusterConfig, ClusterConfigInput } from '@ringset/server/config/s
 
 /**
  * Addresses of the gateways for clients: address → gateway.
- * @param web those for WebSocket instead of those for TCP. Without any for TCP, they are the
- * default.
+ * @param web selects WebSocket addresses instead of TCP. This is the default if there are no TCP
+ * addresses.
  * @param set only those of this set.
  */
 export function gatewayAddresses(

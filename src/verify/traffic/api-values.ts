@@ -3,7 +3,7 @@ import type { History, Message } from '@ringset/sdk/client/api.ts'
 import * as content from '../check/message-content.ts'
 import * as page from '../check/page-value.ts'
 
-/** No recorded message has it. */
+/** A type that no recorded message uses. */
 const unknownType = 255
 
 /** See `contentOf` of the checks. */
@@ -16,7 +16,7 @@ export function numberIn({ body }: Pick<Message, 'body'>): number {
   return content.numberIn(bufferOf(body))
 }
 
-/** The result of a `history` call, as the checks know it. */
+/** The result of a `history` call, in the checker's format. */
 export function pageValue(history: History) {
   const messages = history.messages.map(({ msgid, from, deviceId, atMs, type, body }) => {
     return { msgid, from, deviceId, atMs, type: numberOf(type), body: bufferOf(body) }

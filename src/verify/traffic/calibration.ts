@@ -2,7 +2,7 @@ import { cpus } from 'node:os'
 import { pause, waitUntil } from '@ringset/core/base/wait.ts'
 import type { Workload } from './workload.ts'
 
-/** What a rate has cost. */
+/** The load measured at one rate. */
 export interface Strain {
   /** Share of the time in which the CPUs of this machine were in use, 0 to 1. */
   readonly busyShare: number
@@ -25,15 +25,15 @@ const stepMs = 1_000
 const leastShare = 1 / 8
 
 /**
- * The highest rate that leaves room for a recovery. It begins with the least rate and doubles it,
- * so that it does not overload a cluster with real users.
+ * The highest rate that leaves headroom for a recovery. It begins with the lowest rate and doubles
+ * it, so that it does not overload a cluster with real users.
  */
 export async function chooseRate(
   { least, most }: RateRange,
   measure: (rate: number) => Promise<Strain>
 ): Promise<number> {
   if (most <= least) return most
-  // New processes still compile their code, so the use of CPUs does not count yet.
+  // New processes are still warming up, so ignore CPU usage for now.
   const usualMs = (await measure(least)).ackMs
   let rate = least
   while (rate < most) {
@@ -45,9 +45,12 @@ export async function chooseRate(
   return rate
 }
 
-/** Halves a load, down to an eighth, until the CPUs have room for a recovery. Returns its share. */
+/**
+ * Halves the load, down to an eighth, until there is enough CPU headroom for a recovery. Returns
+ * the resulting fraction.
+ */
 export async function chooseShare(measure: (share: number) => Promise<Strain>): Promise<number> {
-  // New processes still compile their code, so the whole load gets a second chance.
+  // New processes are still warming up, so try the full load twice.
   for (const share of [1, 1, 1 / 2, 1 / 4]) {
     if ((await measure(share)).busyShare <= busyShareMax) return share
   }
@@ -59,7 +62,7 @@ export async function calibrate(workload: Workload, range: RateRange): Promise<v
   workload.rate = await chooseRate(range, rate => strainAt(workload, rate))
 }
 
-/** Runs a workload that has started for a second at this rate. */
+/** Runs an already started workload at this rate for one second. */
 export async function strainAt(workload: Workload, rate: number): Promise<Strain> {
   workload.rate = rate
   const first = workload.sent
@@ -86,7 +89,7 @@ export async function busyShareOver(ms: number): Promise<number> {
 
 export type CpuTimes = readonly { readonly times: Readonly<Record<string, number>> }[]
 
-/** Milliseconds of all CPUs together. */
+/** CPU times in milliseconds, summed over all cores. */
 export function cpuTimes(processors: CpuTimes): { idle: number; total: number } {
   const all = processors.flatMap(({ times }) => Object.values(times))
   const idle = processors.reduce((sum, { times }) => sum + times.idle!, 0)

@@ -1,6 +1,6 @@
 import type { BasicClient } from '@ringset/sdk/client/api.ts'
 
-/** A period in which a device had no gateway. Times by `performance.now`. */
+/** A period in which a device had no gateway. Times are `performance.now` timestamps. */
 export interface Outage {
   /** The device, as `uid/deviceId`. */
   readonly device: string
@@ -11,7 +11,7 @@ export interface Outage {
   readonly lostMs: number
   /** When the device connected to any gateway again; 0: not yet. */
   backMs: number
-  /** The attempts of the device to connect so far. */
+  /** The device's connection attempts so far. */
   attempts: number
 }
 
@@ -44,7 +44,7 @@ export class ConnectionLog {
     else this.#gateways.set(device, { transfer, sinceMs: performance.now() })
   }
 
-  /** When the device connected to its gateway; undefined: it is not connected. */
+  /** When the device connected to its gateway; undefined if it is not connected. */
   onlineSince(device: string): number | undefined {
     return this.#gateways.get(device)?.sinceMs
   }

@@ -24,12 +24,12 @@ interface DevicesOptions {
   readonly groups?: GroupTraffic | undefined
   /** Address → gateway. */
   readonly gateways: ReadonlyMap<string, string>
-  /** Where devices begin: at an entry point, or at gateways. */
+  /** Where devices connect first: at an entry point, or at gateways. */
   readonly start: Pick<ClientSettings, 'entry' | 'addresses'>
   /** Devices use only WebSocket. */
   readonly webSocket: boolean
   readonly token: NonNullable<WorkloadOptions['token']>
-  /** @param number of the message, from its body. */
+  /** @param number the message number, taken from its body. */
   readonly onReceived: (device: Device, number: number) => void
 }
 
@@ -148,7 +148,9 @@ export class Devices {
     })
   }
 
-  /** Records the devices that have not caught up, so that no check takes their lag for a loss. */
+  /**
+   * Records the devices that have not caught up, so that no check mistakes their lag for a loss.
+   */
   recordUnfinished(devices: readonly Device[] = this.all): void {
     for (const device of devices) {
       if (this.missing([device]).length === 0) continue
@@ -157,7 +159,10 @@ export class Devices {
     }
   }
 
-  /** Waits until nothing is missing, or no device advances for `withinMs`. Returns the rest. */
+  /**
+   * Waits until nothing is missing, or no device advances for `withinMs`. Returns whatever is still
+   * missing.
+   */
   async settle(
     withinMs: number,
     signal?: AbortSignal,

@@ -6,17 +6,20 @@ import pMap from 'p-map'
 /** The code that the scripted users of drills, checks, `roll` and benchmarks share. */
 
 const signInsAtOnce = 100
-/** A rate that is behind its schedule reads its sockets after this number of operations. */
+/** When behind schedule, the driver yields to socket I/O after this many operations. */
 const startsPerTurn = 10_000
 const sweepStepMs = 10
-/** A duration that is longer than any drill or benchmark. */
+/** A duration longer than any drill or benchmark. */
 export const runMs = 86_400_000
 
 /** A connect token that does not expire during a run. */
 export const longLivedToken = (secret: Buffer, uid: string): string =>
   createToken(secret, uid, Date.now() + runMs)
 
-/** Tries for the whole run, however long a fault lasts. Resolves with false if the client ends. */
+/**
+ * Keeps retrying for the whole run, however long a fault lasts. Resolves with false if the client
+ * stops.
+ */
 export const connectPatiently = (client: BasicClient): Promise<boolean> =>
   client.connect({ timeoutMs: runMs }).then(
     () => true,
@@ -26,12 +29,12 @@ export const connectPatiently = (client: BasicClient): Promise<boolean> =>
 export const isConnected = ({ client }: { readonly client: BasicClient }): boolean =>
   client.status.state === 'connected'
 
-/** Closes the clients. It never rejects, because a client may have ended already. */
+/** Closes the clients. It never rejects, because a client may have stopped already. */
 export async function closeAll(clients: readonly { close(): Promise<unknown> }[]): Promise<void> {
   await Promise.allSettled(clients.map(client => client.close()))
 }
 
-/** Connects users, a limited number at a time. Starts no further one after a failure. */
+/** Connects users, a limited number at a time. Starts no more sign-ins after a failure. */
 export async function signInAll<User>(
   users: Iterable<User>,
   connect: (user: User) => Promise<unknown>,
@@ -89,8 +92,8 @@ export class Driver {
   }
 
   /**
-   * Visits each user once in each interval. They take turns in groups, because a visit of all at
-   * once would delay the operations. A stall causes at most one visit of each.
+   * Visits each user once in each interval. Users are visited in batches, because visiting all at
+   * once would delay the operations. After a stall, each user is visited at most once.
    * @param users may change meanwhile.
    */
   sweep<User>(users: readonly User[], intervalMs: number, visit: (user: User) => void): void {

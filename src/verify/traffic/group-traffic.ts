@@ -8,7 +8,7 @@ import type { HistoryRecorder } from './history-recorder.ts'
 import type { OperationSample } from './message-sample.ts'
 import type { OnName } from './workload-options.ts'
 
-/** A device, as far as groups need it. */
+/** The parts of a device that group traffic needs. */
 export interface GroupDevice {
   readonly uid: string
   readonly deviceId: string
@@ -42,11 +42,14 @@ const namesTried = 50
 const firstMembers = 20
 /** Of this many operations, one changes a membership, and one moves a read cursor. */
 const operationsPerChange = 10
-/** The model of the checker forgets no interval, so a user joins a group only so often. */
+/**
+ * The checker's model retains every membership interval, so the number of joins per group is
+ * limited.
+ */
 const joinsMax = 4
 const timeoutMs = 120_000
 
-/** Users who write to groups, and whom the owners add and remove. See the check `groups`. */
+/** Users who write to groups, and whom the owners add and remove. See the `groups` check. */
 export class GroupTraffic {
   readonly samples: OperationSample[] = []
   readonly #options: GroupTrafficOptions
@@ -67,7 +70,7 @@ export class GroupTraffic {
     const sets = [...new Set(uids.map(setOf))]
     this.#uids = [...uids]
     for (let i = 0; i < count; i++) {
-      // The sets are the homes in turn, so that each fault meets a group.
+      // Assign home sets round-robin, so that every fault affects a group.
       const names = Array.from({ length: namesTried }, (_, n) => `${prefix}group-${i + 1}-${n}`)
       const name = names.find(name => this.#homeOf(name) === sets[i % sets.length]) ?? names[0]!
       this.#options.onName('group', name)

@@ -16,7 +16,7 @@ export const onlyMessages: readonly JudgeName[] = [
   'leaders'
 ]
 
-/** Checks that need every msgid. An expiry takes one, which the SDK does not show. */
+/** Checks that need every msgid. An expiry consumes a msgid, which the SDK does not show. */
 export const needsEveryMsgid: readonly JudgeName[] = ['contiguity', 'session-log', 'reads']
 
 const showMsgids = ['send', 'receive', 'latest', 'history']
@@ -28,14 +28,16 @@ const showMsgids = ['send', 'receive', 'latest', 'history']
  */
 export class HistoryRecorder {
   readonly presence = new PresenceRecorder()
-  /** The newest era of the cluster before the traffic. A break of a later one is a loss. */
+  /**
+   * The newest era of the cluster before the traffic. A break from a later era indicates data loss.
+   */
   era = 0
   /** The sessions whose first msgid is recorded. */
   readonly #started = new Set<string>()
   readonly #pieces: Buffer[] = []
   readonly #linesToPiece: number
   #newest: HistoryLine[] = []
-  /** The time 0 of the history, by `performance.now`. */
+  /** The history's time origin, on the `performance.now` clock. */
   readonly startMs = performance.now()
 
   constructor(linesToPiece = 1_000) {
@@ -68,8 +70,8 @@ export class HistoryRecorder {
   }
 
   /**
-   * Records an operation from its invocation to its end. The end is `fail` only if the operation
-   * certainly had no effect.
+   * Records an operation from its invocation to its end. The outcome is `fail` only if the
+   * operation certainly had no effect.
    */
   async operation<T>(
     process: string,
@@ -118,7 +120,7 @@ export class HistoryRecorder {
   }
 }
 
-/** One line for each check that has checked something or has not passed. */
+/** One line for each check that had data or did not pass. */
 export function judgementText({ verdict, checks, lines }: Judgement): string {
   const shown = checks.filter(({ judged, ok }) => judged > 0 || ok !== true)
   const texts = shown.map(({ name, ok, detail, examples }) =>

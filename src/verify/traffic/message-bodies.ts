@@ -11,7 +11,7 @@ type Limits = Pick<ClusterConfig['limits'], 'bodyBytes' | 'sendBytesPerSecondPer
 
 const smallBytes = 1_000
 export const largestBytes = 48 * 1024
-/** Maximum share of a user's budget per second for one message. */
+/** The largest fraction of a user's per-second quota that one message may use. */
 const budgetShare = 1 / 4
 /** Characters of one, two, three and four bytes. */
 const words = ' é漢🙂'

@@ -1,4 +1,4 @@
-/** Sender and receiver of a message, and the sets on its way when it was due. */
+/** Sender and receiver of a message, and the sets on its path when it was due. */
 export interface MessagePath {
   readonly session: string
   readonly sender: string
@@ -11,7 +11,7 @@ export interface MessagePath {
   readonly receiverSet: string
 }
 
-/** A read of history, or a lookup. Times by `performance.now`. */
+/** A read of history, or a lookup. Times are `performance.now` timestamps. */
 export interface ReadSample {
   readonly uid: string
   readonly isBackend?: boolean
@@ -22,7 +22,7 @@ export interface ReadSample {
   readonly error?: string | undefined
 }
 
-/** When a message was due, acknowledged and delivered. Times by `performance.now`. */
+/** When a message was due, acknowledged and delivered. Times are `performance.now` timestamps. */
 export interface MessageSample extends MessagePath {
   /** Its clientMsgId in the history. */
   readonly number: number
@@ -36,7 +36,7 @@ export interface MessageSample extends MessagePath {
   deliveredMs: number
   /** Longest time that a connected device waited for the message after its acknowledgement. */
   readonly liveWaitMs: number
-  /** That device belongs to the sender. */
+  /** Whether the device that waited longest belongs to the sender. */
   readonly ownWait: boolean
 }
 
@@ -51,13 +51,13 @@ export const operationNames = [
   'event at the sink'
 ] as const
 
-/** One attempt of a user to do something. Times by `performance.now`. */
+/** One attempt of a user to do something. Times are `performance.now` timestamps. */
 export interface OperationSample {
   readonly name: (typeof operationNames)[number]
-  /** Those of its users, and the home of its conversation. */
+  /** The sets of its users, and the conversation's home set. */
   readonly sets: readonly string[]
   readonly atMs: number
   readonly ms: number
-  /** The code; undefined: it succeeded. */
+  /** The code; undefined if it succeeded. */
   readonly error?: string | undefined
 }

@@ -111,7 +111,7 @@ export class Probe {
     return this.#workload.acked
   }
 
-  /** Messages that are due but not acknowledged yet. */
+  /** Messages that are due but still unacknowledged. */
   get waiting(): number {
     return this.#workload.sent - this.#workload.acked
   }
@@ -127,7 +127,7 @@ export class Probe {
   /**
    * Ends the traffic, waits until all messages have arrived, and checks the history.
    * @param wasDown whether a set was unavailable since a time of `performance.now`. A message that
-   * is missing after such a wait is not lost, so the wait is repeated.
+   * is missing after such an outage may only be delayed, so the probe waits again.
    */
   async end(wasDown = (_sinceMs: number) => false): Promise<Proof> {
     try {

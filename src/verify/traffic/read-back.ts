@@ -15,8 +15,8 @@ const retryMs = 500
 const messagesMax = 60_000
 
 /**
- * Reads all messages back after a run, with each public call. The checks compare the result with
- * the acknowledged messages.
+ * Reads all messages back after a run, with each public call. The checks then compare the result
+ * with the acknowledged messages.
  */
 export class ReadBack {
   readonly #devices: Devices
@@ -110,7 +110,9 @@ export class ReadBack {
     }
   }
 
-  /** Starts no further user after a failure, because each failure may take a minute to detect. */
+  /**
+   * Skips the remaining users after a failure, because each failure may take a minute to detect.
+   */
   async #forUsers(work: (uid: string) => Promise<string[]>): Promise<string[]> {
     const failed: string[] = []
     const unlessFailed = async (uid: string): Promise<void> => {

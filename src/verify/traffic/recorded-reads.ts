@@ -7,7 +7,7 @@ import type { MessagePath, ReadSample } from './message-sample.ts'
 import type { RecordedOperations } from './recorded-operations.ts'
 
 interface Range {
-  /** Undefined: the newest messages. */
+  /** Undefined if the newest messages. */
   readonly from?: number
   /** Whether all replicas and devices have caught up. It is set only after the load. */
   readonly settled?: boolean
@@ -34,8 +34,8 @@ export class RecordedReads {
   }
 
   /**
-   * The user who reads the session after the acknowledgement of message number `count`; undefined:
-   * none.
+   * The user who reads the session after the acknowledgement of message number `count`; undefined
+   * if none.
    */
   readerAfter(count: number, { sender, receiver }: MessagePath): string | undefined {
     if (count % sendsPerRead !== 0) return undefined
@@ -89,7 +89,7 @@ export class RecordedReads {
     return newest !== undefined && whole
   }
 
-  /** The same by a backend, on behalf of a member. */
+  /** Like `wholeByUser`, but a back end reads on behalf of a member. */
   wholeByBackend(
     client: LogicClient,
     uid: string,
@@ -132,7 +132,7 @@ export class RecordedReads {
   }
 }
 
-/** Retries a read while the set of the user is unavailable, at most for `patientMs`. */
+/** Retries a read while the user's set is unavailable, at most for `patientMs`. */
 function patiently<T>(read: () => Promise<T>): Promise<T> {
   return pRetry(read, {
     retries: Number.POSITIVE_INFINITY,

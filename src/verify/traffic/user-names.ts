@@ -2,13 +2,13 @@ import { RingsetError } from '@ringset/core/base/errors.ts'
 import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
 import type { TrafficPlan } from './workload-options.ts'
 
-/** No name fits a set that has only the slots of a tenant. */
+/** Bounds the search, because no name maps to a set that owns only a tenant's slots. */
 const namesTriedMax = 100_000
 
 type Plan = Pick<TrafficPlan, 'users' | 'tenants'>
 
 /**
- * Prefix of the users of a tenant.
+ * Prefix of a tenant's users.
  * @param number from 1.
  * @param prefix common prefix of all names.
  */

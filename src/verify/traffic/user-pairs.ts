@@ -2,7 +2,7 @@ import type { Prng } from '@ringset/core/base/prng.ts'
 import { p2pSession, parseSession } from '@ringset/core/protocol/session.ts'
 import type { MessagePath } from './message-sample.ts'
 
-/** Distances to the contacts of a user within the group. */
+/** Index offsets of a user's contacts within the group. */
 const contactSteps = [1, 2, 7]
 
 /** The pairs of users who write to each other, with their current sets. */

@@ -28,20 +28,20 @@ export interface TrafficPlan {
   readonly backendOperationsPerSecond: number
 }
 
-/** Called before the cluster gets data of a user or a group, possibly several times. */
+/** Called before the cluster stores data for a user or a group, possibly several times. */
 export type OnName = (kind: 'user' | 'group', name: string) => void
 
 export interface WorkloadOptions {
   readonly config: ClusterConfig
-  /** Secret of the cluster; undefined: unknown. */
+  /** Secret of the cluster; undefined if unknown. */
   readonly secret: Buffer | undefined
-  /** For the back ends. Without it, there are none. */
+  /** The credential for back ends. Without it, no back ends run. */
   readonly credential?: string | undefined
   /** Creates a connect token for a user. Default: made from the secret. */
   readonly token?: (uid: string) => string | (() => Promise<string>)
   /** Prefix of the names of users, backends and sequences. */
   readonly prefix?: string
-  /** Entry points. Users ask there for their gateways. Default: they know all gateways. */
+  /** The entry points that users ask for gateway addresses. Default: they know all gateways. */
   readonly entry?: string | readonly string[] | undefined
   readonly onName?: OnName
   /** The first routing table; see `Workload.adopt`. */

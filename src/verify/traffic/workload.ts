@@ -22,12 +22,14 @@ import { lateUser, userGroups } from './user-names.ts'
 import { UserPairs } from './user-pairs.ts'
 import type { WorkloadOptions } from './workload-options.ts'
 
-/** Number of messages for each read of a random conversation. */
+/** A random conversation is read once per this many messages. */
 const messagesPerRead = 25
 const firstConnectMs = 60_000
-/** If all devices are needed, they have this long for each further connection. */
+/** When all devices must connect, how long to wait for each next connection. */
 const nextConnectMs = 30_000
-/** Clients send a lost request again after 8 s, so a connection that needs this fails the limit. */
+/**
+ * Clients retry a lost request after 8 s, so a connection that needs a retry exceeds this limit.
+ */
 const promptLoginMs = 6_000
 const offlineMaxMs = 3_000
 
@@ -150,7 +152,10 @@ export class Workload {
     return Math.max(origin?.era ?? 0, recovery?.era ?? 0)
   }
 
-  /** That of the cluster, or of the user's tenant. If it cannot be read, all checks apply. */
+  /**
+   * The retention policy of the cluster, or of the user's tenant. If it cannot be read, all checks
+   * apply.
+   */
   async #policyOf(uid: string): Promise<RetentionPolicy[]> {
     const { client } = this.#devices.of(uid)[0]!
     return await client.retention({ to: uid }, { timeoutMs: promptLoginMs }).then(
@@ -159,7 +164,7 @@ export class Workload {
     )
   }
 
-  /** There is no fault yet, so a connection that takes long is a fault of the cluster. */
+  /** No fault has been injected yet, so a slow connection is the cluster's problem. */
   async #login({ client, uid, deviceId }: Device, timeoutMs: number): Promise<void> {
     const connected = client.connect({ timeoutMs }).then(() => true)
     if (await within(promptLoginMs, connected)) return
@@ -249,7 +254,7 @@ export class Workload {
     return this.#devices.connections.outages
   }
 
-  /** The users of the load and the given others, by their current set. */
+  /** The workload's users and the given others, by their current set. */
   usersBySet(others: readonly string[] = []): Map<string, string[]> {
     const groups = new Map<string, string[]>()
     for (const uid of [...this.#uids, ...others]) {

@@ -19,7 +19,7 @@ export class ChattingUsers {
   sent = 0
   readonly #uids: readonly string[]
   readonly #clients: BasicClient[] = []
-  /** Each user writes to this many others, and as many write to the user. */
+  /** Each user sends to this many users, and receives from as many. */
   readonly #addressees: number
   #acked = 0
   #delivered = 0
@@ -49,12 +49,15 @@ export class ChattingUsers {
     })
   }
 
-  /** Number of conversations. The first messages begin one each. */
+  /** Number of conversations. Each of the first messages starts a new one. */
   get conversations(): number {
     return this.#uids.length * this.#addressees
   }
 
-  /** Keeps up a load until `action` ends, and waits for its messages. Throws their first error. */
+  /**
+   * Generates load until `action` completes, then waits for the outstanding messages. Throws the
+   * first send error.
+   */
   async during<T>(load: ChatLoad, action: () => Promise<T>): Promise<T> {
     if ('perSecond' in load) this.#driver.pace(load.perSecond, () => this.#send())
     else this.#inFlight = load.inFlight
@@ -64,7 +67,7 @@ export class ChattingUsers {
     throw new RingsetError('TIMEOUT', `${this.#unfinished} messages were not delivered`)
   }
 
-  /** False after the timeout. Throws the first error of a message. */
+  /** Returns false on timeout. Throws the first send error. */
   async until(holds: () => boolean, timeoutMs = Number.POSITIVE_INFINITY): Promise<boolean> {
     const hasEnded = (): boolean => {
       if (this.#failure !== undefined) throw this.#failure

@@ -17,14 +17,17 @@ import {
 
 export interface CountsOptions extends BenchOptions, LayoutOptions {
   readonly users: number
-  /** Conversations of each user. */
+  /** Conversations per user. */
   readonly contacts: number
   readonly loads: readonly ChatLoad[]
-  /** Seconds of each load before it is counted. */
+  /** Warm-up time for each load, in seconds. */
   readonly warmUp: number
 }
 
-/** Optimised code allocates less. A number of messages warms up a slow machine as well. */
+/**
+ * Optimised code allocates less. The warm-up is measured in messages so that it also suffices on a
+ * slow machine.
+ */
 const warmUpMessages = 20_000
 const warmUpLoad = { inFlight: 64 }
 
@@ -80,7 +83,7 @@ export function nameOf(load: ChatLoad): string {
   return 'inFlight' in load ? `${load.inFlight} in flight` : `${grouped(load.perSecond)}/s offered`
 }
 
-/** The messages of the running load, and for each process its amount for each of them. */
+/** Counts the messages of the running load, and each process's work per message. */
 async function countEach(
   users: ChattingUsers,
   counter: Counter,

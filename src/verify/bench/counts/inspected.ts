@@ -5,10 +5,10 @@ import { Session } from 'node:inspector/promises'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { WebSocket } from 'ws'
 
-/** Options of Node for a process that `inspectNode` can reach. Only its log has the address. */
+/** Node.js options that let `inspectNode` attach. The inspector address appears only in the log. */
 export const inspectorArguments = ['--inspect=127.0.0.1:0', '--inspect-publish-uid=stderr']
 
-/** A process, through the inspector protocol of V8. */
+/** A process accessed through the V8 inspector protocol. */
 export interface Inspected {
   post(method: string, params?: object): Promise<unknown>
   close(): void
@@ -21,7 +21,7 @@ export interface Counter {
   stop(inspected: Inspected): Promise<number>
 }
 
-/** On the JavaScript heap, including garbage, and without the content of buffers. An estimate. */
+/** Estimated bytes allocated on the JavaScript heap, including garbage but not buffer contents. */
 export const allocatedBytes: Counter = {
   start: inspected =>
     inspected.post('HeapProfiler.startSampling', {
@@ -35,13 +35,15 @@ export const allocatedBytes: Counter = {
   }
 }
 
-/** Of JavaScript functions, including those of Node and of libraries. Needs `enableCallCounts`. */
+/**
+ * JavaScript function calls, including those in Node.js and libraries. Needs `enableCallCounts`.
+ */
 export const functionCalls: Counter = {
   start: takeCalls,
   stop: takeCalls
 }
 
-/** From now on, the process is slower and allocates more. */
+/** Enables call counting, which makes the process slower and increases its allocations. */
 export async function enableCallCounts(inspected: Inspected): Promise<void> {
   await inspected.post('Profiler.enable')
   await inspected.post('Profiler.startPreciseCoverage', { callCount: true, detailed: false })

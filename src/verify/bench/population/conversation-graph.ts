@@ -2,14 +2,17 @@ import { RingsetError } from '@ringset/core/base/errors.ts'
 
 /** The users and conversations of a benchmark. Users are numbered; the first ones are online. */
 export type PopulationShape =
-  /** Few users have very many of the conversations. */
+  /** A few users account for a large share of the conversations. */
   | { readonly users: number; readonly conversations: number; readonly online: number }
   /** Each user who is online has the same number of conversations. */
   | { readonly conversationsEach: number; readonly online: number }
 
-/** Shape parameter of the Pareto distribution. A tenth of the users start almost half of all. */
+/**
+ * Shape parameter of the Pareto distribution. A tenth of the users start almost half of all
+ * conversations.
+ */
 const paretoShape = 1.5
-/** Limit of the conversations that one user of a skewed population starts. */
+/** Maximum number of conversations that one user of a skewed population starts. */
 const startedMax = 5_000
 const goldenRatio = (Math.sqrt(5) - 1) / 2
 
@@ -50,7 +53,7 @@ export class ConversationGraph {
     return this.starters.length
   }
 
-  /** Numbers of the conversations whose members are both online. */
+  /** Indexes of the conversations whose members are both online. */
   onlineConversations(): number[] {
     const found: number[] = []
     for (let i = 0; i < this.conversations && this.starters[i]! < this.online; i++) {

@@ -26,7 +26,7 @@ const messageTimeoutMs = 30_000
 const stallTimeoutMs = 120_000
 /** As in the SDK. */
 const tickMs = 100
-/** More users get their idle ticks less often. */
+/** Above this number of users, idle ticks are less frequent. */
 const crowdAbove = 25_000
 const idleTickMs = { few: 500, crowd: 3_000 }
 const expiriesPerSecond = 100
@@ -49,7 +49,10 @@ interface Undelivered {
 export class OnlineUsers {
   readonly ackLatencies = new LatencyRecorder()
   readonly deliveryLatencies = new LatencyRecorder()
-  /** Completed comparisons of cursors. While no client connects, these are the heartbeats. */
+  /**
+   * Number of completed cursor comparisons. Unless clients are connecting, this equals the number
+   * of heartbeats.
+   */
   comparisons = 0
   disconnections = 0
   attempts = 0
@@ -58,7 +61,7 @@ export class OnlineUsers {
   readonly #graph: ConversationGraph
   readonly #firstUser: number
   readonly #conversations: readonly number[]
-  /** Their ids, each computed at its first use. */
+  /** Session ids, computed on first use. */
   readonly #sessions: string[]
   readonly #clients: LightClient[]
   /** Clients that have not caught up since their last connection ended. */
@@ -66,11 +69,11 @@ export class OnlineUsers {
   readonly #random = new Prng(Date.now())
   #undelivered = new Map<number, Undelivered>()
   readonly #driver = new Driver()
-  /** What waits for a client to catch up. */
+  /** Callbacks waiting for a client to catch up. */
   readonly #waiting = new Map<LightClient, () => void>()
   #failure: RingsetError | undefined
 
-  /** @param range those of this process. Default: all who are online. */
+  /** @param range the users that this process runs. Default: all who are online. */
   constructor(
     { config, secret }: Pick<BenchCluster, 'config' | 'secret'>,
     graph: ConversationGraph,
@@ -137,7 +140,9 @@ export class OnlineUsers {
     return this.count - this.#behind.size
   }
 
-  /** A conversation for `message` whose members are both connected, if one is easy to find. */
+  /**
+   * Picks a conversation for `message` whose members are both connected, on a best-effort basis.
+   */
   connectedConversation(): number | undefined {
     const { starters, partners } = this.#graph
     const isConnected = (user: number): boolean => !this.#behind.has(this.#clientOf(user))
@@ -163,7 +168,7 @@ export class OnlineUsers {
     return latencies.summary()
   }
 
-  /** Ends all connections at once. Returns the time that each client took to catch up again. */
+  /** Drops all connections at once. Returns the time that each client took to catch up again. */
   async reconnect(onProgress: (done: number) => void): Promise<LatencySummary> {
     const latencies = new LatencyRecorder()
     for (const client of this.#clients) void this.#catchUp(client, 'interrupt', latencies)
@@ -172,8 +177,8 @@ export class OnlineUsers {
   }
 
   /**
-   * Waits until all clients are connected and lack no message. Throws TIMEOUT, or the error that
-   * has ended a client.
+   * Waits until all clients are connected and caught up. Throws TIMEOUT, or the error that made a
+   * client fail.
    */
   async allCaughtUp(onProgress: (done: number) => void): Promise<void> {
     let shownMs = performance.now()
@@ -221,8 +226,8 @@ export class OnlineUsers {
   }
 
   /**
-   * Sends a message in a random conversation, and ends when it is acknowledged. The client gives up
-   * `timeoutMs` after `dueMs`.
+   * Sends a message in a random conversation, and completes when it is acknowledged. The client
+   * gives up `timeoutMs` after `dueMs`.
    */
   acknowledgedMessage(dueMs: number, timeoutMs: number, onDone: OnDone): void {
     this.#send(this.#anyConversation(), untrackedBody, dueMs + timeoutMs, result => {
@@ -295,8 +300,8 @@ export class OnlineUsers {
 }
 
 /**
- * A source address for each connection. With one address, Linux searches long for a free port
- * beyond 14,000 connections to a gateway. Other systems have only one loopback address.
+ * A source address for each connection. With one address, Linux is slow to find a free port beyond
+ * 14,000 connections to a gateway. Other systems have only one loopback address.
  */
 function sources(first: number): (() => string) | undefined {
   let next = first

@@ -12,7 +12,7 @@ const appendsAtOnce = 1_024
 const appendTimeoutMs = 60_000
 const progressMs = 2_000
 
-/** The file that tells what a kept data directory contains. */
+/** The file that records what a kept data directory contains. */
 interface PopulationRecord {
   /** The options that determine the data. */
   readonly content: object
@@ -20,7 +20,7 @@ interface PopulationRecord {
   readonly created: number
 }
 
-/** The conversations in a data directory. Their creation can be interrupted and continued. */
+/** The conversations in a data directory. Their creation can be interrupted and resumed. */
 export class StoredPopulation {
   readonly #content: object
 

@@ -47,7 +47,7 @@ export class Population {
 
   /**
    * Starts a cluster, creates the missing conversations, signs the users in, and calls `measure`.
-   * Returns the results of all steps. The cluster is stopped in any case.
+   * Returns the results of all steps. The cluster is always stopped afterwards.
    */
   static async run(
     setup: PopulationSetup,
@@ -56,7 +56,7 @@ export class Population {
     const { shape, layout, data, onProgress } = setup
     const graph = new ConversationGraph(shape)
     const stored = new StoredPopulation(shape, layout)
-    // Before the start changes a folder that has another population.
+    // Check first, so that startup cannot modify a directory that holds another population.
     if (data !== undefined) stored.createdIn(data)
     onProgress(`starting the layout ${layout}`)
     const own = await startLayout(setup)
@@ -92,7 +92,10 @@ export class Population {
     this.#onProgress = onProgress
   }
 
-  /** The users only send heartbeats. @param settleSeconds time before the measurement. */
+  /**
+   * Measures an idle cluster, in which users only send heartbeats. @param settleSeconds time before
+   * the measurement.
+   */
   async silence(seconds: number, settleSeconds: number): Promise<BenchRun> {
     const users = this.#users
     this.#onProgress(`silence: ${settleSeconds} s to settle, ${seconds} s measured`)
@@ -131,14 +134,14 @@ export class Population {
     )
   }
 
-  /** As many messages as the cluster carries. */
+  /** Measures maximum throughput. */
   saturation(name: string, seconds: number, inFlight: number): Promise<BenchRun> {
     return this.#messages(name, plan =>
       closedLoop(this.#message, { inFlight, warmupSeconds, seconds, ...plan })
     )
   }
 
-  /** More messages than the cluster carries. Those that are acknowledged in time count. */
+  /** Offers more load than the cluster can handle, and counts the messages acknowledged in time. */
   async overload(seconds: number, overload: OverloadPlan): Promise<BenchRun> {
     const { saturationPerSecond, factor, timeoutMs } = overload
     const perSecond = Math.max(1, Math.round(saturationPerSecond * factor))
@@ -165,7 +168,7 @@ export class Population {
     return { ...run, facts }
   }
 
-  /** All devices lose their connections at once, and have missed nothing. */
+  /** Disconnects all devices at once, with no messages to catch up on. */
   reconnect(): Promise<BenchRun> {
     return this.#connections('reconnect', onProgress => this.#users.reconnect(onProgress))
   }
@@ -195,7 +198,10 @@ export class Population {
     })
   }
 
-  /** Kills the node that leads the first set and starts it again. Times count from that start. */
+  /**
+   * Kills the node that leads the first set and starts it again. Times are measured from the
+   * restart.
+   */
   async restart(): Promise<BenchRun> {
     const { cluster } = this.#own
     const { status } = await cluster.waitReady()
@@ -236,7 +242,7 @@ export class Population {
 
   readonly #message: Operation = (_n, _worker, startedMs) => this.#users.message(startedMs)
 
-  /** Measures a load, with further rows for acknowledgement and delivery. */
+  /** Measures a load, with additional rows for acknowledgement and delivery. */
   async #messages(name: string, load: Load): Promise<BenchRun> {
     await this.#warmUp()
     this.#onProgress(name)
@@ -263,7 +269,7 @@ export class Population {
             parts = [part('acked', ackLatencies), part('delivered', deliveryLatencies)]
             if (edge === 'end') await read()
             await plan.onWindow(edge)
-            // The messages that these readings have delayed must not count.
+            // Exclude the messages delayed by reading the counters.
             if (edge === 'start') await read().then(() => pause(afterReadingMs))
             ackLatencies.reset()
             deliveryLatencies.reset()

@@ -14,8 +14,8 @@ export interface DrillCluster {
   /** Throws NODE_UNKNOWN. */
   node(id: string): ControlClient
   /**
-   * Waits until every node runs, every group has a leader and the routing table has every process.
-   * Throws TIMEOUT or NODE_FAILED.
+   * Waits until every node is running, every group has a leader and the routing table lists every
+   * process. Throws TIMEOUT or NODE_FAILED.
    */
   waitReady(options?: WaitOptions): Promise<unknown>
 }
@@ -25,11 +25,11 @@ export interface Arena {
   readonly cluster: DrillCluster
   /** Undefined if the drill cannot reach the processes. */
   readonly processes: RunningCluster | undefined
-  /** Undefined if unknown. The drill has no service check then. */
+  /** Undefined if unknown. In that case the drill skips the service check. */
   readonly secret: Buffer | undefined
-  /** For back ends. */
+  /** The credential for back ends. */
   readonly credential: string
-  /** Of the sink of a temporary cluster. */
+  /** Receives the events from a temporary cluster's sink. */
   readonly receiver?: EventReceiver | undefined
   /** Only for a temporary cluster whose scenario has requests to handlers. */
   readonly endpoints?: SampleEndpoints | undefined
@@ -37,14 +37,20 @@ export interface Arena {
   readonly disks?: NodeDisks | undefined
   /** Prefix of the names of users, backends and sequences. */
   readonly prefix: string
-  /** The cluster continues after the drill, so every fault must be repaired. */
+  /** The cluster outlives the drill, so every fault must be repaired. */
   readonly lasting: boolean
-  /** Changes that are not undone yet. */
+  /** Changes that have not been undone yet. */
   readonly changes: OpenChanges
   /** A connect token for a user. */
   token(uid: string): string | (() => Promise<string>)
-  /** Creates a key for the server API. Only a temporary cluster for a program has it. */
+  /**
+   * Creates a key for the server API. Available only on a temporary cluster that tests a user's
+   * program.
+   */
   api?(): Promise<{ readonly url: string; readonly key: string }>
-  /** The cluster is no longer needed. Resolves when no operation in progress can take long. */
+  /**
+   * Signals that the cluster is no longer needed. Resolves once no pending operation can block for
+   * long.
+   */
   giveUp(): Promise<void>
 }

@@ -13,7 +13,9 @@ import {
 } from '../scenario.ts'
 import { plannedNames } from './cluster-plan.ts'
 
-/** These faults leave traces, rewrite the configuration, or need disks made for the drill. */
+/**
+ * These faults have lasting effects, rewrite the configuration, or need disks made for the drill.
+ */
 const throwAwayOnly: readonly FaultAction[] = [
   'nearlyFullDisk',
   'rollBack',
@@ -23,7 +25,7 @@ const throwAwayOnly: readonly FaultAction[] = [
 ]
 const damagingActions: readonly FaultAction[] = ['wipe', 'bitRot', 'oldDirectory']
 
-/** The faults of the scenario that are only possible on a throw-away cluster. */
+/** The faults of the scenario that are only possible on a temporary cluster. */
 export function needThrowAway(scenario: Scenario): FaultAction[] {
   return actionsOf(scenario, action => throwAwayOnly.includes(action))
 }
@@ -35,7 +37,7 @@ export function needProcesses(scenario: Scenario): FaultAction[] {
   })
 }
 
-/** Without access to the processes, nodes do this to themselves. */
+/** Faults that nodes inject into themselves if the drill cannot access their processes. */
 const stops = (action: FaultAction): boolean => action === 'kill' || action === 'pause'
 
 /** The faults that nodes inject themselves, which requires `cluster.faultControl`. */
@@ -68,8 +70,9 @@ export interface Abilities {
 }
 
 /**
- * The scenario for the layout of a running cluster. The zones a, b and c stand for its first three
- * zones. A whole group is isolated instead of stopped if its processes have replicas of others.
+ * Adapts the scenario to the layout of a running cluster. The zones a, b and c stand for its first
+ * three zones. A whole group is isolated instead of stopped if its processes also host replicas of
+ * other groups.
  */
 export function fitted(scenario: Scenario, config: ClusterConfig): Scenario {
   const { zones } = namesOf(config)
@@ -99,7 +102,7 @@ function sharesProcesses(group: string, config: ClusterConfig): boolean {
   })
 }
 
-/** Why a scenario cannot run on any existing cluster; undefined: it can. */
+/** Why a scenario cannot run on any existing cluster; undefined if it can. */
 export function permanentBlocker(scenario: Scenario): RingsetError | undefined {
   const never = needThrowAway(scenario)
   return never.length === 0
@@ -107,7 +110,7 @@ export function permanentBlocker(scenario: Scenario): RingsetError | undefined {
     : unable(scenario, `a temporary cluster for ${never.join(', ')}`)
 }
 
-/** Why a `fitted` scenario cannot run on this cluster; undefined: it can. */
+/** Why a `fitted` scenario cannot run on this cluster; undefined if it can. */
 export function obstacle(scenario: Scenario, abilities: Abilities): RingsetError | undefined {
   const { config, hasProcesses } = abilities
   const found = permanentBlocker(scenario) ?? (hasProcesses ? undefined : remoteBlocker(scenario))
@@ -162,7 +165,7 @@ function unable({ name }: Scenario, need: string): RingsetError {
   return new RingsetError('DRILL_UNABLE', `${name} needs ${need}`)
 }
 
-/** Devices of a user of the load, and a user who joins later. */
+/** Allows for a test user's devices, plus a user who joins later. */
 const connectionsPerUser = 4
 const checkConnections = 100
 

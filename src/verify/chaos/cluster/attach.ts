@@ -43,7 +43,7 @@ const tokenSeconds = 2 * 86_400
  * Runs a drill on a running cluster. Throws before any change: USAGE if consent is missing,
  * DRILL_UNABLE, FAULT_CONTROL_OFF, ALREADY_RUNNING (another drill or a rolling restart), TIMEOUT or
  * NODE_FAILED if the cluster is not healthy, and connection errors.
- * @param work gets the `fitted` scenario.
+ * @param work receives the `fitted` scenario.
  */
 export async function withRunningCluster<T>(
   options: RunningClusterOptions,
@@ -55,7 +55,7 @@ export async function withRunningCluster<T>(
   try {
     const { cluster, processes } = reached
     const scenario = fitted(options.scenario, cluster.config)
-    // A drill that only observes must not keep the operator from causing its faults.
+    // An observe-only drill must not block the operator from injecting the faults.
     const needs = { dryRun: scenario.externalFaults }
     const exclusively = (inner: () => Promise<T>) =>
       alone(processes, () =>
@@ -79,7 +79,7 @@ export async function withRunningCluster<T>(
   }
 }
 
-/** For each scenario, why it cannot run on the cluster; undefined: it can. Changes nothing. */
+/** For each scenario, why it cannot run on the cluster; undefined if it can. Changes nothing. */
 export async function blockersOn(
   place: ClusterPlace,
   scenarios: readonly Scenario[]
@@ -94,7 +94,7 @@ function refuse(reason: RingsetError | undefined): void {
 }
 
 function arenaOf({ cluster, processes, secret, credential }: Reached, changes: OpenChanges): Arena {
-  // Real users keep their tokens too. Otherwise each reconnection would wait for a control port.
+  // Cache tokens, as real clients do. Otherwise each reconnection would wait for a control port.
   const tokens = new Map<string, string>()
   const issued = async (uid: string): Promise<string> => {
     const request = { uid, ttlSeconds: tokenSeconds }

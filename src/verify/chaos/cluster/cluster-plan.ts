@@ -45,8 +45,9 @@ export function mayHaveGateway(target: Target, layout: Scenario['layout']): bool
 
 /**
  * The cluster of a drill, on free ports. Every set and the arbiter group are spread over the zones
- * a, b and c. One arbiter is also an entry point, where test users sign in. With sites or
- * drains of zones, all are. With sites, the sets have their homes in the zones with gateways.
+ * a, b and c. One arbiter is also an entry point, where test users sign in. If the scenario uses
+ * sites or zone drains, every arbiter is. With sites, the sets' home sites are the zones that have
+ * gateways.
  * @param tenantCount tenants with a slot each.
  * @param hasApi one arbiter is also an API server.
  */
@@ -91,7 +92,7 @@ export async function clusterPlan(
   return { ...config, cluster, entry: { signIn: 'demo' }, files: { reserveBytes: 0 }, nodes }
 }
 
-/** The tenants of the users of a drill, with a slot each. */
+/** The tenants for a drill's users, with one slot each. */
 export function plannedTenants(count: number): { id: string; prefix: string; slots: number }[] {
   return Array.from({ length: count }, (_, i) => {
     return { id: `t${i + 1}`, prefix: tenantPrefix(i + 1), slots: 1 }

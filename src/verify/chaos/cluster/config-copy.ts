@@ -11,8 +11,8 @@ import { configBlocker, fitted } from './attach-rules.ts'
 import { plannedTenants } from './cluster-plan.ts'
 
 /**
- * The scenario for the nodes and sets of a configuration. Throws CONFIG_INVALID for a target that
- * it lacks, and DRILL_UNABLE if its limits do not admit the users of the drill.
+ * Adapts the scenario to a configuration's nodes and sets. Throws CONFIG_INVALID for an unknown
+ * target, and DRILL_UNABLE if the drill's users would exceed the configured limits.
  */
 export function fittedTo(config: ClusterConfig, written: Scenario): Scenario {
   const scenario = { ...fitted(written, config), sets: config.sets.length }
@@ -23,10 +23,10 @@ export function fittedTo(config: ClusterConfig, written: Scenario): Scenario {
 
 /**
  * A temporary cluster on this machine with the nodes, roles, zones, timeouts and limits of the
- * user's configuration. Only the listed settings are copied. The others may name real systems, such
- * as sinks, push services and the store of backups, which must not get the data of a drill.
+ * user's configuration. Only the listed settings are copied. The others may refer to real systems,
+ * such as sinks, push services and the backup store, which must not receive drill data.
  * @param tenantCount if not 0, the tenants of the drill replace those of the configuration.
- * @param hasApi the cluster needs a server of the API.
+ * @param hasApi whether the cluster needs an API server.
  */
 export async function copyOf(
   config: ClusterConfig,
@@ -77,7 +77,10 @@ export async function copyOf(
   }
 }
 
-/** The role with free ports and without public addresses. All replicas found their groups. */
+/**
+ * The role with free ports and without public addresses. All replicas are initial members of their
+ * groups.
+ */
 function onLoopback(role: RoleInput, ports: number[]): RoleInput {
   const fields = Object.entries(role).flatMap(([field, value]) => {
     const isOmitted = field.endsWith('Address') || field === 'relayPort' || field === 'join'

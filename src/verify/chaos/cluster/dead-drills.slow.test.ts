@@ -26,7 +26,7 @@ const node = `
 describe.skipIf(process.platform !== 'linux')('the remains of a dead drill', () => {
   const children: ReturnType<typeof spawn>[] = []
   let temporary = ''
-  // Other processes may clean up the system's folder.
+  // Other processes may clean up the system temp directory.
   beforeEach(() => {
     temporary = mkdtempSync(join(tmpdir(), 'ringset-sweep-'))
     vi.stubEnv('TMPDIR', temporary)
@@ -76,7 +76,7 @@ describe.skipIf(process.platform !== 'linux')('the remains of a dead drill', () 
   })
 
   it('are removed only after killed processes have ended', async () => {
-    // Releasing much memory takes time.
+    // A process with a lot of memory takes longer to exit.
     const large = "globalThis.room = Buffer.alloc(400_000_000, 1); console.log('up')"
     const child = spawn(process.execPath, ['-e', `${large}; setInterval(() => {}, 1_000)`], {
       stdio: ['ignore', 'pipe', 'inherit']

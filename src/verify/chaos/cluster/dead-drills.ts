@@ -5,7 +5,7 @@ import { waitUntil } from '@ringset/core/base/wait.ts'
 import { detachDisks } from './node-disks.ts'
 
 const folderPrefix = 'ringset-chaos-'
-/** Timeout for the end of a process after SIGKILL, which usually takes some milliseconds. */
+/** How long to wait for a process to exit after SIGKILL, which usually takes a few milliseconds. */
 const killedWithinMs = 5_000
 
 /**
@@ -19,7 +19,7 @@ export function drillFolder(): string {
 }
 
 /**
- * Pid and start time of a process, for names of its resources. The start time is missing if the
+ * Pid and start time of a process, used to name its resources. The start time is missing if the
  * system does not report it.
  */
 export function ownerStem(pid: number): string {
@@ -32,9 +32,9 @@ export function isOwnerDead(stem: string): boolean {
 }
 
 /**
- * Kills the nodes of this user's drills that were killed themselves, and deletes their folders.
- * Does nothing except on Linux: elsewhere, or in another pid namespace, it cannot tell whether a
- * drill is dead.
+ * Kills the nodes left behind by this user's killed drills, and deletes their directories. Does
+ * nothing except on Linux: elsewhere, or in another pid namespace, it cannot tell whether a drill
+ * is dead.
  */
 export async function sweepFolders(): Promise<void> {
   const space = processSpace()
@@ -51,14 +51,14 @@ export async function sweepFolders(): Promise<void> {
     try {
       rmSync(folder, { recursive: true, force: true })
     } catch {
-      // Not an error of this drill. The next one tries again.
+      // A failed cleanup must not fail this drill. The next one tries again.
     }
   }
 }
 
 /**
- * Also waits until the processes have ended, because a live process still writes. The wait has a
- * timeout: a process may hang in its disk.
+ * Also waits until the processes have exited, because a live process still writes. The wait has a
+ * timeout: a process may hang on disk I/O.
  */
 export async function killAll(pids: readonly number[]): Promise<void> {
   for (const pid of pids) {
@@ -107,7 +107,7 @@ function startOf(pid: number): string | undefined {
   return statOf(pid)?.[19]
 }
 
-/** Whether the process exists and is not a zombie. Its first thread may end before the others. */
+/** Whether the process exists and is not a zombie. Its main thread may exit before the others. */
 function runs(pid: number): boolean {
   const state = statOf(pid)?.[0]
   return state !== undefined && (state !== 'Z' || threadsOf(pid) > 1)
@@ -129,7 +129,7 @@ function entriesOf(folder: string): string[] {
 /** Fields of `/proc/PID/stat` from the state on; undefined if the process does not exist. */
 function statOf(pid: number): string[] | undefined {
   try {
-    // The program name in brackets may contain any character, also brackets.
+    // The program name is in parentheses and may contain any character, including parentheses.
     const text = readFileSync(`/proc/${pid}/stat`, 'utf8')
     return text.slice(text.lastIndexOf(')') + 2).split(' ')
   } catch {

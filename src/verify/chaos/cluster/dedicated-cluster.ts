@@ -38,7 +38,7 @@ const othersBusyShare = 0.5
 const lookMs = 200
 
 /**
- * Starts a throw-away cluster for a scenario. Its processes are ended and its folder is deleted
+ * Starts a temporary cluster for a scenario. Its processes are stopped and its folder is deleted
  * afterwards, unless it has started and `onKept` is given.
  */
 export async function withDedicatedCluster<T>(
@@ -96,7 +96,7 @@ export async function withDedicatedCluster<T>(
   }
 }
 
-/** Throws DRILL_UNABLE for faults that exclude each other, and USAGE. */
+/** Throws DRILL_UNABLE for mutually exclusive faults, and USAGE. */
 function mustFit({ name, faults, externalFaults }: Scenario, isKept: boolean): void {
   if (externalFaults) {
     throw new RingsetError('USAGE', `${name} observes a running cluster: add --attach`)

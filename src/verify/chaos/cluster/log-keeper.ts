@@ -21,7 +21,7 @@ export class LogKeeper {
   /** Node id → size of its log at the beginning. */
   readonly #starts = new Map<string, number>()
 
-  /** @param fromNow omits what was logged before. */
+  /** @param fromNow excludes earlier log output. */
   constructor(dataDirectory: string, fromNow = false) {
     this.#folder = dataFolder(dataDirectory)
     if (!fromNow) return

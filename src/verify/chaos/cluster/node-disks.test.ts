@@ -64,7 +64,7 @@ describe('disks of nodes', () => {
       append(join(nodeFolder(id), 'new'), 'not synced', false)
       append(nodeLogFile(id), 'log', false)
     }
-    // Like a container that starts during the drill, it keeps a copy of all mounts.
+    // This process keeps a copy of all mounts, like a container that starts during the drill.
     const other = spawn('unshare', ['--mount', 'sh', '-c', 'echo; exec cat'])
     onTestFinished(() => void other.kill())
     await once(other.stdout, 'readable')

@@ -26,7 +26,7 @@ const runTool = promisify(execFile)
  */
 export class NodeDisks {
   readonly #folder: DataFolder
-  /** Why nodes have no disks of their own; undefined: they have. */
+  /** Why the nodes cannot have dedicated disks, or undefined if they can. */
   readonly unable: string | undefined
 
   private constructor(folder: DataFolder, unable?: string) {
@@ -34,7 +34,7 @@ export class NodeDisks {
     this.unable = unable
   }
 
-  /** @param directory of a cluster that has not started yet. */
+  /** @param directory the data directory of a cluster that has not started yet. */
   static async create(directory: string, nodeIds: readonly string[]): Promise<NodeDisks> {
     const folder = dataFolder(directory)
     mkdirSync(imagesIn(folder))
@@ -69,7 +69,7 @@ export class NodeDisks {
   }
 }
 
-/** Unmounts the disks of a drill, if it has any. Its processes must have ended. */
+/** Unmounts the disks of a drill, if it has any. Its processes must have exited. */
 export async function detachDisks(directory: string): Promise<void> {
   const folder = dataFolder(directory)
   const images = imagesIn(folder)

@@ -54,7 +54,10 @@ export async function reach({ data, connect, credential: file }: ClusterPlace): 
   }
 }
 
-/** Asks all nodes what they permit. This changes nothing, even during another drill. */
+/**
+ * Queries every node for the faults that it permits. This changes nothing, even during another
+ * drill.
+ */
 export async function abilitiesOf({ cluster, processes }: Reached): Promise<Abilities> {
   const asked = cluster.config.nodes.map(async ({ id }) => {
     const node = cluster.node(id)

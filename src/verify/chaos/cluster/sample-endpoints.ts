@@ -9,7 +9,7 @@ import { json } from 'node:stream/consumers'
 /** Two HTTP endpoints on loopback that serve one handler of a temporary cluster. */
 export class SampleEndpoints {
   readonly handler = 'ringset-drill-http.echo'
-  /** Gets the `id` in the data of each request that an endpoint runs. */
+  /** Called with the `id` in the data of each request that an endpoint runs. */
   onRun = (_id: string): void => {}
   readonly #servers = [1, 2].map(() =>
     createServer((request, response) => {
@@ -24,7 +24,7 @@ export class SampleEndpoints {
 
   /**
    * Resolves with the entries for `handlers.endpoints`.
-   * @param folder gets the file with the secret.
+   * @param folder where the secret file is written.
    */
   listen(folder: string) {
     const secretFile = join(folder, 'endpoint-secret')
@@ -38,7 +38,7 @@ export class SampleEndpoints {
     )
   }
 
-  /** Ends the first endpoint for the rest of the drill. */
+  /** Stops the first endpoint for the rest of the drill. */
   killFirst(): void {
     this.#servers[0]!.close().closeAllConnections()
   }

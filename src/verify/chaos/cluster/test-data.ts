@@ -13,7 +13,10 @@ const stalledMs = 60_000
 const pollMs = 500
 const deadlineMs = 10_000
 
-/** Records the users and groups of a drill. Those of one turn of the event loop share a write. */
+/**
+ * Records the users and groups of a drill. Names recorded in the same event loop iteration share
+ * one write.
+ */
 export function recordNames(changes: OpenChanges): OnName {
   const waiting: OpenChange[] = []
   return (kind, id) => {
@@ -23,7 +26,7 @@ export function recordNames(changes: OpenChanges): OnName {
 
 /**
  * Dissolves the groups and erases the users in `changes`, with their messages, files and accounts.
- * Returns what has failed, as text. All of them stay in `changes` then.
+ * Returns descriptions of any failures, in which case all names remain in `changes`.
  */
 export async function removeTestData({
   cluster,

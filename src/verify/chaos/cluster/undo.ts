@@ -15,10 +15,10 @@ import { reach } from './reach.ts'
 import { removeTestData } from './test-data.ts'
 
 /**
- * Undoes the changes of a killed drill: starts its nodes, lets its gateways accept clients,
- * moves its slots back, and removes its users. Can be repeated after an error.
- * @returns the changes; undefined: there were none. Throws ALREADY_RUNNING while the drill runs,
- * and errors of the cluster.
+ * Undoes the changes of a killed drill: starts its nodes, lets its gateways accept clients, moves
+ * its slots back, and removes its users. Safe to retry after an error.
+ * @returns the changes; undefined if there were none. Throws ALREADY_RUNNING while the drill runs,
+ * and cluster errors.
  */
 export async function undoDrill(data: string): Promise<DrillRecord | undefined> {
   const folder = dataFolder(data)

@@ -130,8 +130,8 @@ export function isolation(group: string, { nodes }: ClusterConfig): Disturbances
 }
 
 /**
- * Combines all faults of a node into one order. Delays and offsets are added; of several pressures,
- * the highest counts.
+ * Combines all faults of a node into one request. Delays and offsets are summed; for resource
+ * pressure, the highest value wins.
  */
 export function faultRequestOf(
   all: readonly Disturbance[],

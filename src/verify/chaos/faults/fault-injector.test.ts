@@ -15,8 +15,8 @@ afterEach(() => {
 })
 
 /**
- * Nodes that run, with something in their folders. @param ends how they end when they are asked to.
- * @param disturb what becomes of those whose disk is to fail.
+ * Sets up running nodes with non-empty data directories. @param ends how they exit when stopped.
+ * @param disturb what happens to nodes that are given a disk failure.
  */
 function setUp(
   ends: StopReport['how'] = 'stopped',

@@ -28,7 +28,7 @@ const reserveBytes = 2 ** 40
  */
 const failStopMs = 5_000
 const pollMs = 20
-/** A set serves for this time between the copy of its folders and its rollback. */
+/** How long a set keeps serving between the copying of its data directories and its rollback. */
 const rolledBackMs = 3_000
 /** Timeout for an outdated set to be fenced. */
 const fenceMs = 30_000
@@ -154,8 +154,9 @@ export class FaultInjector {
   }
 
   /**
-   * Lets stopped nodes run for a while, and starts them from their present folders again. The copy
-   * that `undo` restores then has the newest data. Throws NODE_FAILED unless their set is fenced.
+   * Runs the stopped nodes for a while, then restarts them from the data that they have now. The
+   * copy that `undo` restores then has the newest data. Throws NODE_FAILED unless their set is
+   * fenced.
    */
   async #rollBack(nodes: readonly string[]): Promise<void> {
     for (const id of nodes) this.#copy(id)
@@ -186,7 +187,7 @@ export class FaultInjector {
     rmSync(copy, { recursive: true, force: true })
   }
 
-  /** Atomic, because the node will have only this copy. */
+  /** The copy is atomic, because it will be the node's only one. */
   #copy(id: string): void {
     const copy = this.#copyOf(id)
     // A killed drill may have left a copy.
@@ -207,7 +208,7 @@ export class FaultInjector {
       this.#changes.end([{ kind: 'node', id }])
     }
     const down = nodes.filter(id => this.#down.has(id))
-    // A replica with its newest folder must not meet one that still runs on an older copy.
+    // An up-to-date replica must not contact one that is still running on a stale copy.
     const onCopies = down.filter(id => this.#copied.has(id) && this.#cluster.isRunning(id))
     await Promise.allSettled(onCopies.map(id => this.#cluster.killNode(id)))
     const repaired = await Promise.allSettled(
@@ -233,7 +234,7 @@ export class FaultInjector {
     rmSync(copiesFolder(this.#cluster), { recursive: true, force: true })
   }
 
-  /** Ends all faults; afterwards all nodes run. */
+  /** Repairs all faults, leaving every node running. */
   async undoAll(): Promise<void> {
     await this.undo(this.disturbed)
   }
@@ -258,7 +259,7 @@ export class FaultInjector {
   }
 
   /**
-   * Deletes the database but keeps the small file that shows its loss, as if the disk had been
+   * Deletes the database but keeps the marker file that reveals the loss, as if the disk had been
    * replaced.
    */
   #wipe(id: string): void {
@@ -303,7 +304,7 @@ function isData(path: string): boolean {
   return basename(path) !== 'node.log'
 }
 
-/** Applies the work to all nodes before it throws an error. */
+/** Runs the action on every node before throwing any error. */
 async function all<T>(nodes: readonly string[], work: (id: string) => Promise<T>): Promise<T[]> {
   const done = await Promise.allSettled(nodes.map(async id => work(id)))
   return done.map(result => {

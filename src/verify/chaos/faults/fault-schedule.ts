@@ -42,10 +42,10 @@ import {
 /** The result of an operation. */
 export interface OperationOutcome {
   readonly action: string
-  /** The result as text, or the refusal. */
+  /** A description of the result or of the refusal. */
   readonly text: string
   readonly ok: boolean
-  /** The load has ended before the operation had a result. That is no refusal. */
+  /** The load has ended before the operation had a result. This does not count as a refusal. */
   readonly isUnfinished?: boolean
 }
 
@@ -56,11 +56,11 @@ export interface FaultScheduleOptions {
   readonly leaders: Leaders
   readonly roll: RollWork
   /**
-   * If raised, the cluster is about to be deleted, so faults are not repaired unless the cluster is
-   * a running one.
+   * When aborted, the cluster is about to be deleted, so faults are not repaired unless the drill
+   * is attached to an existing cluster.
    */
   readonly signal: AbortSignal
-  /** A fault or operation began or ended, as text. */
+  /** Called with a description when a fault or operation starts or ends. */
   readonly onEvent: (event: string) => void
   /** A fault has taken effect. */
   readonly onHit?: (record: FaultRecord) => void
@@ -92,7 +92,7 @@ export class FaultSchedule {
   readonly outcomes: OperationOutcome[] = []
   /** Faults that could not be injected or undone as planned. */
   readonly failures: string[] = []
-  /** By how much `beforeFault` has delayed the last fault. */
+  /** How long `beforeFault` delayed the last fault. */
   delayMs = 0
   readonly #options: FaultScheduleOptions
   readonly #cluster: DrillCluster
@@ -133,7 +133,10 @@ export class FaultSchedule {
     return this.#injector.failStops
   }
 
-  /** The distance lasts until `end`. It is no fault: the checks allow no outage for it. */
+  /**
+   * Adds latency between zones until `end`. This is not a fault, so the checks allow no outage for
+   * it.
+   */
   async separateZones(roundTripMs: number): Promise<void> {
     const links = distances(roundTripMs, this.#cluster.config)
     await Promise.all(links.map(disturbances => this.#leased.do(disturbances)))
@@ -210,8 +213,8 @@ export class FaultSchedule {
     const mine = this.#alone.then(async () => {
       if (this.#ended.signal.aborted) return
       await this.#inject(fault, selection)
-      // A fault of another line may still be active. The final check finds nodes that did not
-      // recover.
+      // A fault from another scenario entry may still be active. The final check finds nodes that
+      // did not recover.
       await this.#cluster.waitReady({ signal: this.#options.signal }).catch(() => {})
       // A restarted node is ready before it has opened its links and compiled its code. On a small
       // machine, that work would delay the next failover.

@@ -5,14 +5,14 @@ const leaseMs = 5_000
 const renewMs = 1_000
 
 /**
- * Lets nodes inject faults into themselves. Renews the leases of the faults, also on nodes that
+ * Makes nodes inject faults into themselves. Renews the leases of the faults, also on nodes that
  * have restarted.
  */
 export class LeasedFaults {
   readonly #node: (id: string) => Callable<'setFaults'>
   readonly #active = new Set<Disturbances>()
   readonly #renewal: NodeJS.Timeout
-  /** Node id → the last order to it, until the node responds. */
+  /** Node id → the last request sent to it, until the node responds. */
   readonly #orders = new Map<string, Promise<number>>()
 
   constructor(cluster: { node(id: string): Callable<'setFaults'> }) {
@@ -24,15 +24,15 @@ export class LeasedFaults {
 
   /**
    * Resolves when every reachable node has applied the faults, with the time when the last one
-   * confirmed them, by `performance.now`; 0: none did. Other nodes receive them with a later
-   * renewal.
+   * confirmed them, on the `performance.now` clock; 0 if none did. Other nodes receive them with a
+   * later renewal.
    */
   async do(disturbances: Disturbances): Promise<number> {
     this.#active.add(disturbances)
     return this.#push([...disturbances.keys()])
   }
 
-  /** Removes the faults at once. On an unreachable node they end with their lease. */
+  /** Removes the faults at once. On an unreachable node they expire with their lease. */
   async undo(disturbances: Disturbances): Promise<void> {
     if (this.#active.delete(disturbances)) await this.#push([...disturbances.keys()])
   }
@@ -49,18 +49,19 @@ export class LeasedFaults {
     return [...new Set([...this.#active].flatMap(disturbances => [...disturbances.keys()]))]
   }
 
-  /** @returns when the last responding node applied its order; 0: none did. */
+  /** @returns when the last responding node applied its request; 0 if none did. */
   async #push(nodes: readonly string[]): Promise<number> {
     return Math.max(0, ...(await Promise.all(nodes.map(id => this.#tell(id)))))
   }
 
-  /** One order at a time, so that an older order never arrives after a newer one. */
+  /** Sends one request at a time, so that requests cannot be reordered. */
   #tell(id: string): Promise<number> {
     const request = (this.#orders.get(id) ?? Promise.resolve(0)).then(async () => {
       const here: Disturbance[] = [...this.#active].flatMap(
         disturbances => disturbances.get(id) ?? []
       )
-      // A node that is down or paused receives the order with the next renewal, or its lease ends.
+      // A node that is down or paused receives the request with the next renewal, or its lease
+      // expires.
       const told = await this.#node(id)
         .calls.setFaults(faultRequestOf(here, leaseMs))
         .then(

@@ -7,7 +7,7 @@ import { parseScenario } from '../scenario-files.ts'
 import { OperatorActions } from './operations.ts'
 import { putBack } from './put-back.ts'
 
-/** Sixteen slots of two sets. The cluster completes moves at once. */
+/** Sixteen slots across two sets. The cluster completes moves at once. */
 function setUp(
   setIds: readonly string[] = ['s1', 's2'],
   pins: readonly object[] = [],

@@ -39,9 +39,9 @@ interface OperatorActionsOptions {
   readonly changes: OpenChanges
   readonly random: Prng
   readonly roll: RollWork
-  /** If raised, the load ends and no new operation starts. */
+  /** When aborted, the load ends and no new operation starts. */
   readonly signal: AbortSignal
-  /** If raised, operations do not wait for nodes that do not respond. */
+  /** When aborted, operations do not wait for nodes that do not respond. */
   readonly over: AbortSignal
 }
 
@@ -69,8 +69,8 @@ export class OperatorActions {
   }
 
   /**
-   * Resolves with the result as text; undefined: the load ended before the operation did. Throws
-   * the refusal of the cluster, and DRILL_UNABLE if there was nothing to do.
+   * Resolves with the result as text; undefined if the load ended before the operation did. Throws
+   * the cluster's error if it refuses, and DRILL_UNABLE if there was nothing to do.
    */
   async do({ fault, nodes, ledGroups }: OperationRequest): Promise<string | undefined> {
     switch (fault.do) {
@@ -108,7 +108,7 @@ export class OperatorActions {
     return `zone ${zone} is drained, but ${left.join('; ')}`
   }
 
-  /** Ends a drain. Other operations are not undone. */
+  /** Cancels a drain. Other operations are not undone. */
   async undo({ fault, nodes }: OperationRequest): Promise<void> {
     if (fault.do === 'drainZone') {
       await undrainZones(this.#cluster.control, this.#changes, this.#zoneOf(nodes))
@@ -160,7 +160,7 @@ export class OperatorActions {
     const { moved, aborted, seconds } = await operator.carry(plan, how)
     if (moved + aborted.length < plan.length) return undefined
     const text = `${moved} of ${plan.length} slots moved in ${seconds} s, ${aborted.length} aborted`
-    // Moves may be aborted when leaders die, but a drill in which no slot moves proves nothing.
+    // Moves may be aborted when leaders crash, but a drill in which no slot moves proves nothing.
     if (moved === 0 && this.#signal.aborted) return undefined
     if (moved === 0) throw new RingsetError('CANCELLED', text)
     return text

@@ -31,8 +31,8 @@ export async function undrain(
 }
 
 /**
- * Ends the drains of zones that a drill has begun. Those that fail remain in `changes`.
- * @param only the one zone. Default: all.
+ * Cancels the zone drains that a drill started. Those that fail remain in `changes`.
+ * @param only restricts this to one zone. Default: all.
  */
 export async function undrainZones(
   control: ClusterControl,
@@ -53,7 +53,7 @@ export function drainedIn(changes: OpenChanges): string[] {
 
 /**
  * Lets gateways accept clients again, waits for unfinished slot moves, and moves the slots back.
- * Throws TIMEOUT and errors of the cluster.
+ * Throws TIMEOUT and cluster errors.
  */
 export async function putBack(control: ClusterControl, changes: OpenChanges): Promise<void> {
   const patience = { timeoutMs: patienceMs, intervalMs: pollMs }

@@ -5,7 +5,9 @@ import { plainFault, type Scenario, type ScenarioFault, scenarioSchema } from '.
 
 type Action = ScenarioFault['do']
 
-/** A family is drawn first, so that crashes are as frequent as the many kinds of pressure. */
+/**
+ * The fault family is chosen first, so that crashes are as frequent as the many kinds of pressure.
+ */
 const families: readonly (readonly Action[])[] = [
   ['kill', 'kill', 'terminate'],
   ['pause', 'stuckDisk'],
@@ -13,15 +15,16 @@ const families: readonly (readonly Action[])[] = [
   ['flap', 'delay', 'loss', 'slowDisk', 'cpuPressure', 'clockOffset'],
   ['wipe', 'moveSlots']
 ]
-/** The longer ones outlast the liveness bound. */
+/** The longer durations outlast the liveness bound. */
 const lengthsSeconds = [1, 3, 6, 12, 20]
-/** After its fault, a node has this long to start before it gets another. */
+/** How long a node gets to restart before its next fault. */
 const restSeconds = 6
 const faultsMax = 100
 
 /**
  * Replaces `randomFaults` by a schedule that depends only on the scenario and the seed. Faults of
- * different nodes overlap, as with Jepsen's combined nemesis, and may cost a group its majority.
+ * different nodes overlap, as with Jepsen's combined nemesis, and may leave a group without a
+ * majority.
  */
 export function withRandomFaults(scenario: Scenario, seed: number): Scenario {
   if (!scenario.randomFaults) return scenario
@@ -37,7 +40,7 @@ export function withRandomFaults(scenario: Scenario, seed: number): Scenario {
     const node = pick(nodes)
     const seconds = pick(lengthsSeconds)
     const group = nodes.filter(other => other.startsWith(node.replace(/[^-]*$/, '')))
-    // A wiped replica needs all the others to get its data back.
+    // A wiped replica needs all the others to recover its data.
     const taken = action === 'wipe' ? group : [node]
     if (action === 'moveSlots') {
       if (scenario.sets === 1 || at > scenario.seconds / 2) continue

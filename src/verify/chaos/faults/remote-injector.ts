@@ -6,7 +6,7 @@ import type { ProcessAction, ScenarioFault } from '../scenario.ts'
 /** Kubernetes delays the restart after repeated crashes by up to five minutes. */
 const restartMs = 330_000
 const pollMs = 100
-/** A paused process cannot confirm the pause. Its order is assumed to arrive within this time. */
+/** A paused process cannot confirm the pause. The request is assumed to arrive within this time. */
 const requestDelayMs = 50
 
 interface FaultRequest {
@@ -17,8 +17,8 @@ interface FaultRequest {
 }
 
 /**
- * Lets processes on other machines crash or pause. Each order includes its end, so the cluster also
- * recovers if the drill dies. The methods are those of `FaultInjector`.
+ * Crashes or pauses processes on other machines. Each request specifies when the fault ends, so the
+ * cluster recovers even if the drill crashes. It has the same methods as `FaultInjector`.
  */
 export class RemoteInjector {
   readonly failStops = []
@@ -51,7 +51,10 @@ export class RemoteInjector {
     return performance.now()
   }
 
-  /** Waits until the nodes run again. Throws RESTART_FAILED, and the refusal of a command. */
+  /**
+   * Waits until the nodes run again. Throws RESTART_FAILED, or the node's error if it rejects a
+   * command.
+   */
   async undo(nodes: readonly string[]): Promise<void> {
     const results = await Promise.allSettled(
       nodes.map(id => this.#awaitReturn(id).finally(() => this.#orders.delete(id)))

@@ -18,8 +18,8 @@ export class SetActions {
   #turn: Promise<unknown> = Promise.resolve()
 
   /**
-   * @param signal if raised, no new operation starts.
-   * @param over if raised, operations do not wait for nodes.
+   * @param signal when aborted, no new operation starts.
+   * @param over when aborted, operations do not wait for nodes.
    */
   constructor(cluster: RunningCluster, signal: AbortSignal, over: AbortSignal) {
     this.#cluster = cluster

@@ -23,7 +23,7 @@ export type Target =
   | { readonly kind: GroupPart; readonly group: string }
   | { readonly kind: 'role'; readonly role: RoleName; readonly group: string }
 
-/** What targets can refer to. */
+/** The names that targets can refer to. */
 export interface ClusterNames {
   readonly nodes: readonly string[]
   readonly zones: readonly string[]
@@ -70,7 +70,10 @@ function unknownName(kind: string, name: string, known?: readonly string[]): str
 export const targetFields = ['target', 'from', 'to'] as const
 export type Selection = Partial<Record<(typeof targetFields)[number], Target>>
 
-/** The targets of each fault. Throws CONFIG_INVALID with all that the cluster does not have. */
+/**
+ * The targets of each fault. Throws CONFIG_INVALID, listing all targets that do not exist in the
+ * cluster.
+ */
 export function selectionsOf(faults: readonly ScenarioFault[], names: ClusterNames): Selection[] {
   const problems: string[] = []
   const selections = faults.map((fault, i) => {
@@ -133,8 +136,8 @@ export function nodesOf(
 }
 
 /**
- * Repeats the draw until it finds nodes, because a group may have no leader or its nodes may have
- * another fault. Returns an empty list when `signal` is raised.
+ * Retries the random selection until it finds nodes, because a group may have no leader or its
+ * nodes may have another fault. Returns an empty list when `signal` is aborted.
  */
 export async function drawnInTime(draw: () => string[], signal: AbortSignal): Promise<string[]> {
   const look = (isLast: boolean): string[] | false => {
@@ -194,7 +197,7 @@ function arbiterNodes(config: ClusterConfig): string[] {
     .map(({ id }) => id)
 }
 
-/** For a set, also its gateways and logics. */
+/** For a set, this includes its gateways and logics. */
 function allOf(config: ClusterConfig, group: string, replicas: readonly string[]): string[] {
   if (group === 'arbiter') return [...replicas]
   return config.nodes

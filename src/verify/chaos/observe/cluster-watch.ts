@@ -11,7 +11,7 @@ import type { FollowingChange } from './followings.ts'
 const sightMs = 100
 /** Interval for reading the list of nodes from the configuration. */
 const nodesMs = 500
-/** A node without a response for longer counts as not responding. */
+/** A node that is silent for longer than this is considered unresponsive. */
 const silentMs = 1_000
 /** Interval for recording the memory of a process. */
 const memoryMs = 1_000
@@ -27,15 +27,15 @@ export interface LeaderChange {
   untilMs: number
 }
 
-/** The highest table epoch of all nodes has increased. */
+/** An increase in the highest table epoch across all nodes. */
 export interface EpochChange {
   readonly atMs: number
   readonly epoch: number
 }
 
-/** A process has a newer table. */
+/** An observation that a process has a newer table. */
 export interface EpochObservation extends EpochChange {
-  /** When the process had last responded before; `atMs` if it never had. */
+  /** The time of the process's previous response; `atMs` if there was none. */
   readonly beforeMs: number
 }
 
@@ -69,7 +69,7 @@ export class ClusterWatch {
   readonly nodes: NodeConfig[] = []
   /** Set id or `arbiter` → the node that was last seen as leader in the newest term. */
   readonly leaders: Map<string, string>
-  /** Group → its last change of leader. */
+  /** Group → its last leader change. */
   readonly #leading = new Map<string, LeaderChange>()
   /** Group, node and process → its last state. */
   readonly #following = new Map<string, FollowingChange>()

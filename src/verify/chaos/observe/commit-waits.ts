@@ -1,6 +1,9 @@
 import type { NodeObservation } from '@ringset/server/services/control/control-source.ts'
 
-/** A period in which a leader had entries, and did not commit any. Times by `performance.now`. */
+/**
+ * A period in which a leader had pending entries but committed none. Times are `performance.now`
+ * timestamps.
+ */
 export interface CommitWait {
   /** Set id or `arbiter`. */
   readonly group: string
@@ -16,9 +19,9 @@ const leastMs = 1_000
 
 /** Finds replicas that remain leaders although no majority stores their entries. */
 export class CommitWaits {
-  /** Those that took at least a second. */
+  /** Waits of at least a second. */
   readonly long: CommitWait[] = []
-  /** Group → the present wait of its leader. */
+  /** Group → the current wait of its leader. */
   readonly #open = new Map<string, { readonly progress: Progress; readonly wait: CommitWait }>()
 
   /** Call it for each observation of the newest leader of a group. */

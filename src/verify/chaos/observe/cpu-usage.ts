@@ -3,7 +3,7 @@ import { counted } from '@ringset/core/base/counted.ts'
 import { textOf } from '@ringset/server/config/text-of.ts'
 import { type CpuTimes, cpuTimes } from '../../traffic/calibration.ts'
 
-/** Use of the CPUs of the machine on which the drill runs. */
+/** CPU usage of the machine that runs the drill. */
 export interface CpuUsage {
   readonly count: number
   /** Share of time in which they were used by any process, 0 to 1. */
@@ -28,20 +28,22 @@ export interface CpuMeterOptions {
   read?(pid: number | 'self'): string | undefined
 }
 
-/** The interval of `look` that resolves a recovery, which takes a few hundred milliseconds. */
+/** The `look` interval, short enough to measure a recovery of a few hundred milliseconds. */
 export const lookEveryMs = 200
 
-/** From this on, the CPUs have no idle time. */
+/** At or above this utilization, the CPUs are considered fully busy. */
 const fullBusyShare = 0.97
 /**
- * Processes that wake each other reach this share on two cores with idle time, so it counts only
- * without idle time. See docs/operate/chaos.md for measurements.
+ * Processes that wake each other reach this wait ratio even on two partly idle cores, so it applies
+ * only if the CPUs are fully busy. See docs/operate/chaos.md for measurements.
  */
 const contendedWaitShare = 0.5
-/** Counts also with idle time: a quota or an affinity may keep the drill from using it. */
+/**
+ * Applies even if there is idle time, which a quota or CPU affinity may keep the drill from using.
+ */
 const starvedWaitShare = 0.8
 
-/** The busy shares from which a recovery counts as contended, and below which as calm. */
+/** The CPU utilization thresholds for classifying a recovery as contended or calm. */
 const recoveryShares = { contended: 0.85, calm: 0.6 }
 
 /** The counters at one time. */
@@ -54,7 +56,7 @@ interface Reading {
   readonly waitedNs: number
 }
 
-/** Measures the use of the CPUs from its creation on. */
+/** Measures CPU usage from the time it is created. */
 export class CpuMeter {
   readonly #options: CpuMeterOptions
   readonly #readings: Reading[] = []
@@ -67,7 +69,7 @@ export class CpuMeter {
     this.look()
   }
 
-  /** Call it often: the wait of a process since the last call is lost when it ends. */
+  /** Call this often: when a process exits, its wait time since the last call is lost. */
   look(): void {
     const { nodes, read = pid => textOf(`/proc/${pid}/schedstat`) } = this.#options
     for (const pid of ['self' as const, ...nodes()]) {
@@ -90,7 +92,7 @@ export class CpuMeter {
     return useBetween(this.#readings[0]!, this.#readings.at(-1)!)
   }
 
-  /** The use between the calls of `look` that enclose a period. Null if there are none. */
+  /** CPU usage between the calls of `look` that enclose a period. Null if there are none. */
   during(fromMs: number, untilMs: number): CpuUsage | null {
     const first = this.#readings.findLast(({ atMs }) => atMs <= fromMs)
     const last = this.#readings.find(({ atMs }) => atMs >= untilMs)
@@ -111,8 +113,8 @@ function useBetween(first: Reading, last: Reading): CpuUsage | null {
 }
 
 /**
- * What the use during a late recovery says about its cause. `busy`: the machine explains the delay.
- * `calm`: it does not. Undefined: the use decides nothing.
+ * Uses CPU usage to determine the cause of a slow recovery. `busy`: the machine explains the delay.
+ * `calm`: it does not. Undefined: inconclusive.
  * @param excess the time of the recovery, divided by its limit.
  */
 export function machineDuring(use: CpuUsage | null, excess: number): 'busy' | 'calm' | undefined {
@@ -125,7 +127,7 @@ export function machineDuring(use: CpuUsage | null, excess: number): 'busy' | 'c
   return isContended && excess * (1 - waitShare!) <= 1 ? 'busy' : undefined
 }
 
-/** Whether measured times say nothing about the build. */
+/** Whether the machine was too busy for the timings to be meaningful. */
 export function isSaturated(use: CpuUsage | null): boolean {
   if (use === null) return false
   const isFull = use.busyShare >= fullBusyShare
@@ -133,7 +135,7 @@ export function isSaturated(use: CpuUsage | null): boolean {
   return use.waitShare >= (isFull ? contendedWaitShare : starvedWaitShare)
 }
 
-/** `2 × Xeon, 8 GiB`. Times of different machines are not comparable. */
+/** `2 × Xeon, 8 GiB`. Timings from different machines cannot be compared. */
 export function machineText(): string {
   const processors = cpus()
   const memory = `${Math.round(totalmem() / 2 ** 30)} GiB`

@@ -9,20 +9,20 @@ interface Period {
   readonly fromMs: number
   toMs: number
   readonly sign: string
-  /** The fault was in force by then. */
+  /** The time by which the fault was certainly in effect. */
   readonly certainMs: number
 }
 
-/** A node reports ten times a second, so its fault began at most this long after a report. */
+/** A node reports ten times per second, so its fault began at most this long after a report. */
 const reportMs = 120
-/** Signs of one node that are closer together belong to one fault. */
+/** Symptoms on one node that are less than this far apart are attributed to the same fault. */
 const joinMs = 1_000
 /** Unless a node fails, an election finishes within this number of election timeouts. */
 const electionTimeouts = 6
 
 /**
- * Derives the faults that the drill has not caused from their signs: a node does not respond, has
- * restarted, or has a replica without a leader for longer than an election takes.
+ * Infers external faults from their symptoms: a node does not respond, has restarted, or has a
+ * replica without a leader for longer than an election takes.
  */
 export function externalFaults(
   seen: Observations,

@@ -2,10 +2,10 @@ import { closeSync, openSync, readSync, statSync } from 'node:fs'
 import { StringDecoder } from 'node:string_decoder'
 
 const blockBytes = 1024 * 1024
-/** Longer lines of logs and hops are skipped. */
+/** Log and hop lines longer than this are skipped. */
 const lineLengthMax = 64 * 1024
 
-/** The content that a file has now, in blocks. A missing file is empty. */
+/** Yields a file's current content in blocks. A missing file is empty. */
 export function* blocksOf(file: string): Generator<Buffer> {
   const sizeBytes = statSync(file, { throwIfNoEntry: false })?.size ?? 0
   if (sizeBytes === 0) return

@@ -4,7 +4,7 @@ import type { HistoryRecorder } from '../../traffic/history-recorder.ts'
 import type { RunFacts } from '../report/report-checks.ts'
 import type { Scenario } from '../scenario.ts'
 
-/** The checks that do not apply. A set that goes back in time reuses its terms and routes. */
+/** The checks that do not apply. A set that is rolled back reuses its terms and routes. */
 export function unjudgedIn({ faults }: Scenario, hasMoves: boolean): JudgeName[] {
   const ofRaft = faults.some(fault => fault.do === 'rollBack')
     ? (['terms', 'leaders', 'presence'] as const)

@@ -5,7 +5,7 @@ import { dataFolder } from '@ringset/server/config/data-folder.ts'
 /** How much the nodes have logged. */
 export interface LogGrowth {
   readonly ms: number
-  /** Most first. The log of a node continues after its restart. */
+  /** Largest first. A node appends to the same log after a restart. */
   readonly nodes: readonly { readonly node: string; readonly bytes: number }[]
 }
 

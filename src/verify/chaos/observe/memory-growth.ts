@@ -1,6 +1,6 @@
 import type { NodeSights } from './cluster-watch.ts'
 
-/** Mean resident memory of a process in the second and in the last quarter of a time. */
+/** Mean resident memory of a process in the second and in the last quarter of a period. */
 export interface MemoryGrowth {
   readonly node: string
   readonly beforeBytes: number

@@ -7,11 +7,11 @@ export interface WrongOnline {
   /** Index of the fault. */
   readonly fault: number
   readonly transfer: string
-  /** Since the fault; 0: no lookup returned it afterwards. */
+  /** Since the fault; 0 if no lookup returned it afterwards. */
   readonly totalMs: number
   /** The longest part of that time without an election. A new leader grants a full lease. */
   readonly ms: number
-  /** False: the last lookup of the drill still returned the gateway. */
+  /** False if the last lookup of the drill still returned the gateway. */
   readonly isDropped: boolean
 }
 
@@ -26,21 +26,21 @@ interface Life {
   readonly transfer: string
   readonly firstMs: number
   lastAskedMs: number
-  /** The last lookup that returned it for a user who does not reconnect. */
+  /** The last time that a lookup returned this gateway for a user who never reconnects. */
   witnessedMs: number
   /** Groups with a user on this gateway. */
   readonly groups: Set<number>
 }
 
 /**
- * A response shows the state at the time of its request. After a longer gap between responses, a
+ * A response shows the state at the time of the request. After a longer gap between responses, a
  * gateway may have been returned during the whole gap.
  */
 const silentMs = 1_000
 
 /**
- * The results of presence lookups, which ask for one group of users at a time. Times by
- * `performance.now`.
+ * The results of presence lookups, which ask for one group of users at a time. Times are
+ * `performance.now` timestamps.
  */
 export class PresenceLog {
   /** First and last sighting of each gateway process. */
@@ -52,8 +52,8 @@ export class PresenceLog {
   #vanishing = new Set<string>()
 
   /**
-   * Names the users who do not reconnect. Only they show that a lease expires, because the others
-   * replace their routes long before.
+   * Registers the users who do not reconnect. Only these users show that a lease expires, because
+   * the others replace their routes long before.
    */
   expectToVanish(uids: readonly string[]): void {
     this.#vanishing = new Set(uids)
@@ -99,7 +99,7 @@ export class PresenceLog {
   /**
    * For each killed gateway whose users vanished: the last time when a lookup returned it, or may
    * have done so while there was no response.
-   * @param gatewaysOf the gateways of a node.
+   * @param gatewaysOf a node's gateways.
    */
   after(
     faults: readonly FaultRecord[],

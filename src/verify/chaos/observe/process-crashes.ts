@@ -5,13 +5,13 @@ import { dataFolder } from '@ringset/server/config/data-folder.ts'
 
 const tailBytes = 64 * 1024
 const causeMaxLength = 400
-/** Once a node has restarted, the end of its old process is no longer visible. */
+/** Once a node has restarted, the exit of its old process is no longer visible. */
 const lookMs = 500
 
-/** A process that ended without a fault or operation. */
+/** A process that exited without a fault or operation. */
 export interface ProcessCrash {
   readonly node: string
-  /** When its end was noticed, by `performance.now`. */
+  /** When its exit was noticed, on the `performance.now` clock. */
   readonly atMs: number
   /** Its signal or exit code, and the cause according to its log. */
   readonly cause: string
@@ -19,7 +19,7 @@ export interface ProcessCrash {
 
 type Processes = Pick<RunningCluster, 'dataDirectory' | 'exitedUnexpectedly' | 'exitStatusOf'>
 
-/** Finds processes of a cluster that end unexpectedly, from its creation until `end`. */
+/** Finds processes of a cluster that exit unexpectedly, from its creation until `end`. */
 export class ProcessCrashes {
   readonly #cluster: Processes
   readonly #found = new Map<number, Promise<ProcessCrash>>()
@@ -29,7 +29,7 @@ export class ProcessCrashes {
     this.#cluster = cluster
   }
 
-  /** Returns the deaths in the order in which they were noticed. */
+  /** Returns the crashes in the order in which they were noticed. */
   end(): Promise<ProcessCrash[]> {
     clearInterval(this.#timer)
     this.#look()
@@ -76,8 +76,8 @@ interface LoggedLine {
 type LoggedError = LoggedLine & { readonly facts?: LoggedLine }
 
 /**
- * Parses a log line. Returns no fields if it is not JSON, as the incomplete last line of a killed
- * process.
+ * Parses a log line. Returns no fields if it is not JSON, such as the incomplete last line of a
+ * killed process.
  */
 function logged(line: string): LoggedLine & { readonly error?: LoggedError } {
   return parseJson(line) ?? {}

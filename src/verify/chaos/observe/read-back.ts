@@ -15,7 +15,7 @@ const retryMs = 500
 
 /**
  * Reads all messages from every replica. Only a leader serves reads, so each replica of a set
- * leads in turn, while new devices fetch everything.
+ * becomes leader in turn, while new devices fetch everything.
  * @param control undefined: leaders do not change, and only they are read.
  * @param withinMs timeout for each hand-over, and for devices that make no progress.
  * @returns what could not be read, as text. Stops after the first replica with missing messages.

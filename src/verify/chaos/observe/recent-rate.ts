@@ -1,11 +1,11 @@
 const overMs = 1_000
 
-/** The growth of a counter in the last second. */
+/** A counter's increase over the last second. */
 export class RecentRate {
   /** Values of the counter. The first is the newest one that is at least a second old. */
   readonly #seen: { readonly count: number; readonly atMs: number }[] = []
 
-  /** Growth per second since a second ago, or since the first call if that was later. */
+  /** The rate of increase over the last second, or since the first call if that is more recent. */
   perSecond(count: number, nowMs: number): number {
     const seen = this.#seen
     seen.push({ count, atMs: nowMs })

@@ -3,7 +3,9 @@ import { failureText } from '../failure-text.ts'
 
 const pollMs = 500
 
-/** Polls until nothing is left or the rest has not shrunk for `patienceMs`. Returns the rest. */
+/**
+ * Polls until nothing remains or there has been no progress for `patienceMs`. Returns what remains.
+ */
 export async function remaining(
   patienceMs: number,
   signal: AbortSignal,

@@ -67,7 +67,7 @@ export function takings({ cluster, nodes, sinceMs }: LogsOfRun): Taking[] {
     .map(({ node, set, slot, epoch }) => ({ node, set, slot, epoch }))
 }
 
-/** One time for each slot of the batch that a line reports. Empty for all other lines. */
+/** One duration for each slot of the batch that a line reports. Empty for all other lines. */
 export function sealedIn(line: string, sinceMs: number): number[] {
   const fields = fieldsOf(line, 'slot_taken', sinceMs)
   if (typeof fields?.sealedMs !== 'number') return []

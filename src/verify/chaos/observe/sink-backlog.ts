@@ -4,8 +4,8 @@ import type { Arena } from '../cluster/arena.ts'
 import { remaining } from './remaining.ts'
 
 /**
- * Waits until the sinks have the events of the load, which has ended. Describes what they still
- * lack after `patienceMs`; undefined: the cluster has no active sink.
+ * Waits until the sinks have received all events from the completed load. Describes the backlog
+ * that remains after `patienceMs`, or returns undefined if no sink is active.
  */
 export async function sinkBacklog(
   { receiver, cluster }: Arena,

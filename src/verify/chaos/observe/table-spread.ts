@@ -3,16 +3,16 @@ import type { EpochChange, NodeSights } from './cluster-watch.ts'
 /** How long a routing table took to reach all processes. */
 export interface TableSpread {
   readonly epoch: number
-  /** From the first process with the table to the last; null: one did not receive it in time. */
+  /** From the first process with the table to the last; null if one did not receive it in time. */
   readonly ms: number | null
   /** The last node to receive the table, or one that did not. */
   readonly node: string
 }
 
 /**
- * One entry for each new routing table. Only processes count that ran before it and responded until
- * they had the table or `patienceMs` had passed. Polling can make a table appear late by one
- * interval.
+ * One entry for each new routing table. Considers only processes that were running before it was
+ * published and responded until they had the table or `patienceMs` had passed. Polling can make a
+ * table appear late by one interval.
  * @param patienceMs timeout for a process to receive the table. A process without a response for as
  * long does not count.
  */

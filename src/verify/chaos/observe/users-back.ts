@@ -46,7 +46,7 @@ export function usersBack(
   })
 }
 
-/** Connections that ended before the first fault without a reason visible to users, as text. */
+/** Describes the connections that dropped before the first fault for no user-visible reason. */
 export function droppedEarly(
   outages: readonly Outage[],
   faults: readonly FaultRecord[],

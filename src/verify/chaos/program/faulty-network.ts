@@ -6,12 +6,12 @@ import type { ProgramFault } from './program-faults.ts'
 
 type Break = 'cut' | 'reset'
 
-/** Of this many pieces of data, one is delayed. */
+/** One in this many data chunks is delayed. */
 const piecesPerDelay = 8
 const delayMaxMs = 300
 /**
- * This many answers and `breakIntervalMs` must both pass between two breaks, so that a client makes
- * progress on any machine.
+ * A connection is broken only after this many responses and `breakIntervalMs` since the last break,
+ * so that a client makes progress on any machine.
  */
 const answersPerBreak = 10
 const breakIntervalMs = 400
@@ -19,7 +19,8 @@ const silenceMs = 1_000
 
 /**
  * TCP proxies on loopback between the user's program and the cluster. The servers hide most
- * failovers from clients, so without these faults a drill would rarely run a client's retries.
+ * failovers from clients, so without these faults a drill would rarely exercise a client's retry
+ * logic.
  */
 export class FaultyNetwork {
   /** Whether faults are injected. While false, the proxies only forward. */
@@ -29,7 +30,7 @@ export class FaultyNetwork {
   readonly #random: Random
   readonly #servers: Server[] = []
   readonly #sockets = new Set<Socket>()
-  /** Address of the cluster → that of its proxy. */
+  /** Cluster address → proxy address. */
   readonly #addresses = new Map<string, string>()
   #answers = 0
   #brokenMs = Number.NEGATIVE_INFINITY
@@ -41,8 +42,9 @@ export class FaultyNetwork {
 
   /**
    * Resolves with the address that replaces `address`. An encrypted address is not replaced,
-   * because its certificate would not fit the proxy.
-   * @param namesOthers answers contain other proxied addresses in JSON, which are replaced there.
+   * because its certificate would not match the proxy.
+   * @param namesOthers whether responses contain other proxied addresses in JSON, which must be
+   *   rewritten.
    */
   async proxy(address: string, namesOthers = false): Promise<string> {
     if (!/^(http|ws|tcp):/.test(address)) return address
@@ -120,7 +122,7 @@ export class FaultyNetwork {
     return kinds[this.#random.below(kinds.length)]
   }
 
-  /** The request has taken effect, and the client gets no complete answer. */
+  /** The request has taken effect, and the client never gets a complete response. */
   async #break(kind: Break, client: Socket, answer: Buffer): Promise<void> {
     this.counts[kind]++
     if (kind === 'cut') {
@@ -129,7 +131,10 @@ export class FaultyNetwork {
     } else if (!client.destroyed) client.resetAndDestroy()
   }
 
-  /** Keeps the length, which a header has announced. An address that is too short stays. */
+  /**
+   * Preserves the content length declared in the header. An address that is too short to overwrite
+   * is left unchanged.
+   */
   #withProxies(answer: Buffer): Buffer {
     let text = answer.toString('latin1')
     for (const [address, own] of this.#addresses) {

@@ -42,7 +42,7 @@ interface Instance {
 const instanceCount = 3
 const usersPerSet = 8
 const startMs = 60_000
-/** The pause between two faults of instances. */
+/** The pause between instance faults. */
 const calmMs = 2_000
 /** One freeze is shorter than the default of `handlers.silenceMs`, and one is longer. */
 const plan = [
@@ -51,7 +51,7 @@ const plan = [
   ['freeze', 7_000]
 ] as const
 /**
- * The first kill is a crash loop: the instance is killed this often, each time soon after its
+ * The first kill is a crash loop: the instance is killed this many times, each time soon after its
  * start.
  */
 const crashLoop = { kills: 3, lifeMs: 300 } as const
@@ -64,7 +64,10 @@ function outcomesText(outcomes: ReadonlyMap<string, number>): string {
   return `${counted(total, 'request')}, including retries: ${parts.join(', ')}`
 }
 
-/** Instances of handlers in a drill, and requests to them: see docs/operate/your-program.md. */
+/**
+ * Runs handler instances during a drill and sends requests to them: see
+ * docs/operate/your-program.md.
+ */
 export class HandlerDrill {
   readonly #options: HandlerDrillOptions
   readonly #folder = drillFolder()
@@ -121,8 +124,8 @@ export class HandlerDrill {
   }
 
   /**
-   * Returns the checks of the handlers. Call it when the cluster has recovered. The history has the
-   * runs of the handlers.
+   * Returns the checks of the handlers. Call it when the cluster has recovered. The history records
+   * the handler invocations.
    */
   async checks(): Promise<ReportCheck[]> {
     const { kill, freeze } = this.#counts
@@ -163,7 +166,8 @@ export class HandlerDrill {
     await Promise.all(this.#instances.map(({ process }) => process.end(endMs, signal)))
     rmSync(this.#folder, { recursive: true, force: true })
     if (!arena.lasting || command !== undefined || this.#handler === undefined) return
-    // The cluster would report that the handler is gone. An older one has not stored it.
+    // Otherwise the cluster would report the handler as missing. An older cluster has no record of
+    // it.
     const entry = { tenant: '', name: this.#handler.name, version: '' }
     await new CanaryOperator(arena.cluster.control).setStable([entry]).catch(() => {})
   }
@@ -202,7 +206,10 @@ export class HandlerDrill {
     this.#instances[index] = instance
   }
 
-  /** One instance at a time has a fault, so the faults of the cluster meet a running service. */
+  /**
+   * Only one instance is faulted at a time, so that the service is running when cluster faults
+   * occur.
+   */
   async #injectFaults(): Promise<void> {
     const { faults, onEvent, arena } = this.#options
     const { signal } = this.#driver
@@ -243,7 +250,7 @@ export class HandlerDrill {
     return true
   }
 
-  /** Every second request has a key, which is sent again as after a crash of the application. */
+  /** Every other request has a key and is sent twice, as it would be after an application crash. */
   async #requestTwice(): Promise<void> {
     const number = ++this.#counts.requests
     const client = this.#clients[(number >> 1) % this.#clients.length]!
@@ -256,7 +263,7 @@ export class HandlerDrill {
     await this.#request(client, id)
   }
 
-  /** Resolves with `ok`, or the code of the error. A refusal is an answer of the service. */
+  /** Resolves with `ok`, or the error code. A refusal counts as a response from the service. */
   async #request(client: BasicClient, id: string, name = this.#handler!.name): Promise<string> {
     const { data } = this.#handler!
     const code = await client.request(name, { ...data, id }, id[0] === 'k' ? { key: id } : {}).then(

@@ -7,8 +7,8 @@ const pipeBytes = 65_536
 const pageBytes = 4_096
 
 /**
- * A named pipe for the standard output of a program. The drill can fill it, so that the next write
- * of the program waits. That stops a program of any language while it processes a message.
+ * A named pipe for the standard output of a program. The drill can fill it, so that the program's
+ * next write blocks. That stops a program of any language while it processes a message.
  */
 export class OutputPipe {
   readonly #path: string
@@ -31,7 +31,7 @@ export class OutputPipe {
     this.#timer = setInterval(() => this.#read(), pollMs)
   }
 
-  /** A descriptor whose writes wait while the pipe is full. The caller closes it. */
+  /** A descriptor whose writes block while the pipe is full. The caller closes it. */
   openWriter(): number {
     return openSync(this.#path, constants.O_WRONLY)
   }
@@ -45,10 +45,10 @@ export class OutputPipe {
     }
   }
 
-  /** Passes on what was written before. */
+  /** Flushes any remaining output and closes the pipe. */
   close(): void {
     clearInterval(this.#timer)
-    // With larger pages of memory, a pipe holds up to sixteen times as much.
+    // With larger memory pages, a pipe holds up to sixteen times as much.
     for (let i = 0; i < 16; i++) this.#read()
     closeSync(this.#reader)
     closeSync(this.#filler)
@@ -61,7 +61,7 @@ export class OutputPipe {
   }
 }
 
-/** The number of bytes that were moved; 0 if the call would have to wait. */
+/** The number of bytes transferred, or 0 if the call would block. */
 function unlessWaiting(move: () => number): number {
   try {
     return move()

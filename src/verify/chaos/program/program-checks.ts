@@ -8,11 +8,11 @@ import type { ProgramExit } from './program-process.ts'
 
 interface ExitStatus {
   readonly exit: ProgramExit
-  /** False: the drill had to send a signal. */
+  /** False if the drill had to send a signal. */
   readonly hasEnded: boolean
   readonly lastErrors: readonly string[]
   readonly uncaught: string | undefined
-  /** By `performance.now`; undefined: the drill had no fault. */
+  /** A `performance.now` timestamp; undefined if the drill had no fault. */
   readonly firstFaultMs: number | undefined
 }
 
@@ -40,16 +40,16 @@ export function exitCheck(exitStatus: ExitStatus): ReportCheck {
   return { name, ok: 'unknown', detail: `${detail} before the first fault`, examples: [] }
 }
 
-/** A time in which the program was ready and not blocked, by `performance.now`. */
+/** A period in which the program was ready and not blocked, on the `performance.now` clock. */
 export interface Life {
   readonly fromMs: number
   toMs: number
 }
 
-/** A fault has met the program if that has run from its beginning for this time. */
+/** A fault counts as tested if the program ran for this long after the fault began. */
 export const meetingMs = 1_000
 
-/** A program that was not running says nothing about a fault. @param faultsMs their beginnings. */
+/** Checks that the program was running during the faults. @param faultsMs their start times. */
 export function meetingCheck(lives: readonly Life[], faultsMs: readonly number[]): ReportCheck {
   const met = faultsMs.filter(atMs =>
     lives.some(({ fromMs, toMs }) => fromMs <= atMs && atMs + meetingMs <= toMs)
@@ -63,7 +63,7 @@ export function meetingCheck(lives: readonly Life[], faultsMs: readonly number[]
   }
 }
 
-/** The messages that a crashed program has left unfinished are not late: they are undecided. */
+/** Messages that a crashed program left unfinished count as undecided rather than late. */
 export function afterCrash(check: ReportCheck): ReportCheck {
   if (!check.timeLimit) return check
   const detail = 'the program crashed before it had finished its messages'
@@ -99,7 +99,7 @@ export function historyChecks(file: string): ReportCheck[] {
   }
 }
 
-/** For the report of a drill that ends early. */
+/** The checks to report for a drill that ends early. */
 export const unjudgedProgram: ReportCheck = {
   name: 'program',
   ok: 'unknown',

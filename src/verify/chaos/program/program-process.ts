@@ -5,12 +5,12 @@ import { waitUntil, within } from '@ringset/core/base/wait.ts'
 import { OutputPipe } from './output-pipe.ts'
 
 interface ProcessOptions {
-  /** For the shell. */
+  /** A shell command. */
   readonly command: string
   readonly env: NodeJS.ProcessEnv
-  /** Gets both output streams. */
+  /** Receives stdout and stderr. */
   readonly logFile: string
-  /** A free path for the pipe of its output. */
+  /** An unused path for the output pipe. */
   readonly pipeFile: string
   readonly onLine: (line: string) => void
 }
@@ -18,13 +18,13 @@ interface ProcessOptions {
 export interface ProgramExit {
   /** The exit code, or the name of the signal. */
   readonly status: number | string
-  /** By `performance.now`. */
+  /** A `performance.now` timestamp. */
   readonly atMs: number
 }
 
 interface LineReader {
   take(data: Buffer): void
-  /** Passes on a last line that has no end. */
+  /** Emits a final unterminated line. */
   flush(): void
 }
 
@@ -34,13 +34,16 @@ const terminateMs = 5_000
 /** A process that has left the group may keep the output open. */
 const outputEndMs = 1_000
 const lastLinesKept = 4
-/** How Node, Python, Java and Go name an uncaught error. A stack trace may follow this line. */
+/**
+ * Matches how Node, Python, Java and Go report an uncaught error. A stack trace may follow this
+ * line.
+ */
 const errorLine = /^(?:[\w.$]*(?:Error|Exception)\b|panic:)/
 
-/** The user's program, in a process group of its own so that its children end with it. */
+/** The user's program, in a process group of its own so that its children are killed with it. */
 export class ProgramProcess {
   exit: ProgramExit | undefined
-  /** The end of its standard error. */
+  /** The tail of its stderr. */
   readonly lastErrors: string[] = []
   /** The last line of the program's standard error that names an uncaught error. */
   uncaught: string | undefined
@@ -85,7 +88,7 @@ export class ProgramProcess {
     if (this.#child.stdin!.writable) this.#child.stdin!.write(`${line}\n`)
   }
 
-  /** From now on, each write of the program to its standard output waits. End it with `crash`. */
+  /** Blocks all further writes to the program's stdout. Use `crash` to terminate the program. */
   blockOutput(): void {
     this.#pipe.block()
   }
@@ -95,13 +98,16 @@ export class ProgramProcess {
     this.#signal(isFrozen ? 'SIGSTOP' : 'SIGCONT')
   }
 
-  /** Ends the program with SIGKILL. A line that it has written in part is dropped. */
+  /** Kills the program with SIGKILL, discarding any partial line. */
   async crash(): Promise<void> {
     this.#ended ??= this.#release().then(() => true)
     await this.#ended
   }
 
-  /** Closes its input, and sends SIGTERM after `graceMs`. False: it had not ended by then. */
+  /**
+   * Closes its input, and sends SIGTERM after `graceMs`. Returns false if it had not exited by
+   * then.
+   */
   end(graceMs: number, signal?: AbortSignal): Promise<boolean> {
     this.#ended ??= this.#end(graceMs, signal)
     return this.#ended
@@ -134,7 +140,7 @@ export class ProgramProcess {
     try {
       process.kill(-this.#child.pid!, signal)
     } catch {
-      // All processes of the group have ended.
+      // The whole process group has already exited.
     }
   }
 

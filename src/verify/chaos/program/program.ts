@@ -35,9 +35,9 @@ interface ProgramOptions {
   readonly command: string
   readonly faults: readonly ProgramFault[]
   readonly seed: number
-  /** Gets each kill of the program, as text. */
+  /** Called with a description each time the program is killed. */
   readonly onEvent: (event: string) => void
-  /** Gets the lines of the protocol, so that their messages can be followed. */
+  /** Records the protocol lines, so that their messages can be traced. */
   readonly history: HistoryRecorder
   readonly arena: Arena
   /** The length of the load. */
@@ -57,7 +57,7 @@ const programStartMs = 15_000
 /** A fault of the cluster waits at most this long for a restart of the program. */
 const restartMs = 30_000
 const programEndMs = 20_000
-/** Of the shell: the command is not executable, or was not found. */
+/** Shell exit codes: the command is not executable, or was not found. */
 const notExecutedCodes: readonly unknown[] = [126, 127]
 const pageMessages = 1_000
 const readRetries = 3
@@ -72,7 +72,7 @@ export class Program {
   readonly #network: FaultyNetwork
   #env: NodeJS.ProcessEnv = {}
   #timer: NodeJS.Timeout | undefined
-  /** The signal that is raised when the load ends. */
+  /** The signal that is aborted when the load ends. */
   readonly #loaded = new AbortController()
   #killing: Promise<void> | undefined
   #kills = 0
@@ -93,7 +93,7 @@ export class Program {
     writeFileSync(this.#files.log, '')
   }
 
-  /** Resolves when the program has printed a line or has ended, or after `programStartMs`. */
+  /** Resolves when the program has printed a line or has exited, or after `programStartMs`. */
   async start(): Promise<void> {
     const { command, faults, arena, signal } = this.#options
     const table = compileTable(await arena.cluster.control.any(node => node.table()))
@@ -125,7 +125,9 @@ export class Program {
     throw new RingsetError('USAGE', `--client cannot be run: ${reason}`)
   }
 
-  /** Resolves when a fault of the cluster would meet a running program, or cannot wait longer. */
+  /**
+   * Resolves when the program is running, so that a cluster fault can be injected, or on timeout.
+   */
   async beforeFault(signal: AbortSignal): Promise<void> {
     const isRunning = (): boolean =>
       this.#lives.at(-1)?.toMs === Number.POSITIVE_INFINITY || this.#lines!.mode === undefined
@@ -188,7 +190,7 @@ export class Program {
     this.#spawn()
   }
 
-  /** Lets the program finish its messages while it makes progress, and ends it. */
+  /** Lets the program finish its messages while it makes progress, then stops it. */
   async finish(patienceMs: number): Promise<void> {
     const { signal } = this.#options
     const lines = this.#lines!
@@ -216,8 +218,8 @@ export class Program {
   }
 
   /**
-   * Ends the program, and returns its checks. Call it after `finish`. @param faultsMs the
-   * beginnings of the faults of the cluster.
+   * Stops the program, and returns its checks. Call it after `finish`. @param faultsMs the start
+   * times of the cluster faults.
    */
   async checks(faultsMs: readonly number[]): Promise<ReportCheck[]> {
     const [firstFaultMs] = faultsMs
@@ -239,10 +241,7 @@ export class Program {
     return [{ ...ofExit, detail: `${ofExit.detail}. ${note}` }]
   }
 
-  /**
-   * The checks for a drill that ends early: only the mistakes that the output of the program has
-   * shown.
-   */
+  /** The checks for a drill that ends early: only the errors evident from the program's output. */
   checksSoFar(): ReportCheck[] {
     return [unjudgedProgram, ...(this.#lines?.checkSoFar() ?? [])]
   }
@@ -261,7 +260,7 @@ export class Program {
     return (await this.#process?.end(graceMs, this.#options.signal)) ?? true
   }
 
-  /** Undefined values hide those that the drill has inherited, which name another cluster. */
+  /** Undefined values mask inherited variables, which refer to another cluster. */
   async #variables(uids: readonly string[]): Promise<NodeJS.ProcessEnv> {
     const { arena, seconds } = this.#options
     const { config } = arena.cluster
@@ -296,7 +295,7 @@ export class Program {
     }
   }
 
-  /** What the drill has done to the program, for the end of a sentence. */
+  /** Describes the faults injected into the program, as a clause to append to a sentence. */
   #faultsText(): string {
     const { delay, cut, reset } = this.#network.counts
     const counts = Object.entries({ kill: this.#kills, delay, cut, reset })

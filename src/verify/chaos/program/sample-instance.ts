@@ -8,14 +8,15 @@ const workMs = 20
 
 const quoted = (word: string): string => `'${word.replaceAll("'", `'\\''`)}'`
 
-/** The shell command of the drill's own instance. @param name of its handler. */
+/** The shell command of the drill's built-in instance. @param name the name of its handler. */
 export function sampleCommand(name: string): string {
   const words = [process.execPath, ...programArguments(), 'chaos', 'list']
   return `${variable}=${quoted(name)} exec ${words.map(quoted).join(' ')}`
 }
 
 /**
- * The main function of the process of `sampleCommand`. The process exits at the end of its input.
+ * The entry point of the process that `sampleCommand` starts. The process exits at the end of its
+ * input.
  */
 export async function serveIfSampleInstance(): Promise<void> {
   const { [variable]: name, RINGSET_ROUTERS, RINGSET_CREDENTIAL, RINGSET_INSTANCE } = process.env

@@ -18,7 +18,8 @@ interface SendCommand {
   /** The run of the program that got the first `send` line. */
   readonly run: number
   /**
-   * The state of the order. `due`: a `send` line is to be written. `awaited`: it has no answer yet.
+   * The state of the command. `due`: a `send` line is to be written. `awaited`: it has no response
+   * yet.
    */
   state: 'due' | 'awaited' | 'done'
   /** Number of `send` lines. */
@@ -36,7 +37,7 @@ interface Problem {
   readonly isLate?: true
 }
 
-/** The drill repeats every tenth acknowledged `send`, as an application does after its crash. */
+/** The drill retries every tenth acknowledged `send`, as an application does after a crash. */
 const sendsPerRetry = 10
 const mistakesKept = 1_000
 const receiptsKept = 100
@@ -50,7 +51,7 @@ export class UserLines {
   mode: 'send' | 'send receive' | undefined
   /** Whether the current run of the program has printed `ready`. */
   isReady = false
-  /** Rises with each order that is answered or received for the first time. */
+  /** Incremented when a command is first answered or first received. */
   progress = 0
   readonly #uids: readonly string[]
   readonly #write: (line: string) => void
@@ -60,7 +61,7 @@ export class UserLines {
   readonly #orders = new Map<string, SendCommand>()
   /** User → the newest commands. */
   readonly #current = new Map<string, SendCommand[]>()
-  /** See `pairOf` → the highest msgid received. */
+  /** `pairOf` key → highest msgid received. */
   readonly #cursors = new Map<string, number>()
   readonly #mistakes: string[] = []
   #mistakeCount = 0
@@ -130,8 +131,8 @@ export class UserLines {
   }
 
   /**
-   * Adds a last message behind those that were not received yet. When it arrives without them, they
-   * were skipped, and are not only late.
+   * Sends a final message after those that have not been received yet. If it arrives without them,
+   * they were skipped rather than delayed.
    */
   close(): void {
     const behind = [...this.#orders.values()].filter(command => this.#isUnderWay(command))
@@ -144,7 +145,7 @@ export class UserLines {
     return [...this.#current.values()].flat().every(({ state }) => state === 'done')
   }
 
-  /** Ignores lines that begin with another word than those of the protocol. */
+  /** Ignores lines that do not start with a protocol keyword. */
   take(line: string): void {
     const [word, ...rest] = line.trim().split(/\s+/)
     if (word === 'ready' && !this.isReady) {
@@ -188,7 +189,7 @@ export class UserLines {
     }
   }
 
-  /** A failed check if the lines alone show a mistake, without the stored messages. */
+  /** Returns a failed check if the lines alone reveal an error, without the stored messages. */
   checkSoFar(): ReportCheck[] {
     const duplicates = [...this.#orders.values()].flatMap(command => {
       const msgids = [...new Set(command.msgids)]
@@ -209,14 +210,14 @@ export class UserLines {
         getOrInsert(msgidsOf, `${session} ${text}`, () => []).push(msgid)
       }
     }
-    /** See `pairOf` → the previous message. */
+    /** `pairOf` key → previous message. */
     const previous = new Map<string, { readonly id: string; readonly msgid: number }>()
     for (const command of this.#orders.values()) {
       const { id, from, to, failure } = command
       const msgids = msgidsOf.get(`${p2pSession(from, to)} ${id}`) ?? []
       const before = previous.get(pairOf(command))
       const [msgid] = msgids
-      // A message that has failed is sent again later, so it has no place in the order.
+      // A failed message is resent later, so it is exempt from the ordering check.
       if (msgid !== undefined && failure === undefined) previous.set(pairOf(command), { id, msgid })
       const subject = `${id} from ${from} to ${to}`
       if (before !== undefined && msgid !== undefined && msgid < before.msgid) {
@@ -252,7 +253,9 @@ export class UserLines {
     return { text: `was reported with msgid ${wrong}, but has msgid ${stored[0]}` }
   }
 
-  /** A run may repeat what an earlier one has received, because a kill may undo a confirmation. */
+  /**
+   * A run may receive the same messages as an earlier run, because a kill may undo a confirmation.
+   */
   #receivingProblem(command: SendCommand): Problem | undefined {
     const { receipts, run } = command
     if (this.mode === 'send') return undefined
@@ -301,7 +304,7 @@ export class UserLines {
     else if (word === 'failed') {
       this.#record(command, 'info', 'send')
       command.state = 'due'
-      // The message is in its place already if only its retry has failed.
+      // If only the retry failed, the message is already stored in the right order.
       if (command.msgids.length === 0) command.failure = rest.join(' ') || 'no reason'
     } else {
       this.#record(command, 'ok', 'send', msgid)
@@ -354,7 +357,10 @@ function pairOf({ from, to }: SendCommand): string {
   return `${from} ${to}`
 }
 
-/** One frequent problem must not hide the others. Ids, users and numbers do not make a kind. */
+/**
+ * One frequent problem must not hide the others. Problems that differ only in ids, users or numbers
+ * are of the same kind.
+ */
 function differentFirst(problems: readonly string[]): string[] {
   const kindOf = (problem: string) => problem.replace(/^(".*"|\S+ from \S+ to \S+)|\d+/g, '')
   const firsts = new Map(problems.toReversed().map(problem => [kindOf(problem), problem]))

@@ -15,7 +15,7 @@ const report: ChaosReport = {
   conditions: { rate: 100, users: 40, scenarioCrc32: 1, machine: '2 × x', saturated: false }
 }
 
-/** Recoveries with this time until the first acknowledgement; null: there was none. */
+/** Recoveries with this time until the first acknowledgement; null if there was none. */
 function recovered(firstAckMs: number | null, count = 5): Partial<ChaosReport> {
   return { recoveries: Array(count).fill({ ...report.recoveries[0]!, firstAckMs }) }
 }

@@ -9,11 +9,14 @@ export interface ComparedMetric {
   /** `first-ack p99` and the like, in milliseconds. */
   readonly measure: string
   readonly before: number
-  /** Null: measured before, but now in no run, or after less than half of the faults. */
+  /**
+   * Null if the baseline has this metric, but it is now missing from all runs or was measured after
+   * fewer than half of the faults.
+   */
   readonly after: number | null
   /** `after / before`; null if `before` is 0 or `after` is null. */
   readonly ratio: number | null
-  /** `unjudged` and `never`: a 99th percentile, or too few times for a verdict. */
+  /** `unjudged` and `never`: a 99th percentile, or too few samples for a verdict. */
   readonly change: 'better' | 'worse' | 'same' | 'unjudged' | 'never'
 }
 
@@ -38,9 +41,9 @@ export interface Comparison {
 const single = { times: 3, ms: 300 }
 /** Thresholds if both reports have at least `runs` runs and their values do not overlap. */
 const several = { runs: 5, times: 2, ms: 100 }
-/** Medians of fewer times are not reliable. */
+/** Medians of fewer samples are not reliable. */
 const timesLeast = 5
-/** Every set that recovers has these times. The others depend on which nodes a fault hits. */
+/** Every set that recovers reports these metrics. The others depend on which nodes a fault hits. */
 const isOfEveryRecovery = (field: keyof SuiteMeasures): boolean =>
   ['firstAck', 'firstDelivery', 'fullRate'].includes(field)
 
@@ -152,12 +155,14 @@ function statsOf(
   const waits = (runs: readonly ChaosReport[]): number[] =>
     runs.flatMap(({ longestWait }) => longestWait?.ms ?? [])
   if (waits(before).length === 0) return figures
-  // The longest wait is a single time, so only several runs are reliable.
+  // The longest wait is a single sample, so only several runs are reliable.
   const wait = changeOf(waits(before), waits(after), before.length >= several.runs)
   return [...figures, { scenario, measure: 'longest wait', ...wait }]
 }
 
-/** The times of the runs that have any. There is no median if sets mostly did not recover. */
+/**
+ * The measurements from the runs that have any. There is no median if sets mostly did not recover.
+ */
 function timesOf(runs: readonly ChaosReport[], field: keyof SuiteMeasures): Percentiles[] {
   return runs.flatMap(run => {
     const times = measuresOf([run])[field]

@@ -9,7 +9,7 @@ import { duration } from './page/report-html.ts'
 import { type FaultRecord, type Percentiles, percentiles } from './recovery.ts'
 import { examplesMax, isTemporary, type ReportCheck, type RunFacts } from './report-checks.ts'
 
-/** The times are those of the operations that succeeded. */
+/** The percentiles cover only successful operations. */
 interface Outcomes extends Percentiles {
   /** Error code → number of operations. */
   readonly errors: Readonly<Record<string, number>>
@@ -18,7 +18,7 @@ interface Outcomes extends Percentiles {
 /** The operations of one kind that began during a fault. */
 export interface ImpactRow {
   readonly operation: OperationSample['name']
-  /** They needed a set or an entry point with a fault. */
+  /** Operations that depended on a faulted set or entry point. */
   readonly affected: Outcomes
   readonly unaffected: Outcomes
 }
@@ -55,7 +55,7 @@ export function impactCells({ operation, affected, unaffected }: ImpactRow): str
   return [operation, ...texts]
 }
 
-/** The checks `features`, `sink` and `cleanup`, as far as the drill has their facts. */
+/** The checks `features`, `sink` and `cleanup`, where the drill has data for them. */
 export function featureChecks(facts: RunFacts): ReportCheck[] {
   const { features, attempts = [], sinkBacklog, notRemoved } = facts
   const isUsed = features !== undefined && attempts.length + features.failed.length > 0
@@ -80,7 +80,7 @@ function listed(
   return [{ name, ok, detail: ok ? passed : failed, examples, timeLimit: true }]
 }
 
-/** An operation may fail only near a fault of something that it needs. */
+/** An operation may fail only around the time of a fault in one of its dependencies. */
 function worked(
   facts: RunFacts,
   { wrong, failed, omitted }: NonNullable<RunFacts['features']>
@@ -114,7 +114,9 @@ function worked(
   }
 }
 
-/** The faults of what the operation needs. A move of slots has no nodes, and may affect any set. */
+/**
+ * The faults in the operation's dependencies. A slot move lists no nodes and may affect any set.
+ */
 function faultsFor(
   { name, sets }: OperationSample,
   { faults, entryNodes = [] }: RunFacts

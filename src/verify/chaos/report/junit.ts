@@ -18,7 +18,7 @@ interface TestCase {
 
 /**
  * JUnit XML with a test case for each check.
- * @param isSafetyOnly checks of time that did not pass are skipped, as in the exit code.
+ * @param isSafetyOnly timing checks that did not pass are skipped, as in the exit code.
  */
 export function junitOfDrill(report: ChaosReport, isSafetyOnly = false): string {
   const cases = report.checks.map((check): TestCase => {
@@ -71,6 +71,6 @@ function suiteOf(scenario: string, seconds: number, cases: readonly TestCase[]):
 function documentOf(suites: readonly Markup[]): string {
   const { text } =
     html`<?xml version="1.0" encoding="UTF-8"?>\n<testsuites>\n${suites}</testsuites>\n`
-  // XML has no escape for these characters, and damaged messages may contain them.
+  // XML cannot escape these characters, and corrupted messages may contain them.
   return text.replaceAll(/(?!\n)[\p{Cc}\p{Cs}\ufffe\uffff]/gu, '\ufffd')
 }

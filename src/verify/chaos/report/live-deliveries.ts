@@ -2,7 +2,7 @@ import type { MessageSample } from '../../traffic/message-sample.ts'
 import type { FaultAction } from '../scenario.ts'
 import type { FaultRecord, Recovery } from './recovery.ts'
 
-/** A time in which pushes may be lost or delayed. */
+/** A period in which pushes may be lost or delayed. */
 interface Disturbance {
   /** Undefined: all sets. */
   readonly set?: string
@@ -11,15 +11,15 @@ interface Disturbance {
 }
 
 /**
- * A fault destroys pushes of messages that were acknowledged shortly before it. After its repair,
- * sets elect leaders and devices reconnect for this long.
+ * A fault can drop the pushes for messages that were acknowledged shortly before it. After its
+ * repair, sets elect leaders and devices reconnect for this long.
  */
 const marginMs = 1_000
-/** After an outage, a set may need this much longer for the messages that have waited. */
+/** After an outage, a set may need this much longer to clear its backlog. */
 const backlogMs = 3_000
 /**
- * Faults that end the connections of their nodes. Under the others, a device may stay connected to
- * a gateway that cannot serve it.
+ * Faults that close the affected nodes' connections. Under the others, a device may stay connected
+ * to a gateway that cannot serve it.
  */
 const disconnecting: readonly FaultAction[] = [
   'kill',
@@ -33,8 +33,8 @@ const disconnecting: readonly FaultAction[] = [
 ]
 
 /**
- * The received messages that the cluster had to deliver at once. A push that a fault destroyed is
- * repeated with the next heartbeat, which says nothing about live delivery.
+ * The received messages that the cluster had to deliver at once. A push lost to a fault is
+ * retransmitted with the next heartbeat, which says nothing about live delivery.
  */
 export function liveDeliveries(
   faults: readonly FaultRecord[],

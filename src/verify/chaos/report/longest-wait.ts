@@ -11,17 +11,19 @@ export interface LongestWait {
   /** The other user of the session. */
   readonly peer: string
   readonly ms: number
-  /** False: the wait had not ended when the drill ended. */
+  /** False if the wait had not ended when the drill ended. */
   readonly ended: boolean
-  /** Seconds since the load began. */
+  /** Seconds since the start of the load. */
   readonly from: number
-  /** Index of the fault that explains the wait; null: none does. */
+  /** Index of the fault that explains the wait; null if none does. */
   readonly fault: number | null
   /** The other faults that were in force during the wait, in any part of the cluster. */
   readonly otherFaults: readonly number[]
-  /** The node that had last died unexpectedly when the wait began; null: none had. */
+  /** The node that had last crashed unexpectedly when the wait began; null if none had. */
   readonly died: string | null
-  /** The user waits this long without any fault, much longer than the others; null: no. */
+  /**
+   * The user's normal wait without faults, if it is much longer than other users'; otherwise null.
+   */
   readonly usualMs: number | null
   /** Users who sent or received a message, and how many of them waited more than a second. */
   readonly users: number
@@ -40,7 +42,9 @@ interface Wait {
 const longMs = 1_000
 /** After a fault, its effects continue for this long: devices reconnect and queues drain. */
 const aftermathMs = 5_000
-/** A user who always waits long needs no fault to wait up to this many times as long. */
+/**
+ * A consistently slow user may wait up to this multiple of their normal time even without a fault.
+ */
 const usualTimes = 3
 
 /** Undefined if no message was due. */
@@ -83,7 +87,7 @@ export function longestWait(facts: RunFacts, usual: UsualWaits): LongestWait | u
     from: Math.round(Math.max(0, fromMs - startMs)) / 1_000,
     fault,
     otherFaults: faults.flatMap((other, i) => (i !== fault && overlaps(other) ? i : [])),
-    // A death is noticed with a delay.
+    // Crashes are detected with a delay.
     died: unexpectedCrashes(facts).findLast(({ atMs }) => atMs < fromMs + longMs)?.node ?? null,
     usualMs: isUsual ? slowMs : null,
     users: longest.size,
@@ -103,7 +107,8 @@ function faultBehind(wait: Wait, faults: readonly FaultRecord[], endMs: number):
   for (const [index, { atMs, inForceMs, repairedMs, sets: touched }] of faults.entries()) {
     const overMs = repairedMs || endMs
     const related = inForceMs > 0 && touched.some(set => sets.includes(set))
-    // A fault in the second half cannot have caused the wait, nor one after a long wait.
+    // A fault cannot be the cause if it began in the second half of the wait, or long after the
+    // wait started.
     const latestMs = Math.min((wait.fromMs + toMs) / 2, wait.fromMs + longMs)
     if (!related || atMs > latestMs) continue
     if (overMs + aftermathMs < wait.fromMs) continue

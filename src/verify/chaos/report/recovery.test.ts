@@ -146,7 +146,7 @@ describe('recovery', () => {
     ['to the same set', 's1'],
     ['to another set', 's2']
   ])('does not reach the rate while users of a frozen gateway wait: messages %s', (_, homeSet) => {
-    // These users write in one half of each two seconds.
+    // These users send during one second out of every two.
     const samples = traffic(6_000, 6_200, 12_000).map(message => {
       const { senderSet, dueMs } = message
       const waits = senderSet === 's1' && dueMs > 6_200 && dueMs < 10_000 && dueMs % 2_000 > 1_000
@@ -154,7 +154,7 @@ describe('recovery', () => {
     })
     const pause = { ...kill, undoneMs: 10_000, repairedMs: 10_000 }
     expect(recoveries([pause], samples, facts(), 12_000)[0]!.fullRateMs).toBeGreaterThan(4_000)
-    // What follows the repair, or the next fault, is not caused by this fault.
+    // Anything after the repair or the next fault is not attributed to this fault.
     expect(recoveries([kill], samples, facts(), 12_000)[0]!.fullRateMs).toBe(705)
     const next = { ...kill, atMs: 7_000 }
     expect(recoveries([pause, next], samples, facts(), 12_000)[0]!.fullRateMs).toBe(705)

@@ -26,13 +26,13 @@ export interface FaultRecord {
   repairedMs: number
 }
 
-/** Whether a record counts as a fault: it took effect, and is no operation of an administrator. */
+/** Whether a record counts as a fault: it took effect, and is not an administrative operation. */
 export const isInjected = ({ action, inForceMs }: FaultRecord): boolean =>
   inForceMs > 0 && !isOperation(action)
 
 /**
- * How a set recovered after a fault, whatever other faults came meanwhile. Milliseconds since the
- * fault; null: not observed, or the fault was never in force.
+ * How a set recovered after a fault, regardless of other faults in the meantime. Milliseconds since
+ * the fault; null: not observed, or the fault was never in force.
  */
 export interface Recovery {
   readonly fault: number
@@ -70,7 +70,8 @@ const rateWindowMs = 500
 const rateBeforeMs = 3_000
 const fullRate = 0.95
 /**
- * Time before the first fault that counts as usual. Before it, processes still compile and connect.
+ * The baseline period before the first fault. Any earlier, processes are still warming up and
+ * connecting.
  */
 const usualMs = 20_000
 
@@ -83,7 +84,7 @@ export function percentiles(values: readonly number[]): Percentiles {
   return { count: sorted.length, p50Ms: at(0.5), p99Ms: at(0.99), maxMs: at(1) }
 }
 
-/** Recoveries together; each name is that of a field of `Recovery`. */
+/** Aggregated recovery times, keyed by the fields of `Recovery`. */
 export interface RecoveryTimes {
   readonly detected: Percentiles
   readonly elected: Percentiles
@@ -135,7 +136,7 @@ export function recoveries(
       const led = succession(faults, record, set, leadership, endMs)
       const firstAckMs = traffic.firstAck(fromMs, endMs)
       const later = faults.filter(fault => fault.atMs > atMs && fault.sets.includes(set))
-      // The repair and the next fault delay messages for reasons of their own.
+      // The repair and the next fault delay messages for unrelated reasons.
       const aloneMs =
         Math.min(undoneMs || endMs, ...later.map(fault => fault.atMs)) - traffic.inTimeMs
       return {
@@ -157,8 +158,8 @@ export function recoveries(
 }
 
 /**
- * The change of leader after a fault that hit the leader of the set. Times by `performance.now`;
- * undefined: not observed.
+ * The leader change after a fault that hit the set's leader. Times are `performance.now`
+ * timestamps; undefined if not observed.
  */
 interface Succession {
   readonly noticedMs?: number | undefined
@@ -174,7 +175,7 @@ function succession(
   endMs: number
 ): Succession {
   if (!ledGroups.includes(set)) return {}
-  // After this fault ended, later changes of leader belong to the next fault that hits the leader.
+  // After this fault ended, later leader changes belong to the next fault that hits the leader.
   const next = faults.filter(fault => {
     return undoneMs > 0 && fault.atMs >= undoneMs && fault.ledGroups.includes(set)
   })
@@ -193,8 +194,8 @@ function succession(
 }
 
 /**
- * Half a second has few messages, and may lack those of the users who still wait. So the rate must
- * also hold from there until `aloneMs`.
+ * A half-second window contains few messages, and may miss users who are still waiting. So the rate
+ * must also hold from there until `aloneMs`.
  */
 function fullRateAt(
   traffic: SetTraffic,
@@ -231,8 +232,8 @@ export interface Waits extends Percentiles {
 }
 
 /**
- * Only messages whose sender, home and receiver sets were not affected by any fault. Null: nothing
- * to compare.
+ * Only messages whose sender, home and receiver sets were not affected by any fault. Null if there
+ * is nothing to compare.
  */
 export function untouched(
   faults: readonly FaultRecord[],
@@ -245,7 +246,7 @@ export function untouched(
   return underFaults(faults, own)
 }
 
-/** All messages. Null: nothing to compare. */
+/** All messages. Null if there is nothing to compare. */
 export function underFaults(
   faults: readonly FaultRecord[],
   samples: readonly MessageSample[]

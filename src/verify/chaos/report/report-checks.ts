@@ -22,15 +22,18 @@ import { withCause } from './checks/delay-cause.ts'
 import { duration } from './page/report-html.ts'
 import { type FaultRecord, isInjected, percentiles } from './recovery.ts'
 
-/** The observations of a drill, from which the report is made. Times by `performance.now`. */
+/**
+ * The observations of a drill, from which the report is made. Times are `performance.now`
+ * timestamps.
+ */
 export interface RunFacts {
   readonly scenario: Scenario
   readonly seed: number
   /** The drill was stopped before its end. */
   readonly interrupted?: boolean
-  /** Messages of the drill may have expired by the policy of the cluster. */
+  /** Messages of the drill may have expired under the cluster's retention policy. */
   readonly hasReachedRetention?: boolean
-  /** The time 0 of the history. Default: `startMs`. */
+  /** The history's time origin. Default: `startMs`. */
   readonly historyStartMs?: number
   readonly startMs: number
   readonly endMs: number
@@ -52,28 +55,28 @@ export interface RunFacts {
   /** Nodes with an entry point. */
   readonly entryNodes?: readonly string[]
   readonly receiver?: Pick<EventReceiver, 'arrivalMs'> | undefined
-  /** What sinks lacked at the end; undefined: no sink was observed. */
+  /** The sinks' remaining backlog at the end; undefined if no sink was observed. */
   readonly sinkBacklog?: readonly string[] | undefined
-  /** Why test users remain in the cluster; undefined: the cluster is temporary. */
+  /** Why test users remain in the cluster; undefined if the cluster is temporary. */
   readonly notRemoved?: readonly string[] | undefined
   readonly errors: ReadonlyMap<string, number>
   readonly faults: readonly FaultRecord[]
   readonly outcomes: readonly OperationOutcome[]
   readonly failStops: readonly FailStop[]
-  /** Why nodes kept unsynced data in a power loss; undefined: they lost it, as intended. */
+  /** Why nodes kept unsynced data in a power loss; undefined if they lost it, as intended. */
   readonly powerLossUnable?: string | undefined
   /** Faults that could not be injected or undone, and reasons why the cluster did not recover. */
   readonly failures: readonly string[]
-  /** Undefined: the drill cannot observe the processes. */
+  /** Undefined if the drill cannot observe the processes. */
   readonly deaths?: readonly ProcessCrash[] | undefined
   readonly wrongOnline: readonly WrongOnline[]
   readonly outages: readonly Outage[]
   readonly usersBack: readonly UsersBack[]
-  /** The gateways that held a connection of a user; empty: unknown. */
+  /** The gateways that held a connection of a user; empty if unknown. */
   readonly gatewaysOf: (uid: string, atMs: number) => string
-  /** The setting `raft.electionMinMs` of the cluster. */
+  /** The `raft.electionMinMs` setting of the cluster. */
   readonly electionMinMs: number
-  /** The setting `presence.heartbeatMinMs` of the cluster. */
+  /** The `presence.heartbeatMinMs` setting of the cluster. */
   readonly heartbeatMs: number
   /** Set → the nodes in its home site. */
   readonly homes?: ReadonlyMap<string, readonly string[]>
@@ -84,37 +87,42 @@ export interface RunFacts {
   readonly sights: readonly NodeSights[]
   /** How long each moving slot was unavailable; undefined: no readable log has the moves. */
   readonly sealedMs?: readonly number[] | undefined
-  /** Moves that the logs report. A move across a change of leader has no entry in `sealedMs`. */
+  /** Moves that the logs report. A move across a leader change has no entry in `sealedMs`. */
   readonly slotsMoved?: number
-  /** Undefined: the logs cannot be read. */
+  /** Undefined if the logs cannot be read. */
   readonly logs?: LogGrowth | undefined
   /** Devices and replicas that did not catch up, and slots whose move did not finish. */
   readonly missing: readonly string[]
   /** The final reads that did not succeed; undefined: none were made. */
   readonly unread?: readonly string[] | undefined
-  /** Why the cluster did not serve the users before any fault. The drill has ended there. */
+  /**
+   * Why the cluster did not serve the users before any fault. If set, the drill stopped at that
+   * point.
+   */
   readonly failedBaseline?: string | undefined
-  /** Results of the service check; undefined: it did not run. */
+  /** Results of the service check; undefined if it did not run. */
   readonly serviceCheck?:
     | {
-        /** The functions that were tested. */
+        /** The features that were tested. */
         readonly tried: readonly string[]
         readonly wrong: readonly string[]
         readonly late: readonly string[]
         /** Wrong results that no delay can explain. */
         readonly violations?: readonly string[]
-        /** Whether the other functions were not tested because of the problems. */
+        /** Whether the remaining features were skipped because of these problems. */
         readonly isCut?: boolean
       }
     | undefined
-  /** Connections that took long at the start, or that ended without a fault. */
+  /** Connections that were slow to establish, or that dropped without a fault. */
   readonly connections?: readonly string[]
-  /** Of the user's program. */
+  /** The checks of the user's program. */
   readonly programChecks?: readonly ReportCheck[] | undefined
   readonly judgement: Judgement
-  /** Describes a value of the history that no check can read; then nothing of it was checked. */
+  /**
+   * Describes a history value that the checks cannot parse. If set, the history was not checked.
+   */
   readonly invalid?: string
-  /** From the first message until all faults were repaired. */
+  /** CPU usage from the first message until all faults were repaired. */
   readonly processors: CpuUsage | null
   /** The CPU use from the repair of all faults until the end of the final reads. */
   readonly processorsAtEnd?: CpuUsage | null
@@ -129,13 +137,13 @@ export function isTooBusy({ processors, processorsAtEnd = null }: RunFacts): boo
 
 export interface ReportCheck extends Pick<Check, 'name' | 'ok' | 'detail' | 'examples'> {
   /**
-   * For a missed limit: whether the machine was busy during the late waits. Without it, the average
-   * CPU use counts.
+   * For a missed limit: whether the machine was busy during the late waits. If absent, the average
+   * CPU usage is used.
    */
   readonly machine?: 'busy' | 'calm'
   /**
-   * The check belongs to the verdict on time: a busy machine can make it fail. All other checks
-   * belong to the verdict on safety, and fail only because of a wrong result that was observed.
+   * The check belongs to the timing verdict: a busy machine can make it fail. All other checks
+   * belong to the safety verdict, and fail only because of a wrong result that was observed.
    */
   readonly timeLimit?: boolean
 }
@@ -144,13 +152,13 @@ export const examplesMax = 5
 /** Each problem of the service check may have its own cause. */
 const problemsShown = 20
 
-/** Clients end with these at their timeout, although the codes do not ask for a retry. */
+/** Clients report these codes on timeout, even though the codes are not marked as retryable. */
 const givenUpCodes: readonly string[] = ['CANCELLED', 'NO_ENTRY_POINT', 'NO_GATEWAY']
 
 /**
  * Whether a slow cluster can cause the error. A final refusal of a valid request, or an internal
  * error, is a wrong result.
- * @param code of ringset, or the text of another error, such as that of a broken connection.
+ * @param code a ringset error code, or the message of another error, such as a connection failure.
  */
 export function isTemporary(code: string): boolean {
   if (!Object.hasOwn(errorCodes, code) || givenUpCodes.includes(code)) return true
@@ -192,7 +200,7 @@ export function ownChecks(
   return checks
 }
 
-/** A read that fails shows neither that its messages are stored nor that they are lost. */
+/** A failed read proves neither that its messages are stored nor that they are lost. */
 function readBack(unread: readonly string[]): ReportCheck {
   const ok = unread.length === 0 || 'unknown'
   const detail = ok === true ? 'the final reads succeeded' : 'the final reads made no progress'
@@ -212,7 +220,7 @@ function settled({ missing }: RunFacts): ReportCheck {
   return { name: 'settled', ok, detail, examples: missing.slice(0, examplesMax) }
 }
 
-/** A set that stops responding has not lost an acknowledged message, so the check `loss` passes. */
+/** A set that stops responding has not lost an acknowledged message, so the `loss` check passes. */
 function serving({ faults, samples, healedMs }: RunFacts): ReportCheck {
   const when = faults.length === 0 ? 'at the end of the load' : 'after the repair of the last fault'
   const due = samples.filter(({ dueMs }) => dueMs >= healedMs)
@@ -269,8 +277,9 @@ function distinct(texts: readonly string[]): string[] {
 }
 
 /**
- * A message that waits for the next heartbeat is not lost, but it arrives late. One such message is
- * too many, unless acknowledgements were as slow. A user who is always slow does not count.
+ * A message that waits for the next heartbeat is not lost, but it arrives late. Even one such
+ * message fails the check, unless acknowledgements were as slow. A user who is always slow does not
+ * count.
  */
 function delivered(
   facts: RunFacts,
@@ -327,7 +336,7 @@ function happened({ faults, scenario }: RunFacts): ReportCheck {
   }
 }
 
-/** Also fails if a process had died before its fault, or did not start again afterwards. */
+/** Also fails if a process had crashed before its fault, or did not start again afterwards. */
 function carriedOut({ faults, failures }: RunFacts): ReportCheck {
   const ok = failures.length === 0
   const planned =
@@ -341,8 +350,8 @@ function carriedOut({ faults, failures }: RunFacts): ReportCheck {
 }
 
 /**
- * A process with a failed disk must stop. The drill itself kills all other processes that a fault
- * ends.
+ * A process with a failed disk must stop. Every other process that a fault terminates is killed by
+ * the drill itself.
  */
 export function unexpectedCrashes({ faults, deaths = [] }: RunFacts): ProcessCrash[] {
   return deaths.filter(({ node, atMs }) => {
@@ -376,7 +385,7 @@ function expectsOperations({ outcomes, scenario }: RunFacts): boolean {
   return faults.some(fault => isOperation(fault.do))
 }
 
-/** Operations that are mostly unfinished have not tested what the scenario claims. */
+/** If most operations are unfinished, the drill has not tested what the scenario claims. */
 function operated({ outcomes, scenario }: RunFacts): ReportCheck {
   const finished = outcomes.filter(({ isUnfinished }) => !isUnfinished)
   const refused = finished.filter(({ ok }) => !ok)

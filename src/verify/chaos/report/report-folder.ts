@@ -18,7 +18,7 @@ export function hopFolder(directory: string): string {
   return join(directory, 'hops')
 }
 
-/** Empties the folder of the hops before the nodes start, and returns its absolute path. */
+/** Empties the hop directory before the nodes start, and returns its absolute path. */
 export function newHopFolder(directory: string): string {
   const folder = resolve(hopFolder(directory))
   mkdirSync(folder, { recursive: true })
@@ -37,7 +37,7 @@ export function programFiles(directory: string): { log: string; history: string 
   return { log: join(directory, 'program.log'), history: join(directory, `program-${history}`) }
 }
 
-/** Path of the output of the instances of handlers. */
+/** Path of the handler instances' output. */
 export const handlersLog = (directory: string): string => join(directory, 'handlers.log')
 
 export function writeReport(directory: string, report: ChaosReport, isSafetyOnly = false): void {

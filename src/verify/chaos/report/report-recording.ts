@@ -9,13 +9,13 @@ import { blocksOf, linesOf } from '../observe/file-lines.ts'
 import type { ChaosReport } from './report.ts'
 import { historyFile, hopFolder, logFolder } from './report-folder.ts'
 
-/** The number of messages that are followed for each check, and among the slowest messages. */
+/** How many messages to trace for each check, and from the list of slowest messages. */
 const journeysPerList = 5
-/** These events are frequent, and say nothing that the faults and hops do not. */
+/** Frequent events that add nothing to the faults and hops. */
 const routineEvents = ['link_open', 'link_closed', 'signed_in']
 
 /**
- * What the folder of a report has recorded.
+ * Loads the recording from a report directory.
  * @param logs node → its log file. Default: those in the folder.
  */
 export function recordingOf(
@@ -38,7 +38,7 @@ export function recordingOf(
   }
 }
 
-/** The journeys of the messages that violations name, and of the slowest messages. */
+/** The journeys of the messages mentioned in violations, and of the slowest messages. */
 export function journeysOf(report: ChaosReport, recording: Recording): ChaosReport['journeys'] {
   const open = report.checks.filter(({ ok }) => ok !== true)
   // A history that cannot be checked cannot be read either.
@@ -61,7 +61,7 @@ function filesIn(folder: string, extension: string): Map<string, string> {
   return new Map(names.map(name => [basename(name, extension), join(folder, name)]))
 }
 
-/** Skips other lines, such as one that a killed process has written in part. */
+/** Skips invalid lines, such as a partial line from a killed process. */
 function* objectsIn<T>(file: string): Generator<T> {
   for (const line of linesOf(file)) {
     const value = line.startsWith('{') ? parseJson<T>(line) : undefined

@@ -2,7 +2,8 @@ import type { MessageSample } from '../../traffic/message-sample.ts'
 import { percentiles } from './recovery.ts'
 
 /**
- * One second of a drill. Latencies are of the messages that were due in it; null: there were none.
+ * One second of a drill. Latencies cover the messages due in that second, and are null if there
+ * were none.
  */
 export interface SecondRow {
   readonly second: number

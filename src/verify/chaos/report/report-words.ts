@@ -43,7 +43,7 @@ const others: Readonly<Record<string, string>> = {
   processes: 'servers stopped unexpectedly'
 }
 
-/** What failed checks mean for users. Omits checks that say it themselves, such as deadlines. */
+/** What failed checks mean for users. Omits self-explanatory checks, such as deadlines. */
 function consequences(failed: ChaosReport['checks']): string[] {
   const known: Readonly<Record<string, string | undefined>> = { ...others, ...ofHistory }
   return failed.flatMap(({ name }) => known[name] ?? [])
@@ -55,7 +55,7 @@ export function faultText({ action, nodes, sets }: ChaosReport['faults'][number]
   return nodes.length === 0 ? action : `${action} ${nodes.join(', ')}`
 }
 
-/** What the drill has really done, such as `3 faults and 2 of 9 operations`. */
+/** What the drill actually did, such as `3 faults and 2 of 9 operations`. */
 function disturbanceText({ injectedFaults, operations }: ChaosReport): string {
   const faults = counted(injectedFaults, 'fault')
   if (operations.length === 0) return faults
@@ -146,7 +146,7 @@ function byImportance(failed: readonly ReportCheck[]): ReportCheck[] {
 function findings(failed: readonly ReportCheck[], isBrief: boolean): string {
   const ordered = byImportance(failed)
   const texts = ordered.slice(0, isBrief ? 0 : findingsMax).map(({ name, detail, examples }) => {
-    // The detail of `processes` has the first death, and its examples have the later ones.
+    // The detail of `processes` describes the first crash, and its examples list the later ones.
     return `${name} (${name === 'processes' ? detail : (examples[0] ?? detail)})`
   })
   const others = ordered.slice(texts.length).map(({ name }) => name)
@@ -165,7 +165,7 @@ function harmText({ messages }: ChaosReport): string {
   return harm.length === 0 ? '' : ` (${harm.join(', ')})`
 }
 
-/** Why a missed deadline is no failure. */
+/** Explains why a missed deadline does not count as a failure. */
 function machineText({ processors, checks }: ChaosReport): string {
   const saturated = (when: string): string =>
     `The machine was saturated ${when}, so the build may not be the cause of the delays.`
@@ -175,7 +175,7 @@ function machineText({ processors, checks }: ChaosReport): string {
   return saturated(wasBusy ? 'during the late requests' : 'during the final checks and reads')
 }
 
-/** What the reader should do next. Empty if the verdict says it. */
+/** What the reader should do next. Empty if the verdict already makes that clear. */
 export function adviceText(report: ChaosReport): string {
   const ofProgram = report.checks.filter(({ name }) => /^program(?!-handlers)/.test(name))
   const [only] = ofProgram.length === 1 ? ofProgram : []

@@ -3,7 +3,8 @@ import type { LeaderChange } from '../observe/cluster-watch.ts'
 import type { RunFacts } from './report-checks.ts'
 
 /**
- * One of the slowest messages. It represents all that waited for the same sets at the same time.
+ * One of the slowest messages. It represents all messages that waited for the same sets at the same
+ * time.
  */
 export interface WorstMessage {
   /** The history identifies the message by clientMsgId and session. */
@@ -11,7 +12,7 @@ export interface WorstMessage {
   readonly session: string
   /** Seconds since the load began. */
   readonly due: number
-  /** Milliseconds after `due`; null: never. */
+  /** Milliseconds after `due`; null if never. */
   readonly ackMs: number | null
   readonly deliveryMs: number | null
   /** Sender, sets with their leaders, and receiver, as text. */
@@ -21,7 +22,7 @@ export interface WorstMessage {
 }
 
 const worstMax = 8
-/** Messages whose waits are at most this far apart belong together. */
+/** Messages whose waits are at most this far apart are grouped together. */
 const sameMs = 1_000
 
 export function worstMessages(facts: RunFacts): WorstMessage[] {

@@ -7,7 +7,7 @@ import { buildReport } from './report.ts'
 import type { RunFacts } from './report-checks.ts'
 import { adviceText, verdictText } from './report-words.ts'
 
-/** Messages of the set that are due from then on are not acknowledged. */
+/** The set's messages are not acknowledged from this time on. */
 function mute(set: string, fromMs: number) {
   return traffic(6_000, 6_200, 12_000).map(message => {
     return message.homeSet === set && message.dueMs >= fromMs ? { ...message, ackedMs: 0 } : message
@@ -93,7 +93,7 @@ describe('a report', () => {
 
   const heartbeatsUntilRepair = { samples: heartbeatsAlone(6_000, 9_900) }
 
-  /** From the fault on, `count` messages of the set without a fault are not acknowledged. */
+  /** After the fault, `count` messages of the unaffected set go unacknowledged. */
   const unanswered = (count: number) => {
     const samples = traffic(6_000, 6_200, 12_000)
     const due = samples.filter(({ dueMs, homeSet }) => dueMs > 6_000 && homeSet === 's2')

@@ -45,10 +45,10 @@ import { type WorstMessage, worstMessages } from './report-worst.ts'
 import { homeChecks, type PathRow, pathRows } from './sites.ts'
 import { type Stall, stalls } from './stalls.ts'
 
-/** Changes with the fields of the report. */
+/** Incremented whenever the report's fields change. */
 export const reportFormat = 12
 
-/** Times of two runs are comparable only if these are equal. */
+/** Timings from two runs are comparable only if these are equal. */
 interface RunConditions {
   /** Checksum of the faults, load and length. */
   readonly scenarioCrc32: number
@@ -74,7 +74,7 @@ export interface ChaosReport extends Verdicts {
     readonly node: string
     /** When the load began (ISO 8601). */
     readonly startedAt: string
-    /** The time 0 of the history, in milliseconds since 1970. */
+    /** The history's time origin, in milliseconds since the Unix epoch. */
     readonly historyStartMs: number
   }
   readonly checks: readonly ReportCheck[]
@@ -84,21 +84,24 @@ export interface ChaosReport extends Verdicts {
     readonly delivered: number
     readonly lost: number
     readonly duplicated: number
-    /** How often a user received or read a message of a conversation of others. */
+    /** How often a user received or read a message from someone else's conversation. */
     readonly misdirected: number
-    /** Messages that came before the previous one of their sender in the same conversation. */
+    /** Messages that overtook their sender's previous message in the same conversation. */
     readonly reversed: number
     readonly errors: Readonly<Record<string, number>>
     readonly ack: Percentiles
-    /** Median time to the acknowledgement without a fault, or with faults if there is no other. */
+    /**
+     * Median acknowledgement latency without faults, or with faults if there was no fault-free
+     * period.
+     */
     readonly usualAckMs: number
     readonly delivery: Percentiles
     /** From the acknowledgement to delivery on the last connected device; see `liveDeliveries`. */
     readonly live: Percentiles
   }
-  /** Of the messages before the first fault. */
+  /** Latency by path, for the messages sent before the first fault. */
   readonly paths: readonly PathRow[]
-  /** The distance that the drill has put between the zones. */
+  /** The round-trip time that the drill injected between zones. */
   readonly roundTripMs: number | null
   readonly impact: readonly ImpactRow[]
   /** Parts of the workload that the cluster does not offer, and checks without data. */
@@ -114,17 +117,17 @@ export interface ChaosReport extends Verdicts {
     readonly nodes: readonly string[]
     readonly sets: readonly string[]
     readonly from: number
-    /** When its nodes ran again, or its links worked again. */
+    /** When its nodes or links were working again. */
     readonly to: number
-    /** False: it could not be injected, or no node confirmed it. */
+    /** False if it could not be injected, or no node confirmed it. */
     readonly inForce: boolean
   }[]
-  /** Processes that died without a fault, and the second in which that was noticed. */
+  /** Processes that crashed without a fault, and the second in which that was noticed. */
   readonly deaths: readonly { readonly node: string; readonly at: number }[]
   readonly recoveries: readonly Recovery[]
-  /** For all faults of a kind. */
+  /** Recovery times, aggregated by fault kind. */
   readonly recoveryMs: Readonly<Record<string, RecoveryTimes>>
-  /** How long lookups returned a gateway after its death. */
+  /** How long lookups kept returning a crashed gateway. */
   readonly wrongOnline: readonly WrongOnline[]
   readonly wrongOnlineMs: Percentiles
   /** How long devices that lost their gateway took to reconnect after a fault. */

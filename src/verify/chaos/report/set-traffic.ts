@@ -3,16 +3,17 @@ import type { MessageSample } from '../../traffic/message-sample.ts'
 
 type Seen = 'ackedMs' | 'deliveredMs'
 
-/** An acknowledgement within this time is in time on any machine. */
+/** An acknowledgement within this time counts as prompt on any machine. */
 const promptMs = 200
-/** The share of the messages before the first fault that count as in time. */
+/** The fraction of pre-fault messages that count as prompt. */
 const usualShare = 0.95
 
 /** The messages of one set, sorted so that queries for a period need not scan all of them. */
 export class SetTraffic {
   /**
-   * The time within which an acknowledgement counts as in time. It is longer on a slow machine:
-   * otherwise the usual share would be so low that it is reached while users still wait.
+   * The time within which an acknowledgement counts as prompt. It is longer on a slow machine.
+   * Otherwise the baseline fraction would be low enough to be reached while users are still
+   * waiting.
    */
   readonly inTimeMs: number
   /** Messages of sessions whose home is this set, by due time. */
@@ -53,8 +54,8 @@ export class SetTraffic {
   }
 
   /**
-   * The share of the messages due in this period that was acknowledged in time; undefined: none was
-   * due.
+   * The share of the messages due in this period that was acknowledged in time; undefined if none
+   * was due.
    */
   inTime(fromMs: number, toMs: number): number | undefined {
     const first = firstWhere(this.#passing, ({ dueMs }) => dueMs > fromMs)

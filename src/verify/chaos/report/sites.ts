@@ -10,7 +10,10 @@ type TimedMessage = Pick<
 
 const paths = ['within a set', 'from the home to another set', 'from another set to the home']
 
-/** The messages that pass the same number of sets in the same order. Times count from sending. */
+/**
+ * The messages that pass through the same number of sets in the same order. Times count from
+ * sending.
+ */
 export interface PathRow {
   readonly path: string
   readonly ack: Percentiles
@@ -46,7 +49,10 @@ export function pathCells({ path, ack, delivery }: PathRow, roundTripMs: number 
   return [path, ...texts]
 }
 
-/** The distance alone must cause no election, and leaders must return to their home sites. */
+/**
+ * Latency between sites must not cause an election by itself, and leaders must return to their home
+ * sites.
+ */
 export function homeChecks(facts: RunFacts): ReportCheck[] {
   const { homes, leaderChanges, faults, startMs, endMs } = facts
   if (!homes?.size) return []

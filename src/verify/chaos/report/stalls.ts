@@ -6,12 +6,12 @@ export interface Stall {
   readonly group: string
   readonly from: number
   readonly to: number
-  /** The node that led the group in this period; null: no leader was seen. */
+  /** The node that led the group in this period; null if no leader was seen. */
   readonly leader: string | null
   /** Number of replicas, and how many of them responded in the middle of the period. */
   readonly replicas: number
   readonly answering: number
-  /** Why the group had no majority; null: it had one, and was electing a leader. */
+  /** Why the group had no majority; null if it had one, and was electing a leader. */
   readonly lostMajority: string | null
 }
 
@@ -20,12 +20,12 @@ interface Period {
   readonly untilMs: number
 }
 
-/** Replicas are polled ten times a second, so a shorter gap may lie between two polls. */
+/** Replicas are polled ten times per second, so a shorter gap may lie between two polls. */
 const leastMs = 150
 /** Replicas that reach each other elect a leader within this many minimum election timeouts. */
 export const electionTimeouts = 8
 
-/** @param facts of a drill in which each replica was seen at least once. */
+/** @param facts the observations of a drill that saw each replica at least once. */
 export function stalls(facts: RunFacts): Stall[] {
   const { leaderChanges, commitWaits, sights, endMs } = facts
   const lastMs = sights.reduce((last, sight) => Math.max(last, sight.lastMs), 0) || endMs
@@ -40,7 +40,7 @@ export function stalls(facts: RunFacts): Stall[] {
   return [...leaderless, ...led]
 }
 
-/** A new stall begins when a majority of the replicas begins or ceases to respond. */
+/** A new stall begins when a majority of the replicas starts or stops responding. */
 function stallsIn(whole: Period, group: string, leader: string | null, facts: RunFacts): Stall[] {
   const { followings, sights, startMs, electionMinMs } = facts
   if (whole.untilMs - whole.fromMs < leastMs) return []

@@ -15,11 +15,11 @@ const joins = new Set(['create', 'add', 'join'])
 const leaves = new Set(['leave', 'remove'])
 const open = Number.POSITIVE_INFINITY
 
-/** The memberships that follow from the timeline of a group. */
+/** The memberships derived from a group's timeline. */
 export class GroupModel {
   /** The messages that were not lost with a set, ascending. */
   readonly entries: GroupEntry[] = []
-  /** Rules of groups that the timeline breaks. */
+  /** Group rules that the timeline violates. */
   readonly problems: string[] = []
   /** The msgid of the newest break; 0 without one. */
   lastBreak = 0
@@ -58,7 +58,7 @@ export class GroupModel {
     }
   }
 
-  /** Whether a message may have been lost with a set. Nothing is promised about it. */
+  /** Whether a message may have been lost with a set. No guarantees apply to such a message. */
   isLost(msgid: number): boolean {
     return this.#lost.some(({ from, to }) => from <= msgid && msgid <= to)
   }
@@ -113,7 +113,7 @@ export class GroupModel {
         if (this.#history === 'all') membership.historyTo = msgid
       } else if (this.#isMember(uid)) membership.intervals.at(-1)!.to = msgid
     }
-    // The group also ends if its owner leaves and all other members are banned.
+    // The group is also dissolved if its owner leaves and all other members are banned.
     const ends =
       action === 'dissolve' || (action === 'leave' && from === this.#owner && owner === '')
     this.#owner = owner

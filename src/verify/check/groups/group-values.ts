@@ -4,7 +4,7 @@ import { name } from '../history.ts'
 const count = z.int().min(0)
 const position = z.int().min(1)
 
-/** What a message of a group is. All who see the message must report the same. */
+/** Describes a group message. Every observer must report the same values. */
 const entry = z.object({
   msgid: position,
   /** `hidden`: a placeholder, which stands for any message. */
@@ -13,12 +13,12 @@ const entry = z.object({
   /** Identifies a request within the group. */
   id: name.optional(),
   mentions: z.array(name).optional(),
-  /** Of a reply: its root, and whether the main timeline shows it too. */
+  /** For a reply: its root, and whether the main timeline shows it too. */
   thread: position.optional(),
   broadcast: z.boolean().optional(),
   /** Set for content that does not move the read cursor of its sender. */
   deferred: z.boolean().optional(),
-  /** Of a recall: the msgid of its target. */
+  /** For a recall: the msgid of its target. */
   recalls: position.optional(),
   /**
    * The action of an event. `history`, `joining` and `reading` are present only if the event sets
@@ -30,7 +30,7 @@ const entry = z.object({
   history: z.enum(['joined', 'all']).optional(),
   joining: z.enum(['closed', 'approval', 'open']).optional(),
   reading: z.enum(['members', 'anyone']).optional(),
-  /** Of a break: the last msgid before it that is not lost. */
+  /** For a break: the last msgid before it that is not lost. */
   after: count.optional()
 })
 export type GroupEntry = z.infer<typeof entry>
@@ -44,7 +44,7 @@ export const groupValues = {
   'group.summary': z.object({
     uid: name,
     device: name,
-    /** False if it has only arrived. */
+    /** False if it has arrived but has not been delivered. */
     delivered: z.boolean(),
     after: count,
     msgid: position,

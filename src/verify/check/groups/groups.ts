@@ -5,7 +5,7 @@ import { keyOf } from '../operations.ts'
 import { GroupModel } from './group-model.ts'
 import { type GroupEntry, type GroupValue, groupValues } from './group-values.ts'
 
-/** What was observed of one group. */
+/** The observations for one group. */
 class Observed {
   readonly entries = new Map<number, GroupEntry>()
   /** User → device → the msgids that it has received, in that order. */
@@ -18,12 +18,12 @@ class Observed {
   readonly states: (GroupValue<'group.state'> & { readonly line: number })[] = []
 }
 
-/** Counted mentions of a member: see docs/reference/rules.md. */
+/** The maximum number of mentions counted per member: see docs/reference/rules.md. */
 const mentionsMax = 256
 
 /**
- * The check `groups`. The messages that the members have got form the timeline, and its events the
- * memberships. Everything else is compared with this model.
+ * The `groups` check. The timeline is built from the messages that members received, and the
+ * memberships from its events. Everything else is compared with this model.
  */
 export class Groups {
   readonly #findings = new Findings()
@@ -37,7 +37,7 @@ export class Groups {
     this.#unfinished.add(`${uid}/${device}`)
   }
 
-  /** False for a line about something else. */
+  /** Returns false if the line is not about groups. */
   take(line: HistoryLine, number: number): boolean {
     const { f, value } = line
     if (!Object.hasOwn(groupValues, f)) return false
@@ -115,8 +115,8 @@ export class Groups {
 }
 
 /**
- * Checks that a device has got each message. A passive device may have got summaries instead, and
- * an unfinished one may lack those after its newest.
+ * Checks that a device has received each message. A passive device may have received summaries
+ * instead, and an unfinished one may lack those after its newest.
  */
 function checkDevice(
   group: Observed,
@@ -165,7 +165,10 @@ function summaryProblem(
   return `${known}` === `${expected}` ? undefined : `it counts ${counted} instead of ${expected}`
 }
 
-/** An accepted request is in the timeline once, at its msgid. A refused one is not. */
+/**
+ * An accepted request appears in the timeline exactly once, at its msgid. A refused one does not
+ * appear.
+ */
 function checkResults(
   group: Observed,
   model: GroupModel,
@@ -190,7 +193,9 @@ function checkResults(
   }
 }
 
-/** A guest changes a group only by leaving it, is added only by a back end, and is no visitor. */
+/**
+ * A guest changes a group only by leaving it, is added only by a back end, and cannot be a visitor.
+ */
 function checkGuest(
   group: Observed,
   model: GroupModel,
@@ -294,7 +299,7 @@ function sentTo(entries: readonly GroupEntry[], uid: string): number {
   return entries.findLast(({ from, deferred }) => from === uid && !deferred)?.msgid ?? 0
 }
 
-/** The model assumes that members make no choice about following. */
+/** The model assumes that members never explicitly follow or unfollow a thread. */
 function threadProblem(model: GroupModel, seen: GroupValue<'group.thread'>): string | undefined {
   const { uid, root, latest, readTo } = seen
   const interval = model.intervalAt(uid, latest)
@@ -323,7 +328,7 @@ function threadProblem(model: GroupModel, seen: GroupValue<'group.thread'>): str
   )
   const { mainMin = 0, mainMax = Number.POSITIVE_INFINITY } = seen
   const mainSentTo = sentTo(mainTimeline(model, latest), uid)
-  // A broadcast is also read by the cursor of the main timeline.
+  // A broadcast reply is also marked read by the main timeline's cursor.
   const range = [mainMax, mainMin].map(cursor =>
     later.filter(({ msgid, broadcast }) => !broadcast || msgid > Math.max(cursor, mainSentTo))
   )

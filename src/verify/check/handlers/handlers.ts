@@ -1,7 +1,7 @@
 import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
 import { Findings, quote } from '../findings.ts'
 
-/** The check `handlers`: a request runs once, or with a key once at each start of an instance. */
+/** The `handlers` check: a request runs once, or, if it has a key, once per instance start. */
 export class HandlerRunsModel {
   /** Request → the instances that have run it. */
   readonly #runs = new Map<string, string[]>()

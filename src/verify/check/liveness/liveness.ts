@@ -3,10 +3,10 @@
  * passes every safety check, and one that waits for the repair passes every check at the end. This
  * rule checks the service *during* a fault, like the liveness mode of TigerBeetle's simulator.
  *
- * The starts and ends of the faults that touch a request's sets divide time into *phases*.
- * `dutyOf` says what the cluster owes in each phase. A request's clock runs only while the request
- * can be served, and restarts after a phase in which it could not. Faults of other nodes, such as
- * the arbiters, excuse nothing.
+ * The starts and ends of the faults that touch a request's sets divide time into *phases*. `dutyOf`
+ * returns the required level of service in each phase. A request's clock runs only while the
+ * request can be served, and restarts after a phase in which it could not. Faults on other nodes,
+ * such as the arbiters, do not justify a delay.
  */
 
 import { getOrInsert } from '@ringset/core/base/collections/lookup.ts'
@@ -42,7 +42,7 @@ export interface Wait extends Needs {
 
 /** The timeouts from which the bound is derived. */
 export interface Timeouts {
-  /** The setting `raft.electionMinMs`. */
+  /** The `raft.electionMinMs` setting. */
   readonly electionMinMs: number
   /** The time after which a silent link between nodes is closed. */
   readonly linkMs: number
@@ -87,7 +87,7 @@ function failoverMs({ linkMs, electionMinMs }: Timeouts): number {
   return linkMs + elections * 2 * electionMinMs
 }
 
-/** The bound for a request that meets one failover and needs no heartbeat. */
+/** The bound for a request that encounters one failover and needs no heartbeat. */
 export function boundMs(timeouts: Timeouts): number {
   return failoverMs(timeouts) + timeouts.retryMs
 }
@@ -125,7 +125,8 @@ export function judgeLiveness(
 /**
  * For each fault, the kinds of requests that would have violated the rule by waiting for its end.
  * For the other kinds the fault was too short, or nobody made such a request, so a pass shows
- * nothing. The limit differs between sets, and the fault must outlast it in all that owe service.
+ * nothing. The limit differs between sets, and the fault must outlast it in every set that is
+ * required to serve.
  */
 export function testedKinds(
   layout: Layout,
@@ -218,8 +219,8 @@ function phasesOf(layout: Layout, faults: readonly TimedFaults[], needs: Needs):
 }
 
 /**
- * A quick error is no service either. Consecutive failures of one caller within one phase count as
- * one wait, as if the caller had retried.
+ * A fast error does not count as service either. Consecutive failures of one caller within one
+ * phase count as one wait, as if the caller had retried.
  */
 function* withRetries(waits: readonly Wait[], phases: readonly Phase[]): Generator<Wait> {
   const failingSinceMs = new Map<string, number>()

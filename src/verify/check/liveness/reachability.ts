@@ -14,7 +14,7 @@ export interface Layout {
   readonly forwarders?: readonly string[]
 }
 
-/** Stands for all devices at one end of a cut. */
+/** Represents all devices at one end of a cut. */
 export const clients = 'clients'
 
 /** Faults that are active at the same time, by node id. */
@@ -40,7 +40,7 @@ export interface Needs {
 }
 
 /**
- * What the cluster owes a request.
+ * The level of service that the cluster must provide for a request.
  * - `prompt`: it must complete within the bound.
  * - `progress`: it may be slow, but requests like it must keep completing.
  * - `partial`: a path exists, but through a partial partition that ringset does not mask.
@@ -78,7 +78,10 @@ export function nodesOfSets(layout: Layout, sets: readonly string[]): string[] {
   return [...new Set(roles.flatMap(set => [...set.voters, ...set.gateways, ...set.logics]))]
 }
 
-/** Computes from the faults alone whether a request can be served, whichever replicas lead. */
+/**
+ * Computes from the faults alone whether a request can be served, regardless of which replicas are
+ * leaders.
+ */
 export function dutyOf(layout: Layout, faults: Faults, needs: Needs): Duty {
   const side = servingSide(layout, faults, needs)
   if (side === undefined) return 'none'
@@ -96,7 +99,7 @@ export function hasSilentGateway(layout: Layout, faults: Faults, needs: Needs): 
   return gateways.some(node => !serves(node) && !faults.crashed?.includes(node))
 }
 
-/** The peers of a process that reaches a majority of each set, and the caller's way in. */
+/** The peers of a process that reaches a majority of each set, and the caller's point of entry. */
 function servingSide(layout: Layout, faults: Faults, needs: Needs): string[] | undefined {
   const sets = needs.sets.flatMap(id => layout.sets.get(id) ?? [])
   const isStopped = needs.sets.some(id => faults.stoppedSets?.includes(id))

@@ -1,9 +1,10 @@
 /*
  * Turns what devices and back ends observe into the `register`, `unregister` and `lookup`
- * operations of a history. A device knows that its route exists once it is connected, but learns
- * of the route's end late: its gateway may have lost the lease, or its slot may have moved. So the
- * `unregister` of a connection spans from the last time when the route was known to be valid until
- * the disconnect. That is known only afterwards, which is why the lines are written at the end.
+ * operations of a history. A device knows that its route exists once it is connected, but finds out
+ * late when the route is removed: its gateway may have lost the lease, or its slot may have moved.
+ * So the `unregister` of a connection spans from the last time when the route was known to be valid
+ * until the disconnect. That is known only afterwards, which is why the lines are written at the
+ * end.
  *
  * The resulting check does not depend on timing. A lookup must return each connected device, unless
  * the connection is about to end, and then no later lookup may return it. The route of a
@@ -20,7 +21,7 @@ export interface SeenRoute {
   readonly connSeq: number
 }
 
-/** Steps number the recorder's events in their order. */
+/** Step numbers give the order of the recorder's events. */
 interface Connection {
   readonly device: string
   readonly isOwn: (route: SeenRoute) => boolean
@@ -49,7 +50,7 @@ interface History {
   add(process: string, type: LineType, f: string, key: string, value: unknown): void
 }
 
-/** Records the connections of devices and the results of lookups, for the check `presence`. */
+/** Records the connections of devices and the results of lookups, for the `presence` check. */
 export class PresenceRecorder {
   readonly #users = new Map<string, User>()
   #step = 0
@@ -93,13 +94,13 @@ export class PresenceRecorder {
     const askedStep = ++this.#step
     return (uid, seen) => {
       const user = this.#users.get(uid)
-      // If a device came or went meanwhile, either result is correct.
+      // If a device connected or disconnected meanwhile, either result is correct.
       if (user === undefined || user.changedStep > askedStep) return
       const routes = seen.flatMap(route => {
         const own = user.open.get(route.deviceId)
         return own?.isOwn(route) ? routeOf(own) : []
       })
-      // Of a run of equal results, only the first and the last can violate the model.
+      // In a run of equal results, only the first and the last can violate the model.
       const isRepeat = (earlier: Lookup | undefined): boolean =>
         earlier !== undefined &&
         earlier.askedStep > user.changedStep &&

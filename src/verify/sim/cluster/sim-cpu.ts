@@ -4,9 +4,12 @@ import type { Kernel } from '../kernel.ts'
 
 /** The CPU time of an event, such as a packet or a tick. */
 const eventMs = 0.1
-/** The mean CPU time that a process needs before it reacts. */
+/** The mean CPU time that a process needs to react to an event. */
 const reactionMs = 4
-/** A share of the turns also collect garbage or compile code, for this mean time. */
+/**
+ * A fraction of event loop turns also run garbage collection or compilation, with this mean
+ * duration.
+ */
 const longTurns = { share: 0.03, meanMs: 40 }
 /**
  * The longest wait of an event. It stays below the timeout of the simulated links, which the real
@@ -31,7 +34,7 @@ export class SimCpu {
   #runsUntilMs = 0
   #isWaiting = false
 
-  /** @param onFree the process has the CPU again. */
+  /** @param onFree called when the process gets the CPU back. */
   constructor(kernel: Kernel, random: Prng, onFree: () => void) {
     this.#kernel = kernel
     this.#random = random

@@ -21,9 +21,9 @@ export class SimDrive {
   disk = new MemoryDisk()
   /** Factor by which writes take longer than usual. */
   factor = 1
-  /** False ends the random stalls of the world. */
+  /** Set to false to disable random disk stalls. */
   mayStall = true
-  /** It has an earlier copy that was not repaired yet, as far as is known. */
+  /** Whether the disk holds a stale copy that is not yet known to be repaired. */
   old = false
   /** If set, called instead of completing a batch. The process crashes. */
   fails: (() => void) | undefined
@@ -83,9 +83,9 @@ export class SimDrive {
     return (!this.old || trusted) && this.disk.sound
   }
 
-  // What is left of the data, while the process is down
+  // Changes to the data while the process is down
 
-  /** Deletes the database. A file next to it shows the loss. */
+  /** Deletes the database. A marker file next to it reveals the loss. */
   wipe(): void {
     this.#process.note('wipe')
     this.disk = this.disk.wipe('wiped by the simulation')
@@ -93,7 +93,7 @@ export class SimDrive {
 
   /**
    * Makes the newest records of the logs unreadable.
-   * @param lose returns how many of a number of entries are lost.
+   * @param lose given the number of entries, returns how many are lost.
    */
   damageLog(lose: (entries: number) => number): void {
     this.#process.note('logDamage')

@@ -93,7 +93,10 @@ export class SimGates {
     return gate
   }
 
-  /** Connections end with the process. After a power loss, the clients get no notification. */
+  /**
+   * Closes the connections of a process that has exited. After a power loss, the clients get no
+   * notification.
+   */
   stopped(process: SimProcess, kind: 'killed' | 'powerLoss'): void {
     for (const gate of this.#gates.values()) {
       if (gate.process === process) gate.stopped(kind === 'killed')
@@ -121,7 +124,7 @@ export class SimGates {
     return undefined
   }
 
-  /** Resets the connections of a device. Data in transit is lost. */
+  /** Resets a device's connections. Data in transit is lost. */
   reset(end: ClientEnd): void {
     for (const gate of this.#gates.values()) gate.reset(end)
   }
@@ -150,7 +153,7 @@ export class Gate implements ClientLinks {
     this.#life = process.life
   }
 
-  // What clients do
+  // Client actions
 
   accept(end: ClientEnd, events: DialEvents): void {
     const connection: Connection = {
@@ -228,7 +231,7 @@ export class Gate implements ClientLinks {
     this.#connections.clear()
   }
 
-  // What the transfer does
+  // Gateway actions
 
   send(connId: number, sent: Packet): boolean {
     const connection = this.#connections.get(connId)
@@ -289,8 +292,8 @@ export class Gate implements ClientLinks {
   /**
    * A device is redirected to the best gateways of its user's set, according to the table of the
    * redirecting gateway. A gateway that drains omits itself, even while its table lists it as the
-   * only one outside the drained zones. If the table lists none as up, it may be that of a
-   * minority, and all other gateways of the set count.
+   * only one outside the drained zones. If the table lists none as up, it may come from a minority
+   * partition, so any other gateway of the set is acceptable.
    */
   #judgeRedirect({ uid }: ClientEnd, addresses: readonly string[]): void {
     const view = this.process.keeper.view()

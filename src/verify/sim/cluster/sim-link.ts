@@ -32,7 +32,7 @@ export class Side {
   slowFactor = 1
   /** The bandwidth from this side; 0 means unlimited. */
   bytesPerSecond = 0
-  /** When the packets from this side have passed the limit of the bandwidth. */
+  /** When the packets queued on this side will have cleared the bandwidth limit. */
   freeAtMs = 0
   /**
    * The window of the link, once the connection has had a limit. Only then are the bytes counted.
@@ -41,7 +41,7 @@ export class Side {
   sentBytes = 0
   /** When the newest packet from here arrives. */
   arrivesAtMs = 0
-  /** The same for urgent packets, if they have their own lane. */
+  /** Like `arrivesAtMs`, for urgent packets that have their own lane. */
   urgentAtMs = 0
   /** Packets that were sent during a cut. */
   held: Envelope[] = []
@@ -52,11 +52,11 @@ export class Side {
   state: 'unknown' | 'up' | 'lost' | 'down' | 'gone' = 'unknown'
   /** Undefined unless both ends are nodes. */
   use: LinkUse | undefined
-  /** The other end is silent, but this one has not expected anything. */
+  /** The other end is silent, but this one is not waiting for anything. */
   isUnwatched = false
   lostNumber = 0
   peerBootId = 0
-  /** Identifies the current silence; 0: none. */
+  /** Identifies the current silence; 0 if none. */
   silentSince = 0
 
   constructor(link: Link, process: SimProcess) {

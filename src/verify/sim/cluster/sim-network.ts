@@ -26,7 +26,7 @@ const firstRedialMs = 20
 const lastRedialMs = 1_000
 const pingMs = 1_000
 const waitingMax = 1_024
-/** The header of the probes of a `LinkWindow`, and of their answers. */
+/** The header of the probes of a `LinkWindow`, and of their responses. */
 const probeHeader = { sequence: 1 }
 
 /**
@@ -397,7 +397,7 @@ export class SimNetwork {
     const { a, b } = link
     const dialer = a.process.alive && !a.process.paused ? a : b
     const { process, other } = dialer
-    // If both are down or paused, the one that starts or resumes first tries again.
+    // If both ends are down or paused, the one that starts or resumes first tries again.
     if (!process.alive || process.paused) return
     const attempt = ++link.attempt
     link.dialing = true

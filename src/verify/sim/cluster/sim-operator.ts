@@ -19,15 +19,17 @@ export class SimOperator extends RouteRole {
   }
 
   /**
-   * @param done gets whether the change has certainly taken effect. Not called if the node crashes
-   * before.
+   * @param done called with whether the change definitely took effect. Not called if the node
+   * crashes first.
    */
   change(uid: string, change: UserChange, deadlineMs: number, done: (ok: boolean) => void): void {
     const onDone = (result: object): void => done(!(result instanceof RingsetError))
     this.#users.change(uid, change, { deadlineMs, onDone })
   }
 
-  /** Sends a request to the set of a name, with the permissions of a service. See `change`. */
+  /**
+   * Sends a request to the set that owns a name, with the permissions of a service. See `change`.
+   */
   ask<K extends RequestKind>(
     key: string,
     kind: K,

@@ -17,7 +17,7 @@ import type { SimProcess } from './sim-process.ts'
 const tickMs = 100
 /** A real link sends its next ping within this time. */
 const pingMs = 500
-/** TCP sends a lost segment again after this time. */
+/** TCP retransmits a lost segment after this time. */
 const retransmitMs = 200
 /** The round trips of the TCP and TLS handshakes and the first probe. */
 const firstEchoRoundTrips = 3

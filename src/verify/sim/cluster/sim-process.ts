@@ -58,7 +58,7 @@ export interface ProcessContext extends SimContext {
   note(what: string, process: SimProcess, detail: number): void
 }
 
-/** For parts that observe or disturb all nodes. */
+/** The context for components that observe or inject faults into all nodes. */
 export interface ClusterContext extends SimContext {
   readonly nodes: readonly SimProcess[]
   node(nodeId: string): SimProcess
@@ -85,10 +85,13 @@ export class SimProcess<C extends ProcessContext = ProcessContext> {
   readonly drive: SimDrive
   readonly cpu: SimCpu
   #tableFile: Buffer | undefined
-  /** True also while the process is paused. */
+  /** Remains true while the process is paused. */
   alive = false
   paused = false
-  /** False while the machine has no power. Peers get no notification of its end then. */
+  /**
+   * False while the machine has no power. In that case, peers are not notified that the process is
+   * gone.
+   */
   powered = true
   /** The process is never started again. */
   retired = false
@@ -108,7 +111,7 @@ export class SimProcess<C extends ProcessContext = ProcessContext> {
   turnFactor = 1
   wallSkewMs = 0
   readonly #rate: number
-  /** Has another version than the other processes of a mixed cluster. */
+  /** Whether it runs a different version from the other processes in a mixed cluster. */
   readonly later: boolean
   #dirty = new Set<Role>()
   #turnDue = false
@@ -160,7 +163,7 @@ export class SimProcess<C extends ProcessContext = ProcessContext> {
   readonly wallMs = (): number =>
     1_700_000_000_000 + Math.floor(this.world.kernel.nowMs() + this.wallSkewMs)
 
-  // Life
+  // Lifecycle
 
   start(): void {
     if (this.retired) return
@@ -194,7 +197,7 @@ export class SimProcess<C extends ProcessContext = ProcessContext> {
     this.world.network.started(this)
   }
 
-  /** Ends the process without a shutdown. The peers notice it according to `kind`. */
+  /** Crashes the process. The peers notice it according to `kind`. */
   crash(kind: ExitKind, keepUnsynced: number): void {
     if (!this.alive) return
     this.world.note(kind, this, keepUnsynced)
@@ -214,7 +217,7 @@ export class SimProcess<C extends ProcessContext = ProcessContext> {
     this.world.gates.stopped(this, kind)
   }
 
-  /** Ends the process permanently. */
+  /** Stops the process permanently. */
   retire(kind: ExitKind): void {
     this.retired = true
     this.crash(kind, 0)
@@ -228,7 +231,7 @@ export class SimProcess<C extends ProcessContext = ProcessContext> {
 
   /**
    * Copies the disk and the table file.
-   * @returns a function that restores them. The process must be down then.
+   * @returns a function that restores them. The process must be down when it is called.
    */
   snapshot(): () => void {
     const disk = this.disk.copy()
@@ -267,7 +270,7 @@ export class SimProcess<C extends ProcessContext = ProcessContext> {
     this.world.note(what, this, 0)
   }
 
-  /** Runs `event` as soon as the process runs. It is dropped if the process crashes before. */
+  /** Runs `event` as soon as the process runs. It is dropped if the process crashes first. */
   enqueue(event: () => void): void {
     if (!this.alive) return
     if (this.paused || !this.cpu.admits()) this.#backlog.push(event)
@@ -315,7 +318,7 @@ export class SimProcess<C extends ProcessContext = ProcessContext> {
     this.#scheduleTurn()
   }
 
-  // What roles get
+  // The environment for roles
 
   env(self: EndpointId): RoleEnv {
     const { bootId, nowMs, wallMs } = this

@@ -82,7 +82,7 @@ const tinyLimits = {
   channelWindow: 1
 }
 
-/** Clocks jump. New conversations are counted, but never refused. */
+/** Clocks may jump in the simulation. New conversations are counted, but never refused. */
 const amendmentLimits = { editWindowMs: 0, newConversationsPerHour: 1_000 }
 
 function raftConfig(tickMs: number): Omit<RaftConfig, 'id'> {
@@ -314,7 +314,7 @@ function replica(
   return api
 }
 
-/** Sends the messages of a group, and repeats some of them late. */
+/** Sends the messages of a group, and sends delayed duplicates of some. */
 function repeatsOf(
   site: Site,
   { replicaWatch, transferWatch }: RoleContext,

@@ -53,7 +53,7 @@ const restartMs = 200
 export class Fault {
   readonly #world: World
   readonly #random: Prng
-  /** Some faults consist of several steps. None happens after the end of all faults. */
+  /** Some faults consist of several steps. No step runs after the fault phase has ended. */
   readonly #after: (delayMs: number, event: () => void) => void
 
   constructor(world: World, random: Prng, after: (delayMs: number, event: () => void) => void) {
@@ -275,7 +275,7 @@ export class Fault {
     this.#startLater(node, forMs)
   }
 
-  /** Sometimes the leader dies before the change is complete. */
+  /** Sometimes the leader crashes before the change is complete. */
   #changeMembers(forMs: number): void {
     const random = this.#random
     const leader = changeMembers(this.#world, random)
@@ -283,7 +283,7 @@ export class Fault {
     this.#after(exponential(random, 20), () => this.#crash(leader, 'killed', forMs))
   }
 
-  /** A process, usually this one, dies while it receives a snapshot. */
+  /** A process, usually this one, crashes while receiving a snapshot. */
   #crashInstall(node: SimProcess): void {
     const random = this.#random
     const { replicaWatch } = this.#world
@@ -318,7 +318,7 @@ export class Fault {
     }
   }
 
-  /** Mostly short, but sometimes longer than every timeout. */
+  /** Picks a duration that is usually short, but sometimes longer than every timeout. */
   #duration(): number {
     return exponential(this.#random, pick(this.#random, [30, 300, 2_500]))
   }
@@ -330,14 +330,14 @@ export class Fault {
     this.#startLater(node, forMs)
   }
 
-  /** Also after the end of the faults, because a process may still be shutting down. */
+  /** Runs even after the fault phase, because a process may still be shutting down. */
   #startLater(node: SimProcess, delayMs: number): void {
     this.#world.kernel.schedule(delayMs, () => {
       if (!node.alive) node.start()
     })
   }
 
-  /** A leader in half of the cases, because its failure has the largest effect. */
+  /** Picks a leader half of the time, because its failure has the largest effect. */
   #victim(): SimProcess {
     const { nodes, topology } = this.#world
     if (this.#random.below(2) === 0) return pick(this.#random, nodes)

@@ -59,7 +59,7 @@ export function disturbNetwork(
   }
 }
 
-/** Both directions of the links between a camp and all other processes. */
+/** Both directions of the links between one side of a partition and all other processes. */
 function between(camp: readonly SimProcess[], all: readonly SimProcess[]): Way[] {
   return all.flatMap(from =>
     all.filter(to => camp.includes(from) !== camp.includes(to)).map(to => [from, to] as const)
@@ -73,7 +73,7 @@ function cut({ world, after }: FaultContext, ways: readonly Way[], forMs: number
   })
 }
 
-/** Limits each link between a node and the other nodes, in both directions; 0 ends the limit. */
+/** Limits each link between a node and the other nodes, in both directions; 0 removes the limit. */
 export function narrow({ network, nodes }: World, node: SimProcess, bytesPerSecond: number): void {
   for (const [from, to] of between([node], nodes)) network.setBandwidth(from, to, bytesPerSecond)
 }

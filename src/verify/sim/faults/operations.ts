@@ -18,11 +18,11 @@ export interface Leader {
   readonly replica: HostedReplica
 }
 
-/** Errors that refuse a change because the group could lose its majority. */
+/** Errors that reject a change because the group could lose its majority. */
 const unsafe = ['QUORUM_AT_RISK', 'REPLICA_DOWN', 'REPLICA_QUARANTINED', 'REPLICA_BEHIND']
 
 /**
- * An operator requests a random membership change from the leader of a group.
+ * An operator requests a random membership change from a group's leader.
  * @returns the leader, if it has accepted the change.
  */
 export function changeMembers(world: World, random: Random): SimProcess | undefined {
@@ -58,7 +58,7 @@ export function askFor(
   return true
 }
 
-/** An operator hands the leadership of a group over to another voter. */
+/** An operator transfers a group's leadership to another voter. */
 export function handOver(world: World, random: Random): void {
   const leader = leaderOfSome(world, random)
   if (leader === undefined) return
@@ -102,8 +102,8 @@ function allowed<T>(world: World, rule: () => T): T | undefined {
 }
 
 /**
- * Two voters of three, or three of five. A removed replica never comes back, so groups of three
- * keep all replicas.
+ * Picks two of three voters, or three of five. A removed replica never comes back, so groups of
+ * three keep all replicas.
  */
 function drawTarget(status: RaftStatus, random: Random): MembershipTarget | undefined {
   const { voters, learners } = status.membership

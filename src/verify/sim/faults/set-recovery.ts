@@ -2,8 +2,8 @@ import type { World } from '../world.ts'
 import { atArbiter } from './slot-operations.ts'
 
 /**
- * Takes the next steps of `ringset recover`: gives the set up, moves its slots to the other
- * sets, and removes it from the table. Call it until the set has left the table.
+ * Takes the next steps of `ringset recover`: abandons the set, moves its slots to the other sets,
+ * and removes it from the table. Call it until the set has left the table.
  */
 export function recoverSet(world: World, setId: string, survivorNodeId: string): void {
   const routers = world.topology.replicasOf(setId).filter(({ nodeId }) => nodeId === survivorNodeId)

@@ -14,7 +14,7 @@ const pollMs = 100
 const stepMs = 120_000
 /** The set runs for this time before its rollback, so the arbiters know its position. */
 const lostMs = 2_000
-/** The replicas are down for this time, in which their last packets arrive. */
+/** How long the replicas stay down, so that their last packets can arrive. */
 const downMs = 1_000
 /** Users write to the outdated set for this time. It is longer than the wait for witnesses. */
 const outdatedMs = 6_000
@@ -49,7 +49,7 @@ export class SetRollback {
     world.kernel.schedule(faultMs * this.#random.float(), () => this.#takeSnapshots())
   }
 
-  /** Whether the set has gone back in time. */
+  /** Whether the set has been rolled back. */
   get hasHappened(): boolean {
     return this.#restoredAtMs < Number.POSITIVE_INFINITY
   }
@@ -84,7 +84,7 @@ export class SetRollback {
     )
     this.#write(lostMs)
     this.#until('the cluster is not serving requests', isServing)
-    // A set without users may have logged nothing to lose. A new leader logs its branch.
+    // A set without users may have no log entries to lose. A new leader logs its branch.
     if (this.#lastIndex() === this.#snapshotIndex) {
       const leader = this.#leader()!
       leader.crash('killed', 0)
@@ -102,7 +102,7 @@ export class SetRollback {
       recoverSet(world, this.setId, nodeId)
       return this.#view().set(this.setId) === undefined
     })
-    // A session of which no copy was left has no messages that a device could wait for.
+    // A session with no surviving copy has no messages that a device could wait for.
     for (const session of this.#homed) world.rewind(session, this.#kept.get(session) ?? 0)
     kernel.runUntil(kernel.nowMs() + lostMs)
   }
@@ -123,7 +123,7 @@ export class SetRollback {
     const { kernel } = world
     const view = this.#view()
     for (const node of this.#nodes) node.crash('killed', 0)
-    // An acknowledgement that arrives later would be taken for one of the outdated set.
+    // An acknowledgement that arrives later would be mistaken for one from the outdated set.
     kernel.runUntil(Math.max(kernel.nowMs(), world.gates.lastArrivalMs) + downMs)
     // The restart after an earlier fault may have been due in the meantime.
     for (const node of this.#nodes) node.crash('killed', 0)
@@ -151,7 +151,7 @@ export class SetRollback {
     }
   }
 
-  /** Lets all devices send, and then lets the time pass. */
+  /** Makes all devices send, then advances the clock. */
   #write(forMs: number): void {
     const { devices, kernel } = this.#world
     for (const device of devices) device.burst(3, this.#random)

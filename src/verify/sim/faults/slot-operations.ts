@@ -101,7 +101,7 @@ export function changeSets(world: World, random: Prng): void {
   })
 }
 
-/** Asks the arbiter to abort one or two moves, which may be a part of a batch. */
+/** Asks the arbiter to abort one or two moves, which may be part of a batch. */
 export function abortMove(world: World, random: Prng): void {
   const at = random.float()
   const count = 1 + random.below(2)
@@ -159,11 +159,11 @@ export function slotsOnTheirWay(world: World): string | undefined {
     for (const { group, replicaId, api } of node.replicas) {
       const role = node.roles.get(routerEndpoint(group, replicaId))
       if (!(role instanceof Router) || !api.leading()) continue
-      // A recovered set has left the table, and never ends the moves of its snapshot.
+      // A recovered set has left the table, and never finishes the moves in its snapshot.
       if (world.rollback?.hasHappened && world.rollback.setId === group) continue
       const slot = role.unsettledSlots()[0]
       if (slot !== undefined) return `slot ${slot} is not settled at ${node.nodeId}`
-      // No outbox may still have messages.
+      // Every outbox must be empty.
       const waiting = role.status().outboxes.find(({ items }) => items > 0)
       if (waiting !== undefined) return `messages of ${group} wait for ${waiting.targetSet}`
     }

@@ -62,7 +62,9 @@ export function changeTenants(world: World, random: Prng): void {
   })
 }
 
-/** Moves the slots of the names with this prefix to other sets, possibly during their division. */
+/**
+ * Moves the slots of the names with this prefix to other sets, possibly while they are being split.
+ */
 function moveAway(world: World, names: readonly string[], prefix: string): void {
   atArbiter(world, ({ changes }, view) => {
     if (view.table === undefined) return

@@ -5,7 +5,7 @@ import { pick } from '../swarm.ts'
 import type { World } from '../world.ts'
 
 const changeMs = 4_000
-/** After this time, the node with the request must have died. */
+/** After this time, the node handling the request is assumed to have crashed. */
 const lostMs = changeMs + 1_000
 
 /** An operator kicks, bans or unbans a user. */

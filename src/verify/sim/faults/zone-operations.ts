@@ -7,8 +7,8 @@ import { arbiterGroup, zones } from '../topology.ts'
 import type { World } from '../world.ts'
 
 /**
- * An operator drains a zone, or ends its drain. No plan is checked, as with `--force`, so even all
- * zones may be drained.
+ * An operator drains a zone, or cancels its drain. No plan is checked, as with `--force`, so even
+ * all zones may be drained.
  */
 export function changeZone(world: World, random: Prng): void {
   const zone = pick(random, zones)
@@ -22,7 +22,7 @@ export function nodesIn({ topology }: World, zone: string): string[] {
   return topology.nodes.map(({ id }) => id).filter(id => topology.zoneOf(id) === zone)
 }
 
-/** Asks each arbiter that runs, so that those outside the zone replace a leader inside it. */
+/** Asks each running arbiter, so that those outside the zone replace a leader inside it. */
 export function askArbiters(
   world: World,
   step: 'drain' | 'undrain',

@@ -41,12 +41,12 @@ export interface GroupContext extends SimContext {
   readonly gates: SimGates
 }
 
-/** What the devices of all groups share. */
+/** State shared by the devices of all groups. */
 export interface GroupPlan {
   readonly addresses: readonly string[]
   readonly sessions: readonly string[]
   readonly uids: readonly string[]
-  /** Creates all groups, and stays a member. */
+  /** The user who creates all groups and always remains a member. */
   readonly founder: string
   /**
    * The uid of the guest, who is not among `uids`, and has a device only in a world with `guests`.
@@ -56,7 +56,7 @@ export interface GroupPlan {
   readonly cursors: Map<string, { asked: number; stored: number }>
   /** Session and msgid of each message whose recall was acknowledged. */
   readonly recalled: Cursor[]
-  /** By idempotency key. An edited or recalled message no longer shows its mentions. */
+  /** Keyed by idempotency key. An edited or recalled message no longer shows its mentions. */
   readonly mentions: Map<number, readonly string[]>
   /** Users whose set was lost. Their read cursors may have moved back. */
   readonly ofLostSet: Set<string>
@@ -68,7 +68,9 @@ const tickMs = 100
 const deadlineMs = 30_000
 const idsPerRun = 1_000_000
 const unfinishedMax = 20
-/** The model of the checker forgets no interval, so a user joins each group only so often. */
+/**
+ * The checker's model keeps every membership interval, so the number of joins per group is limited.
+ */
 const changesPerDevice = 12
 const unexpectedErrors = ['BAD_PACKET', 'FORBIDDEN', 'INTERNAL', 'MESSAGE_ID_REUSED']
 
@@ -90,15 +92,17 @@ export class GroupDevice implements ClientEnd {
   #run = 0
   #changes = 0
   #sends = 0
-  // On its disk:
+  // Persistent state:
   readonly #cursors = new Map<string, number>()
   #position: LogPosition | undefined
   #connSeq = 0
-  /** By group: a few recent messages to which it replies. All devices prefer the same ones. */
+  /**
+   * Keyed by group: a few recent messages to which it replies. All devices prefer the same ones.
+   */
   readonly #roots = new Map<string, number[]>()
   /** Its newest message, for an edit or a recall. */
   #own: Cursor | undefined
-  /** The groups that it shows. Undefined unless it is passive. */
+  /** The groups that it displays. Undefined unless it is passive. */
   #shown: string[] | undefined
 
   constructor(
@@ -159,7 +163,7 @@ export class GroupDevice implements ClientEnd {
     this.#actLater(run)
   }
 
-  /** @param onDone gets whether the request has succeeded. */
+  /** @param onDone called with whether the request succeeded. */
   change(
     session: string,
     fields: Partial<GroupChange> & Pick<GroupChange, 'action'>,
@@ -421,7 +425,7 @@ export class GroupDevice implements ClientEnd {
     })
   }
 
-  /** @param onDone gets undefined for an error. It is not called after a restart. */
+  /** @param onDone called with undefined on error. It is not called after a restart. */
   #request<K extends CallKind>(
     kind: K,
     payload: Packet<K>['payload'],

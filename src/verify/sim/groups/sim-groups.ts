@@ -15,7 +15,7 @@ import { pick } from '../swarm.ts'
 import { type GroupContext, GroupDevice, type GroupPlan } from './group-device.ts'
 import { inviteGuest } from './guest-invitation.ts'
 
-/** A group in the rows of the leader of a set. */
+/** A group as stored by a set's leader. */
 interface Copy {
   readonly rows: RowReader
   readonly slot: number
@@ -30,7 +30,7 @@ const retryMs = 300
 /** The founder's device is active, so that the history has every message. */
 const isPassive = (user: number, device: string): boolean => device === 'b' || user % 3 === 2
 
-/** The users of groups. They are not those of the other conversations. */
+/** The users in group conversations, who are distinct from the users in other conversations. */
 export class SimGroups implements GroupPlan {
   readonly addresses: readonly string[]
   readonly uids = Array.from({ length: users }, (_, i) => `m${i}`)
@@ -61,7 +61,7 @@ export class SimGroups implements GroupPlan {
     )
   }
 
-  /** The names whose slots concern the groups. */
+  /** The routing keys of the slots that the groups use. */
   get keys(): string[] {
     const uids = this.#world.swarm.guests ? [...this.uids, this.guest] : this.uids
     return [...uids, ...this.sessions.map(session => parseSession(session).routingKey)]
@@ -94,7 +94,7 @@ export class SimGroups implements GroupPlan {
     device.start()
   }
 
-  /** Lets each device make a few requests, even after `stop`. */
+  /** Makes each device make a few requests, even after `stop`. */
   burst(): void {
     for (const device of this.#devices) for (let left = 4; left > 0; left--) device.act()
   }
@@ -104,7 +104,7 @@ export class SimGroups implements GroupPlan {
   }
 
   /**
-   * Sends a request to each group. That repairs the introductions which a lost set had taken.
+   * Sends a request to each group. This restores the introductions that were lost with a set.
    * `problem` then waits for the result.
    */
   touch(): void {
@@ -145,7 +145,7 @@ export class SimGroups implements GroupPlan {
   }
 
   /**
-   * Compares the copies with their homes, and lets each device read its list. Call it when idle.
+   * Compares the copies with their homes, and makes each device read its list. Call it when idle.
    */
   check(): void {
     for (const session of this.sessions) this.#checkCopies(session)

@@ -14,11 +14,11 @@ const harmless: readonly FaultKind[] = ['changeUsers', 'moveSlots', 'clientReset
 
 interface Access {
   /**
-   * When the ban was acknowledged; undefined while an unban is requested or done. No device of
-   * the user may connect since then.
+   * When the ban was acknowledged; undefined while an unban is requested or done. No device of the
+   * user may connect after that time.
    */
   bannedMs: number | undefined
-  /** Since when every device of the user may connect. */
+  /** The time from which all of the user's devices may connect. */
   allowedMs: number | undefined
   changing: boolean
   kicked: boolean
@@ -28,7 +28,7 @@ interface Access {
 export class AccessWatch {
   readonly #world: SimContext
   readonly #users = new Map<string, Access>()
-  /** Since when every gateway reaches the leader of its set. */
+  /** The time from which every gateway has been able to reach its set's leader. */
   #reachableMs: number
 
   constructor(world: SimContext) {

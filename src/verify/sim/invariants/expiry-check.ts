@@ -12,8 +12,9 @@ import type { World } from '../world.ts'
 import { freshState, rowsOf } from './router-rows.ts'
 
 /**
- * Describes what must still happen to the conversations with a policy: expired messages are gone
- * from all sets, and each copy has derived the same data as its home, wherever it has begun.
+ * Describes outstanding work in conversations with a retention policy. Expired messages must be
+ * gone from all sets, and each copy must have derived the same data as its home set, regardless of
+ * where the copy started.
  */
 export function expiryProblem(world: World): string | undefined {
   const view = world.nodes.find(({ retired }) => !retired)!.keeper.view()

@@ -30,7 +30,7 @@ export function headlineMismatch(world: World, all: readonly Wait[]): string | u
   return served && `${claim} ${served.who} has sent a message`
 }
 
-/** What an operator sees who reaches all running nodes. */
+/** What an operator would see if all running nodes were reachable. */
 function sampleOf(world: World) {
   const reports = reportsOf(world).filter(({ nodeId }) => !world.node(nodeId).paused)
   const nodes = reports.map(report => {

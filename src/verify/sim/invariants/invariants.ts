@@ -11,8 +11,8 @@ import {
 } from '@ringset/core/raft'
 
 /**
- * A membership change may leave a leader without a majority until its next tick. Ticks of process
- * and replica differ.
+ * A membership change may leave a leader without a majority until its next tick. The process and
+ * the replica have different ticks.
  */
 const isolatedTicksMax = 8
 
@@ -33,8 +33,8 @@ interface ReplicaMarks {
   commit: number
   applied: number
   /**
-   * The tick since which it leads without contact to a majority; 0: it has contact or does not
-   * lead.
+   * The tick at which this leader lost contact with a majority; 0 if it has contact or is not the
+   * leader.
    */
   isolatedTick: number
 }
@@ -75,10 +75,10 @@ export class Invariants {
   readonly #tables = new Map<number, { hash: number; by: string }>()
   /** Number of comparisons so far. */
   judged = 0
-  /** Any group may use its terms, indexes and epochs again: see `allowForks`. */
+  /** Any group may reuse its terms, indexes and epochs: see `allowForks`. */
   mayFork = false
 
-  /** Ends the checks that assume one history. `TimeTravel` has checks of its own. */
+  /** Disables the checks that assume a single history. `TimeTravel` has checks of its own. */
   allowForks(): void {
     this.mayFork = true
     this.#order.clear()
@@ -110,8 +110,8 @@ export class Invariants {
   }
 
   /**
-   * Forgets a group whose replicas have all gone back in time, because it uses its terms and
-   * indexes again.
+   * Forgets a group whose replicas have all been rolled back, because it will reuse its terms and
+   * indexes.
    */
   forget(group: string): void {
     for (const key of this.#leaders.keys())
@@ -152,8 +152,8 @@ export class Invariants {
   }
 
   /**
-   * A leader without contact to a majority must step down. Its messages may still arrive, which
-   * would prevent an election.
+   * A leader without contact with a majority of voters must step down. Its messages may still
+   * arrive, which would prevent an election.
    */
   #checkQuorum(replica: string, marks: ReplicaMarks, tick: number, status: RaftStatus): void {
     const { membership, progress } = status
@@ -212,8 +212,8 @@ export class Invariants {
   }
 
   /**
-   * I-6: one epoch has one content, and the epoch of a process never decreases. A pinned slot must
-   * not move elsewhere.
+   * I-6: each epoch identifies exactly one table, and the epoch of a process never decreases. A
+   * pinned slot must not move elsewhere.
    */
   table(process: string, life: ProcessObservations, view: TableView): void {
     const { epoch, contentHash } = view

@@ -26,12 +26,15 @@ const headlineLagMs = 60_000
 const retryAfterMs = 500
 const heartbeatAnswerMs = 10_000
 const readDeadlineMs = 10_000
-/** A simulated device dials one address at a time. It loses this long at each unusable gateway. */
+/**
+ * A simulated device dials one address at a time. It wastes this much time on each unusable
+ * gateway.
+ */
 const dialMs = { refused: 2_000, silent: 10_000 }
 
 /**
- * Injects permanent faults, lets all users work until the leases from before have expired, and
- * applies the liveness rule. Call it when each set has a leader, and no slot moves.
+ * Injects permanent faults, lets all users work until the earlier leases have expired, and applies
+ * the liveness rule. Call it when each set has a leader, and no slot moves.
  * @throws SimFailure `liveness`, or `headline` if `ringset status` would misreport the result.
  */
 export function checkLiveness(world: World, frozen: Faults): LivenessResult {

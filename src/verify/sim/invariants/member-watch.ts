@@ -26,7 +26,7 @@ interface Proposed {
 
 interface GroupMembers {
   readonly proposed: Map<string, Proposed>
-  /** Requested changes that are in no log yet. */
+  /** Requested changes that are not in any log yet. */
   readonly asked: { readonly index: number; readonly membership: Membership }[]
   /** The membership of the replica that applied the newest entry. */
   newest: Membership | undefined
@@ -92,8 +92,8 @@ export class MemberWatch {
   }
 
   /**
-   * One change at a time, none before the leader has committed in its term, and two majorities
-   * wherever one might miss the other.
+   * Checks that changes happen one at a time, only after the leader has committed in its term, and
+   * through joint consensus whenever the majorities might not overlap.
    */
   #judgeChange(
     { index, term }: LogEntry,
@@ -112,7 +112,7 @@ export class MemberWatch {
     if (pending !== undefined) broken(`while the change at ${pending.index} is in progress`)
     const committed =
       process.disk.group(group).term(commit) ?? log.find(entry => entry.index === commit)?.term
-    // All leaders leave a joint state for the same membership.
+    // All leaders must exit a joint configuration to the same membership.
     if (from.outgoing.length === 0 && committed !== term) {
       broken(`without a committed entry of its own term ${term}`)
     }
@@ -129,7 +129,7 @@ export class MemberWatch {
 
   /**
    * Whether the replicas that have an entry could have committed it.
-   * @param api of the first replica that applies it.
+   * @param api the API of the first replica that applies it.
    */
   decided(api: ReplicaApi, index: number, holders: readonly ReplicaId[], site: Site): boolean {
     const { membership } = api.status()
@@ -175,8 +175,8 @@ export class MemberWatch {
   }
 
   /**
-   * Every membership that a replica uses or may still use. All of them must work, for any result of
-   * the changes in progress.
+   * Every membership that a replica uses or may still use. All of them must be viable, whatever the
+   * outcome of the changes in progress.
    */
   possible(group: string): Membership[] {
     const { proposed, asked, newest } = this.#of(group)
@@ -246,8 +246,8 @@ function unapplied(store: ReplicaStore, { applied }: RaftStatus): LogEntry[] {
 }
 
 /**
- * Into a joint state, out of one, or a change of at most one voter (§4.2.1 and §4.3 of Ongaro's
- * dissertation).
+ * Whether the change enters or leaves a joint configuration, or affects at most one voter (§4.2.1
+ * and §4.3 of Ongaro's dissertation).
  */
 function isStep(from: Membership, to: Membership): boolean {
   if (from.outgoing.length > 0) return to.outgoing.length === 0 && !differ(from.voters, to.voters)

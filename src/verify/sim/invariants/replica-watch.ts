@@ -132,8 +132,8 @@ export class ReplicaWatch {
   }
 
   /**
-   * Observes the writes of a store, which exists for one life of a replica.
-   * @param api of the replica, once it exists.
+   * Observes the writes of a store, which exists until its replica restarts.
+   * @param api returns the replica's API, once the replica exists.
    */
   store(store: ReplicaStore, site: Site, api: () => ReplicaApi): void {
     const { marks, memberWatch } = this.#world

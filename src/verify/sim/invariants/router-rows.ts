@@ -31,8 +31,8 @@ export function rowsOf(api: ReplicaApi): RowReader {
 }
 
 /**
- * Checks that each kind of row names the owner of its rows correctly, and that a set at rest has no
- * rows of the users and names of other sets.
+ * Checks that each kind of row reports its owner correctly, and that an idle set has no rows that
+ * belong to other sets.
  */
 export function checkRowOwners(view: TableView, setId: string, stored: Iterable<string>): void {
   const space: SlotSpace = view.table!

@@ -3,15 +3,14 @@ import type { SimDevice } from '../users/sim-device.ts'
 import type { World } from '../world.ts'
 import { SimFailure } from './invariants.ts'
 
-/**
- * Shorter than most heartbeat intervals. A heartbeat would hide messages that a gateway did not
- * push.
- */
+/** Shorter than most heartbeat intervals, because a heartbeat would mask a missing push. */
 const usualMs = 3_500
-/** A simulated device tries one address at a time, and that of a stopped machine more than once. */
+/** A simulated device tries one address at a time, and retries the address of a stopped machine. */
 const withDeadMs = 20_000
 const perDeadMs = 10_000
-/** A client pauses up to 12 s between two joins, and a dead gateway counts until its lease ends. */
+/**
+ * A client pauses up to 12 s between two joins, and a dead gateway counts until its lease expires.
+ */
 const rejoinMs = 30_000
 /** Gateways subscribe to the rooms of a new leader within this time. */
 const resubscribeMs = 1_000
@@ -20,8 +19,8 @@ const pollMs = 50
 const messagesEach = 2
 
 /**
- * Without faults, users write, read and reconnect, and nothing may take long. Call it when the
- * cluster is idle. Throws `service` or `presence`.
+ * Checks that users can send, read and reconnect promptly when there are no faults. Call it when
+ * the cluster is idle. Throws `service` or `presence`.
  */
 export function checkService(world: World): void {
   const { devices, gates, nodes, swarm } = world
@@ -48,7 +47,8 @@ export function checkService(world: World): void {
 }
 
 /**
- * After the faults each device is in its room again, sees the number of listeners, and receives.
+ * Checks that after the faults each device rejoins its room, sees the listener count and receives
+ * messages.
  */
 function checkRooms(world: World, promptMs: number): void {
   const audienceOf = (room: string): SimDevice[] =>
@@ -66,8 +66,8 @@ function checkRooms(world: World, promptMs: number): void {
 }
 
 /**
- * Listeners may miss a message while the leader changes, which a stalled disk causes also after the
- * faults. Only then is another message sent.
+ * Listeners may miss a message while the leader changes, which a stalled disk can cause even after
+ * the faults. Only then is another message sent.
  */
 function checkBroadcast(world: World, room: string, audience: SimDevice[], promptMs: number): void {
   const { kernel, nodes } = world

@@ -55,7 +55,7 @@ export class TrafficWatch {
     this.#world = world
   }
 
-  /** A user's presence at the leader of a set; undefined: there is no leader. */
+  /** A user's presence at a set's leader; undefined if there is no leader. */
   routesOf(setId: string, slot: number, uid: string): readonly Route[] | undefined {
     for (const { replicas } of this.#world.nodes) {
       for (const { group, replicaId, api } of replicas) {
@@ -67,7 +67,7 @@ export class TrafficWatch {
     return undefined
   }
 
-  /** A session as the leader of its member's set has it; undefined: there is no leader. */
+  /** A session as stored by the leader of the member's set; undefined if there is no leader. */
   readStateOf(session: string, uid: string): ReadState | undefined {
     const row = this.#rowOf(session, uid)
     return row && readStateOf(new PairParticipant(row, memberIndexOf(session, uid)))
@@ -84,7 +84,7 @@ export class TrafficWatch {
     return this.#rowOf(session, uid)?.state.members[memberIndexOf(session, uid)]?.newest ?? 0
   }
 
-  /** What the set of a user has applied; undefined while no leader owns the user's slot. */
+  /** What a user's set has applied; undefined while no leader owns the user's slot. */
   progressOf(uid: string, sessions: readonly string[]): SetProgress | undefined {
     // Permanent faults can leave no node at all.
     const view = this.#world.nodes.find(({ retired }) => !retired)?.keeper.view()
@@ -209,7 +209,7 @@ export class TrafficWatch {
     }
   }
 
-  /** @param api of the replica with this state machine, once it exists. */
+  /** @param api returns the API of the replica that runs this state machine, once it exists. */
   machine(machine: StateMachine, site: Site, api: () => ReplicaApi): void {
     if (!(machine instanceof RouterMachine)) return
     const { group, replicaId } = site

@@ -8,12 +8,12 @@ import { SimFailure } from './invariants.ts'
 
 type Transfer = 'snapshots' | 'logs' | 'channels' | 'copies'
 
-/** Elections repeat some work, also in a correct cluster. */
+/** Elections repeat some work, even in a correct cluster. */
 const repeatedShareMax = 0.3
 const repeatedBytesFree = 4_096
 
 /**
- * Checks that slowness stretches transfers, but does not repeat or cancel them (ADR 249). Only for
+ * Checks that slowness prolongs transfers, but does not restart or cancel them (ADR 249). Only for
  * worlds with `scarce`: after a crash or a cut, retries are necessary.
  */
 export class TransferWatch {
@@ -34,7 +34,7 @@ export class TransferWatch {
   raft(group: string, message: RaftMessage): void {
     const follower = `${group} ${message.to}`
     if (message.type === 'snapshot' && message.data.length > 0) {
-      // The number of the stream is no part of the key, so that a new start counts as a retry.
+      // The key excludes the stream number, so that a restart counts as a retry.
       this.#count('snapshots', `${follower} ${message.chunk}`, message.data.length)
     } else if (message.type === 'append') {
       for (const { index, term, data } of message.entries) {
@@ -66,7 +66,7 @@ export class TransferWatch {
     }
   }
 
-  /** Fails if a transfer has sent too many bytes again. Call it at the end of the run. */
+  /** Fails if a transfer retransmitted too many bytes. Call it at the end of the run. */
   check(): void {
     for (const [transfer, { first, repeated }] of Object.entries(this.bytes)) {
       if (repeated <= repeatedShareMax * first + repeatedBytesFree) continue

@@ -11,7 +11,7 @@ import type { World } from '../world.ts'
 /** Decodes the rows of any replica. Its construction costs far more than a read. */
 const reader = freshState()
 
-/** The newest table of any node that runs. */
+/** The newest table of any running node. */
 export function newestView({ nodes }: World): TableView {
   const views = nodes.filter(({ alive }) => alive).map(({ keeper }) => keeper.view())
   return views.reduce((newest, view) => (view.epoch > newest.epoch ? view : newest))
@@ -58,6 +58,6 @@ export function unequalCopy(world: World): string | undefined {
   return undefined
 }
 
-/** Identifies a message and its place in its session. */
+/** Identifies a message and its position in its session. */
 export const shown = (message: Message): string =>
   `${message.msgid} (${isBreak(message) ? 'break' : sendingKey(message)})`

@@ -61,7 +61,7 @@ export function decidedPlan(world: World, random: Prng): ResumePlan[] {
   return planResume(reports, table, from)
 }
 
-/** Refounds the arbiters. `promoteArbiters` completes that. */
+/** Re-creates the arbiter group. `promoteArbiters` completes that. */
 export function resumeArbiters(world: World, plan: ResumePlan): void {
   const node = world.node(plan.chosen!.node.nodeId)
   const { endpoint } = node.replicas.find(({ group }) => group === arbiterGroup)!
@@ -70,7 +70,7 @@ export function resumeArbiters(world: World, plan: ResumePlan): void {
   world.marks.hit('arbiters resumed')
 }
 
-/** Gives all arbiters their votes. @returns whether they have them. */
+/** Promotes all arbiters to voters. @returns whether they are all voters. */
 export function promoteArbiters(world: World): boolean {
   const [leader] = world.leadersOf(arbiterGroup)
   if (leader === undefined) return false

@@ -37,26 +37,27 @@ import {
 const pollMs = 200
 /** The timeout of each step. */
 const stepMs = 120_000
-/** Within this time, groups have elected leaders, and have given up waiting for their witnesses. */
+/** Within this time, groups have elected leaders, and have stopped waiting for their witnesses. */
 const contactMs = 6_000
-/** Each plan may reveal a further stopped group, but not without end. */
+/** Each plan may reveal another stopped group, so allow several, up to this limit. */
 const plansMax = 8
 
-/** For each node, the function that puts a copy of its disk back. */
+/** For each node, the function that restores a snapshot of its disk. */
 type Snapshots = ReadonlyMap<SimProcess, () => void>
 
 /**
- * After the faults, an operator starts any nodes from any earlier disks, restores backups, and
+ * After the faults, an operator starts arbitrary nodes from stale disks, restores backups, and
  * applies the remedies of docs/operate/recovery.md, as in test/models/lineage.pml.
  *
- * The usual checks assume one history, and end with the first rollback. These replace them:
+ * The usual checks assume a single history, and are disabled at the first rollback. These replace
+ * them:
  * - `lineage`: no replica loses a message without an operator's choice, and a stopped set
  *   acknowledges nothing.
  * - `fence`: no group is stopped after a restore, after the remedy, or by an idle branch.
  * - `rows`, `copies`: when the cluster serves, replicas are equal, and copies equal their homes.
  * - `recovery`: the chosen history keeps its msgids (I-1), and the messages of other sets are kept
  *   or exported. A device that has received a dropped message gets a reset.
- * - `liveness`, `service`: the remedy leads to a cluster that serves.
+ * - `liveness`, `service`: the remedy restores service.
  */
 export class TimeTravel implements Rollback {
   readonly setId = undefined
@@ -136,7 +137,10 @@ export class TimeTravel implements Rollback {
     checkService(world)
   }
 
-  /** One set goes back and serves in isolation, while the other sets and their devices run on. */
+  /**
+   * One set is rolled back and serves in isolation, while the other sets and their devices keep
+   * running.
+   */
   #forkSet(): void {
     const world = this.#world
     const { topology, exporter } = world
@@ -198,7 +202,7 @@ export class TimeTravel implements Rollback {
     this.#restart(world.nodes, writeDisks)
     // Nodes of two clusters refuse each other.
     this.#snapshots = []
-    // Devices recognise a restore by the id of the cluster.
+    // Devices recognise a restore by the cluster's id.
     this.#received.clear()
     world.marks.hit('backup restored')
     this.#write(2_000)
@@ -226,7 +230,7 @@ export class TimeTravel implements Rollback {
     const lastChanges = () => leaders().map(api => api.lineage().lastChangeIndex)
     // After a restart, compacted entries count as changes.
     if (world.swarm.trailingEntries < 1_000) return
-    // Neither of two voters is a majority.
+    // With two voters, neither forms a majority alone.
     if (leaders().some(api => api.status().membership.voters.length === 2)) return
     this.#until('liveness', () => world.devices.map(it => unserved(world, it)).find(Boolean))
     const before = leaders().map(api => api.status().commit)
@@ -294,7 +298,7 @@ export class TimeTravel implements Rollback {
     return this.#messagesAt(nodes)
   }
 
-  /** A majority of a group, a whole group, or any nodes. */
+  /** A majority of a group, a whole group, or a random subset of nodes. */
   #subset(): SimProcess[] {
     const { nodes, topology } = this.#world
     const random = this.#random
@@ -313,7 +317,7 @@ export class TimeTravel implements Rollback {
     for (const entry of held) {
       const [, setId, session] = entry.split(' ')
       if (present.has(entry) || homeOf(view, session!) !== setId) continue
-      // An earlier choice of the operator also abandons what follows from older disks.
+      // An earlier operator decision also abandons any history that descends from stale disks.
       if (view.table!.resumptions?.some(resumed => resumed.setId === setId)) continue
       throw new SimFailure('lineage', `a replica has lost a message: ${entry}`)
     }
@@ -452,7 +456,7 @@ export class TimeTravel implements Rollback {
     for (const node of nodes) node.start()
   }
 
-  /** Lets all users send, and then lets the time pass. */
+  /** Makes all users send, then advances the clock. */
   #write(forMs: number): void {
     const { devices, groups, kernel } = this.#world
     for (const device of devices) device.burst(3, this.#random)

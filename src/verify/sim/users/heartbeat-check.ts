@@ -2,9 +2,9 @@ import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
 import type { Inbox } from '@ringset/sdk/client/receiving/inbox.ts'
 import { SimFailure } from '../invariants/invariants.ts'
 
-/** What the set of a user has applied. */
+/** What a user's set has applied. */
 export interface SetProgress {
-  /** Of the user's slot. */
+  /** The ownership epoch of the user's slot. */
   readonly slotEpoch: number
   /** Session → its latest msgid. */
   readonly latest: ReadonlyMap<string, number>
@@ -28,7 +28,7 @@ export class HeartbeatCheck {
     if (kind === 'PING') this.#ping = { sequence, progress: this.#progress() }
   }
 
-  /** @param handle gives the packet to the client, which may send its next PING. */
+  /** @param handle passes the packet to the client, which may send its next PING. */
   receive(received: Packet, inbox: Inbox, handle: () => void): void {
     const ping = this.#ping
     handle()

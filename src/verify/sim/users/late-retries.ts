@@ -50,7 +50,8 @@ export class LateRetries {
   }
 
   /**
-   * @returns whether the packet responds to a repeated message. The client must not get it then.
+   * @returns whether the packet is the response to a retry, in which case the client must not
+   *   receive it.
    */
   takes(received: Packet): boolean {
     const repeated = this.#asked.get(received.sequence)

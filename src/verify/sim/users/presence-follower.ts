@@ -35,14 +35,14 @@ export class ContactWatch {
     this.#stored.add(`${from} ${session}`)
   }
 
-  /** Whether `from` has written to `to`; undefined: perhaps. */
+  /** Whether `from` has written to `to`; undefined if unknown. */
   hasWritten(from: string, to: string): boolean | undefined {
     const key = `${from} ${p2pSession(from, to)}`
     return this.#stored.has(key) || (this.#tried.has(key) ? undefined : false)
   }
 }
 
-/** The part of a device that watches all users, and sometimes hides its own. */
+/** The part of a device that watches every user's presence, and sometimes hides its own. */
 export class PresenceFollower {
   readonly #world: PresenceContext
   readonly #name: string
@@ -53,10 +53,10 @@ export class PresenceFollower {
   #presence: Presence
   readonly #online = new Set<string>()
   #visibility: Visibility = { visible: true, changes: 0 }
-  /** The visibility that the last request should have brought. */
+  /** The visibility that the last request should have set. */
   #wanted = true
   #asking = false
-  /** The last request had no answer, but may have had an effect. */
+  /** The last request had no response, but may have had an effect. */
   #inDoubt = false
 
   constructor(world: PresenceContext, name: string, uid: string, first: boolean) {

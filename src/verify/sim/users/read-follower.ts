@@ -14,7 +14,7 @@ export interface ReaderContext extends UserContext {
   readonly devices: readonly { readonly uid: string; readonly held: ReadonlyMap<string, number> }[]
 }
 
-/** Higher than all sequence numbers of clients and of late repeats. */
+/** Higher than all sequence numbers of clients and of late retries. */
 const firstSequence = 2 ** 41
 const deadlineMs = 10_000
 const retryMs = 500
@@ -82,7 +82,7 @@ export class ReadFollower {
     this.#follow(++this.#listing)
   }
 
-  /** No answers arrive on a connection that has ended. */
+  /** No responses arrive on a connection that has ended. */
   disconnected(): void {
     this.#link = undefined
     this.#listing++
@@ -102,7 +102,7 @@ export class ReadFollower {
     })
   }
 
-  /** Reads the whole list at a time when nothing is on its way between sets. */
+  /** Reads the whole list at a time when nothing is in flight between sets. */
   settle(onEnd: (done: boolean) => void): void {
     if (this.#link === undefined) onEnd(false)
     else this.#list(true, onEnd)
@@ -140,7 +140,7 @@ export class ReadFollower {
         continue
       const known = this.#states.get(session)
       for (const name of ['readTo', 'peerReadTo', 'peerDeliveredTo'] as const) {
-        // A session that began after the list was read has no state until a cursor moves.
+        // A session that began after the list was read has no state until one of its cursors moves.
         const held = known?.[name] ?? 0
         // Receipts arrive before they are stored.
         if (held === stored[name] || (name === 'peerDeliveredTo' && held > stored[name])) continue
@@ -163,7 +163,7 @@ export class ReadFollower {
     return Math.max(0, ...devices.map(({ held }) => held.get(session) ?? 0))
   }
 
-  /** A notice can overtake an older answer. */
+  /** A notice can overtake an older response. */
   #learn(state: ReadState): void {
     const { session, peerDeliveredTo } = state
     const held = this.#heldByPeer(session)

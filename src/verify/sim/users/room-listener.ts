@@ -8,15 +8,15 @@ import { Membership } from '@ringset/sdk/client/rooms/membership.ts'
 import type { SimContext } from '../context.ts'
 import { SimFailure } from '../invariants/invariants.ts'
 
-/** Backends let the second room keep messages. */
+/** Back ends configure the second room to retain messages. */
 export const simRooms = ['lobby', 'stage'] as const
 const sendDeadlineMs = 20_000
-/** Chances per tick of a device. */
+/** Probabilities per device tick. */
 const sendChance = 0.05
 const leaveChance = 0.005
 const joinChance = 0.1
 
-/** What was sent to rooms. The body of a message is its number. */
+/** What was sent to rooms. A message's body is its number. */
 export class RoomWatch {
   readonly #sent: { readonly room: string; readonly from: string; id?: number }[] = []
   /** Room and id → number. */
@@ -27,7 +27,7 @@ export class RoomWatch {
     return this.#sent.push({ room, from }) - 1
   }
 
-  /** A message was acknowledged or received. It has one id, and an id has one message. */
+  /** A message was acknowledged or received. Messages and ids must correspond one to one. */
   seen(room: string, from: string, number: number, id: number): void {
     const sent = this.#sent[number]
     const other = this.#numbers.get(`${room} ${id}`) ?? number
@@ -57,7 +57,7 @@ export class RoomListener {
   #core: ClientCore | undefined
   #membership: Membership | undefined
   #newestId = 0
-  /** The newest id that the gateway has pushed since the last answer to a join. */
+  /** The newest id that the gateway has pushed since the last response to a join. */
   #pushedId = 0
 
   constructor(world: RoomContext, name: string, uid: string) {
@@ -88,7 +88,7 @@ export class RoomListener {
     else this.#membership?.disconnected(error)
   }
 
-  /** Sees each packet before the client does, which would hide repeated messages. */
+  /** Sees each packet before the client does, because the client would filter out duplicates. */
   receive(received: Packet): void {
     if (received.kind === 'ROOM_JOIN_OK') this.#pushedId = 0
     if (received.kind === 'ROOM_LEFT') this.#world.marks.hit('listener told that it left a room')
@@ -115,7 +115,7 @@ export class RoomListener {
     else if (isActive && chance < sendChance) this.send()
   }
 
-  /** @param onAccepted gets the number of the message. */
+  /** @param onAccepted receives the number of the message. */
   send(onAccepted?: (number: number) => void): void {
     const { room } = this
     const { roomWatch } = this.#world

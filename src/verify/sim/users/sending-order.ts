@@ -9,7 +9,7 @@ interface Stored {
 
 /**
  * Checks that the messages of one device or back end to one session are stored in the order of the
- * calls. This includes messages that were given up, and those of earlier runs of a device.
+ * calls. This includes messages that were abandoned, and those of earlier runs of a device.
  */
 export class SendingOrder {
   /** By sender, session and era; ascending. */
@@ -33,7 +33,7 @@ export class SendingOrder {
     known.splice(at + 1, 0, { number, msgid })
     const before = known[at]?.msgid ?? 0
     const after = known[at + 2]?.msgid ?? Number.POSITIVE_INFINITY
-    // Other checks report a msgid that two messages have.
+    // Other checks report a msgid that is assigned to two messages.
     if (before <= msgid && msgid <= after) return
     throw new SimFailure(
       'sending-order',

@@ -27,7 +27,7 @@ export class SignalFollower {
     core.signal({ uid: this.#uid, session: place, name: this.#uid })
   }
 
-  /** A signal reaches only the other member, and has the sender that sent it. */
+  /** Checks that a signal reaches only the other member, and identifies the correct sender. */
   received(signals: readonly Signal[]): void {
     for (const { session, from, name } of signals) {
       const members = this.#world.members(session)

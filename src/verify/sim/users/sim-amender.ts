@@ -23,14 +23,14 @@ import { pick } from '../swarm.ts'
 const attemptMs = 2_000
 const pauseMs = 30
 const users = ['a0', 'a1', 'a2', 'a3', 'a4']
-/** Most operations concern the newest messages, which are still on their way to other sets. */
+/** Most operations concern the newest messages, which are still in flight to other sets. */
 const recentMessages = 4
 const editsMax = 5
-/** They join and leave the group, so that sets begin new copies of it. */
+/** Users who join and leave the group, so that sets create new copies of it. */
 const visitors = ['v0', 'v1', 'v2', 'v3']
 
 type Request = Pick<Packet<RequestWith<'gateways'>>, 'kind' | 'payload'>
-/** Yields requests, and gets the payloads of their answers. */
+/** Yields requests, and gets the payloads of their responses. */
 type Script<T = void> = Generator<Request, T, unknown>
 
 /** A content message as one member must see it. */
@@ -42,7 +42,7 @@ interface Shown {
 interface Sent {
   readonly msgid: number
   readonly from: string
-  /** By member. A member who had blocked the sender has no entry. */
+  /** Keyed by member. A member who had blocked the sender has no entry. */
   readonly shown: Map<string, Shown>
   readonly edits: number[]
   recalled: boolean
@@ -79,7 +79,7 @@ export class SimAmender implements Role {
   readonly #env: RoleEnv
   readonly #logics: readonly EndpointId[]
   readonly #conversations: readonly Conversation[]
-  /** By the sequence of their request. */
+  /** Keyed by request sequence number. */
   readonly #running = new Map<number, Running>()
   readonly #expires: boolean
   #logic: EndpointId
@@ -112,7 +112,7 @@ export class SimAmender implements Role {
     return first && `the amending users wait for ${first.request.kind} ${this.#lag}`
   }
 
-  /** The names whose slots concern these users. */
+  /** The routing keys of the slots that these users use. */
   get keys(): string[] {
     return [...users, ...visitors, 'amended']
   }
@@ -159,7 +159,7 @@ export class SimAmender implements Role {
       this.#resume(running.script, { msgid: 0 })
     } else if (kind === 'ERROR') {
       const code: ErrorCode = errorCodeOf(payload.code)
-      // A logic reports a refusal as CANCELLED if one of its own attempts had no answer.
+      // A logic reports a refusal as CANCELLED if one of its own attempts had no response.
       const isRepeated = errorCodes[code].retry || (this.#expires && code === 'CANCELLED')
       if (!isRepeated) fail(`${from} refuses ${running.request.kind}: ${code} ${payload.text}`)
       running.dueAtMs = this.#env.nowMs() + pauseMs
@@ -295,7 +295,7 @@ export class SimAmender implements Role {
     conversation.blocker = blocked ? uid : undefined
   }
 
-  /** The home is up to date. */
+  /** Reads from the home set, which must be up to date. */
   *#readRecent(conversation: Conversation, uid: string): Script {
     const { session, sent } = conversation
     const from = sent.at(-recentMessages)?.msgid ?? 1
@@ -307,7 +307,7 @@ export class SimAmender implements Role {
     if (page.first > kept) fail(`${session} ${kept} has expired too early`)
   }
 
-  /** A copy becomes up to date. */
+  /** Reads from a copy, which must eventually catch up. */
   *#readCopy(conversation: Conversation, uid: string): Script {
     const { session, sent } = conversation
     for (let from = 1; from <= (sent.at(-1)?.msgid ?? 0); ) {
@@ -341,7 +341,7 @@ function mayBeGone(sent: readonly Sent[], other: Sent): boolean {
   return maxAgeMs > 0 || (maxCount > 0 && sent.length - sent.indexOf(other) > maxCount)
 }
 
-/** The messages that must be gone once the conversation is at rest. */
+/** The messages that must be gone once the conversation is idle. */
 function overdueIn({ sent, keptCount = 0 }: Conversation): number[] {
   const isOverdue = ({ timer }: Sent, i: number): boolean =>
     (timer?.maxAgeMs ?? 0) > 0 ||

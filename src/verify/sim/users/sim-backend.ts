@@ -23,7 +23,7 @@ const thinkMs = 30
 const burstMax = 12
 
 /**
- * A backend that sends requests directly to routers, one at a time: appends, also several at once,
+ * A backend that sends requests directly to routers, one at a time: appends (sometimes concurrent),
  * latest msgids, history pages and sequences.
  */
 export class SimBackend extends RouteRole {
@@ -132,7 +132,9 @@ export class SimBackend extends RouteRole {
     this.#operate('sequence.next', name, null, 'SEQUENCE', { name, count }, range => range)
   }
 
-  /** @param onDone gets the number of connections of the user, or undefined if the read fails. */
+  /**
+   * @param onDone receives the number of connections of the user, or undefined if the read fails.
+   */
   lookup(uid: string, onDone: (connections: number | undefined) => void): void {
     const record = this.#world.history.presence.lookup(this.#world.kernel.nowMs())
     this.route.request(

@@ -47,7 +47,7 @@ type DeviceContext = ReaderContext &
 const tickMs = 100
 const idBlock = 1_000
 const sendDeadlineMs = 3_600_000
-/** Some messages have this deadline, so that a fault makes the device give them up. */
+/** Some messages have this deadline, so that a fault makes the device give up on them. */
 const shortDeadlineMs = 700
 /** Maximum clock error of nodes, with some margin. */
 const clockErrorMs = 250
@@ -57,8 +57,8 @@ const unfinishedMax = 200
 const wallOf = (virtualMs: number): number => 1_700_000_000_000 + virtualMs
 
 /**
- * Devices by HTTP trust the `first` of each page, and skip to it silently. A
- * third of the devices do so, in worlds that delete no messages: there, each skip is a loss.
+ * HTTP devices trust the `first` of each page, and skip to it silently. A third of the devices do
+ * so, in worlds that delete no messages: there, each skip is a loss.
  */
 function inboxOptionsOf({ seed, swarm }: DeviceContext, name: string): InboxOptions {
   const keepsAll = !swarm.retention && swarm.rollback === 'none'
@@ -108,7 +108,7 @@ export class SimDevice implements ClientEnd {
   /** Unfinished sends since the last start. */
   #unfinished = 0
   sending = true
-  /** No history, read marks, signals or presence. */
+  /** No history, read cursors, signals or presence. */
   onlyMessages = false
 
   constructor(
@@ -141,7 +141,7 @@ export class SimDevice implements ClientEnd {
     return this.#unfinished
   }
 
-  /** The client of the device. Undefined while the application does not run. */
+  /** The client of the device. Undefined while the application is not running. */
   get core(): ClientCore | undefined {
     return this.#core
   }
@@ -214,7 +214,7 @@ export class SimDevice implements ClientEnd {
     this.#sendLater(life)
   }
 
-  /** The application ends. */
+  /** Stops the application. */
   stop(): void {
     this.#life++
     this.#unfinished = 0
@@ -224,7 +224,7 @@ export class SimDevice implements ClientEnd {
     this.reader.disconnected()
   }
 
-  /** The application ends, and later starts with the data on its disk. */
+  /** Stops the application, and later restarts it from its persistent state. */
   restart(offMs: number): void {
     this.stop()
     const life = this.#life
@@ -289,13 +289,13 @@ export class SimDevice implements ClientEnd {
   #judgeSequence(session: string, message: Message): void {
     if (this.#world.invariants.mayFork) return
     const cursor = this.#cursors.get(session) ?? 0
-    // The break of a session that begins in a later era follows no message.
+    // The break that starts a session in a later era has no preceding message.
     if (isNext(message, cursor) || (isBreak(message) && !isMissedRange(message))) return
     const text = `received message ${message.msgid} of ${session} directly after ${cursor}`
     throw new SimFailure('skipped', `${this.name} ${text}`)
   }
 
-  /** A message has the time at which it was accepted, by the clock of a node. */
+  /** Checks that a message's timestamp is the time at which a node accepted it. */
   #judgeTime(session: string, { msgid, atMs, body }: Message): void {
     const { kernel, swarm, sentMs } = this.#world
     if (swarm.faults.some(({ kind }) => kind === 'wallJump')) return
@@ -378,7 +378,7 @@ export class SimDevice implements ClientEnd {
     this.#send(this.#life, session, onEnd)
   }
 
-  /** Repeats messages that were acknowledged long ago. */
+  /** Retries messages that were acknowledged long ago. */
   repeatLate(random: Random): void {
     if (this.state === 'connected') this.#repeats.send(this.#link!, random)
   }
@@ -411,7 +411,7 @@ export class SimDevice implements ClientEnd {
         this.#world.sendingOrder.stored(this.name, session, clientMsgId, msgid)
         this.#world.acked(session, msgid, clientMsgId)
         this.#world.contactWatch.stored(uid, session)
-        // A key that has left its window counts as new.
+        // A key outside the deduplication window counts as new.
         if (keyId === 0) this.#repeats.acknowledged(item, msgid)
         if (!this.onlyMessages) this.#reads.acknowledged(this.#core!, session)
       }

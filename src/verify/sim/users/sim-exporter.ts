@@ -19,7 +19,7 @@ export function simEvents({ retention }: Swarm): EventOptions {
 
 const deadlineMs = 2_000
 const pollMs = 60
-/** The receiver is sometimes down for this long, so that slots move with a backlog. */
+/** The duration of the receiver's occasional outages, so that slots move with a backlog. */
 const outageMs = 6_000
 const outageChance = 0.01
 /** A batch was delivered, but its confirmation is lost with the exporter. */
@@ -35,7 +35,7 @@ interface Stream {
 
 /**
  * Exports all sets to the sinks, and checks the first deliveries: the positions of a slot have no
- * gap, a position has one event, and the messages of a session follow each other.
+ * gap, a position has one event, and the messages of a session are consecutive.
  */
 export class SimExporter extends RouteRole {
   readonly #env: RoleEnv
@@ -49,7 +49,10 @@ export class SimExporter extends RouteRole {
   readonly #archived = new Set<string>()
   /** Slots of a lost set, whose last events may be lost too. */
   readonly #recovered = new Set<number>()
-  /** Event id → its event, as text. No loss may give an id a second content. */
+  /**
+   * Event id → its event, as text. An id must never be reused for different content, even after
+   * data loss.
+   */
   readonly #ids = new Map<string, string>()
   working = true
   /** An outdated set has served, so positions repeat. */

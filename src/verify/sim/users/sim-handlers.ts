@@ -19,7 +19,9 @@ const requestEveryMs = 100
 
 type Context = ProcessContext & ClusterContext & { readonly devices: readonly SimDevice[] }
 
-/** An instance with the production's `HandlerRuns`. Its handler returns its user and its data. */
+/**
+ * An instance that uses the production `HandlerRuns`. Its handler returns its user and its data.
+ */
 export class SimInstance extends RouteRole {
   isStopping = false
   readonly #process: SimProcess<Context>
@@ -83,7 +85,7 @@ export class SimHandlers {
   readonly #world: Context
   readonly #random: Prng
   #requests = 0
-  /** Whether a request has been answered that began after the faults. */
+  /** Whether a request that began after the faults has been answered. */
   #isServed = false
 
   /** @param firstIndex the index of the first of its processes. */
@@ -110,7 +112,10 @@ export class SimHandlers {
     if (this.#world.swarm.faults.length > 0) this.#faultLater()
   }
 
-  /** The first instance is spared, so the stable version always runs, and must stay. */
+  /**
+   * The first instance is never faulted, so the stable version is always running and must remain
+   * stable.
+   */
   #faultLater(): void {
     const { kernel } = this.#world
     kernel.schedule(exponential(this.#random, 1_500), () => {

@@ -14,8 +14,8 @@ const sessions = ['q1', 'q2', 'q3'].map(peer => p2pSession(uid, peer))
 const backlogMessages = 270
 
 /**
- * A queue consumer that restarts again and again, and replays its whole backlog of keyed messages
- * each time. It checks that a key always gets the same msgid (I-4).
+ * A queue consumer that restarts repeatedly, and replays its whole backlog of keyed messages each
+ * time. It checks that a key always gets the same msgid (I-4).
  */
 export class SimReplayer extends RouteRole {
   working = true

@@ -29,7 +29,7 @@ export class EventReceiver {
 
   /**
    * Resolves with the entry for `events.sinks`.
-   * @param folder gets the file with the secret.
+   * @param folder where the secret file is written.
    */
   async listen(folder: string): Promise<{ id: string; url: string; secretFile: string }> {
     const secretFile = join(folder, 'sink-secret')
@@ -39,7 +39,7 @@ export class EventReceiver {
     return { id: 'drill', url: `http://127.0.0.1:${port}/`, secretFile }
   }
 
-  /** By `performance.now`; 0: the event has not arrived. */
+  /** A `performance.now` timestamp; 0: the event has not arrived. */
   arrivalMs({ session, msgid }: MessageSample): number {
     return this.#arrivals.get(session)?.[msgid] ?? 0
   }

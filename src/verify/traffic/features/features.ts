@@ -37,15 +37,15 @@ interface Feature {
 /** A user gives up after this time. */
 const timeoutMs = 10_000
 const fileBytes = 16 * 1_024
-/** The check of a password takes a third of a second of CPU time. */
+/** Verifying a password takes a third of a second of CPU time. */
 const passwordRateShare = 0.25
 /** Results that are read again at the end. A longer drill keeps the newest ones. */
 const keptMax = 300
 const readsAtOnce = 10
 
 /**
- * Users of each set who edit messages, sign in and share files. They are not those of `Workload`,
- * because the checks of its history require messages that never change.
+ * Users of each set who edit messages, sign in and share files. They are separate from the users of
+ * `Workload`, whose history checks require messages that never change.
  */
 export class Features {
   readonly samples: OperationSample[] = []
@@ -60,7 +60,7 @@ export class Features {
   readonly #features: Feature[] = []
   readonly #credentials = new Map<string, Credentials>()
   readonly #clients = new Set<BasicClient>()
-  /** Each reads a confirmed result again. */
+  /** Callbacks that each re-read a confirmed result. */
   readonly #kept: { readonly what: string; isIntact(): Promise<boolean> }[] = []
   #teams: readonly Team[] = []
 
@@ -68,7 +68,7 @@ export class Features {
     this.#options = options
   }
 
-  /** Connects the users, and finds out what the cluster offers. An error is a result. */
+  /** Connects the users, and finds out what the cluster offers. Errors are recorded as results. */
   async prepare(): Promise<void> {
     const { plan, table, prefix, onName } = this.#options
     if (plan.editsPerSecond + plan.signInsPerSecond + plan.filesPerSecond === 0) return

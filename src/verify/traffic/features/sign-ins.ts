@@ -12,7 +12,10 @@ export interface SignInOptions {
   invite(uid: string): Promise<string>
 }
 
-/** Test users have no second factor, and no account at another system. They use a token then. */
+/**
+ * Test users have no second factor, and no account at another system. If either is required, they
+ * use a token instead.
+ */
 export function proofOf({ entry }: ClusterConfig): 'name' | 'password' | 'token' {
   if (entry.signIn === 'demo') return 'name'
   const needsFactor = !['optional', 'administrators'].includes(entry.accounts.secondFactor)

@@ -39,7 +39,7 @@ export async function tryInvalidTokens(
   ])
 }
 
-/** @param members of a conversation that does not include the user of `client`. */
+/** @param members the members of a conversation that does not include the user of `client`. */
 export async function tryOtherConversation(
   users: CheckUsers,
   { client }: CheckUser,
@@ -65,7 +65,7 @@ export async function tryOtherConversation(
   ])
 }
 
-/** Only the selected user may lose the connections, and may connect again. */
+/** Checks that a kick disconnects only the selected user, who can then reconnect. */
 export async function kick(
   users: CheckUsers,
   backend: LogicClient,
@@ -116,7 +116,7 @@ async function openSecond(users: CheckUsers, uid: string, gateway?: string): Pro
   return client
 }
 
-/** With another error code, the application would show a wrong reason. */
+/** With a different error code, the application would show the wrong reason. */
 async function seesBan(users: CheckUsers, what: string, client: BasicClient): Promise<void> {
   await users.soon(
     what,

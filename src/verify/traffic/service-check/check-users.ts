@@ -57,8 +57,8 @@ interface CheckUsersOptions {
 export const promptMs = 6_000
 const pollMs = 20
 /**
- * A client is asked for a new token after half of this time. The connections of a check must
- * outlast the second token.
+ * The token lifetime. A client is asked for a new token halfway through it. The connections of a
+ * check must outlast the second token.
  */
 export const tokenMs = 3_000
 
@@ -81,7 +81,7 @@ export class CheckUsers {
     this.#options = options
   }
 
-  /** Records that the cluster gets data of this user. Returns the uid. */
+  /** Records that the cluster will store data for this user. Returns the uid. */
   noted(uid: string): string {
     this.#options.onUser?.(uid)
     return uid
@@ -119,7 +119,7 @@ export class CheckUsers {
     return user
   }
 
-  /** A client with a token for the whole drill. Its connections are not judged. */
+  /** A client with a token for the whole drill. Its connections are not checked. */
   lasting(uid: string, settings: ClientSettings & { token?: string } = {}): BasicClient {
     const client = createClient({ ...this.#lastingOptions(uid), ...settings })
     this.#lasting.push(client)
@@ -135,7 +135,7 @@ export class CheckUsers {
     return client
   }
 
-  /** Like `lasting`. */
+  /** Like `lasting`, but with metered traffic. */
   metered(uid: string, settings: ClientSettings = {}): MeteredClient {
     const metered = new MeteredClient({ ...this.#lastingOptions(uid), ...settings })
     this.#lasting.push(metered.client)
@@ -152,7 +152,7 @@ export class CheckUsers {
     this.#sent.add(await backend.append(message), { from, type: 'text', text })
   }
 
-  /** The messages that `where` shows must be those that their senders have written. */
+  /** Checks that the messages shown in `where` match what their senders sent. */
   compare(where: string, shown: readonly Message[]): void {
     const difference = this.#sent.difference(shown)
     if (difference !== undefined) this.wrong.push(`${where}: ${difference}`)
@@ -160,14 +160,14 @@ export class CheckUsers {
 
   /**
    * Waits until `holds` returns true. After `promptMs` the result is late, or wrong if `instead`
-   * describes another one.
+   * describes a different one.
    */
   async soon(
     what: string,
     holds: () => boolean | Promise<boolean>,
     instead: () => string | undefined = () => undefined
   ): Promise<void> {
-    // Many steps wait at once, too many for a listener of each on the signal.
+    // Too many steps wait concurrently for each to add a listener to the signal.
     const look = async (): Promise<boolean> => {
       if (await holds()) return true
       this.#options.signal.throwIfAborted()
@@ -221,7 +221,7 @@ export class CheckUsers {
   #lastingOptions(uid: string): ClientOptions {
     const { addresses, secret } = this.#options
     const token = longLivedToken(secret, uid)
-    // Steps end these clients on purpose, which must not appear as a warning of the drill.
+    // Steps close these clients on purpose, which must not appear as a warning of the drill.
     return { uid: this.noted(uid), token, addresses, class: 'mobile', log: silentLog }
   }
 }
@@ -246,7 +246,7 @@ export function msgidOf(pair: Pair, number: number): number {
   return seen - numberOf(seen) + number
 }
 
-/** The code of the error that has ended the client. */
+/** The code of the error that stopped the client. */
 export const endOf = ({ status }: BasicClient): string | undefined =>
   status.state === 'closed' ? status.error?.code : undefined
 

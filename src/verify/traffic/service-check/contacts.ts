@@ -5,7 +5,7 @@ import { type CheckUsers, onMessage, promptMs } from './check-users.ts'
 
 interface Contact {
   readonly client: BasicClient
-  /** The others that it shows as online. */
+  /** The other users that it shows as online. */
   readonly online: Set<string>
 }
 
@@ -21,10 +21,10 @@ export class Contacts {
     this.#uids = uids
   }
 
-  /** Rejects with errors of the cluster. */
+  /** Rejects if a cluster request fails. */
   async meet(backend: LogicClient): Promise<void> {
     const othersOf = (uid: string): string[] => this.#uids.filter(other => other !== uid)
-    // Users see the presence only of those who have written to them.
+    // Users see the presence only of those who have sent a message to them.
     const messages = this.#uids.flatMap(to => {
       return othersOf(to).map(uid => backend.append({ uid, to, body: 'hello' }))
     })
@@ -37,7 +37,7 @@ export class Contacts {
         else shown.delete(other)
       })
       // A gateway also learns contacts from the messages that it pushes. They must come first, so
-      // that only the answer of the set counts.
+      // that only the response of the set counts.
       const awaited = new Set(othersOf(uid))
       onMessage(client, ({ from }) => {
         if (awaited.delete(from) && awaited.size === 0) client.watchPresence(othersOf(uid))
@@ -49,7 +49,7 @@ export class Contacts {
 
   /**
    * Each must see that the others are online, then that they hide it, and then that they are online
-   * again. A gateway that no longer asks shows one of the changes by chance.
+   * again. A gateway that has stopped polling could show a single change by chance.
    */
   async judge(): Promise<void> {
     for (const { client } of this.#contacts) client.reconnect()

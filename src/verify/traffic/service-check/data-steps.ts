@@ -7,14 +7,17 @@ import { countDevices } from './device-steps.ts'
 
 const idleMs = 5_000
 const heartbeatBytes = 50
-/** In addition to those that the cluster demands in this time. One can be due at any time. */
+/**
+ * Heartbeats allowed beyond those that the cluster requires in this period, since one may be due at
+ * any moment.
+ */
 const spareHeartbeats = 4
 const messages = 10
 const wantedBytes = 2_000
-/** Permits headers, but not a second copy of a message of the wanted size. */
+/** Allows for headers, but not a second copy of a message of the requested size. */
 const overheadBytes = 1_000
 
-/** Limits the data that a phone receives while it is idle, and for messages. */
+/** Checks how much data a phone receives while it is idle, and for messages. */
 export async function measureData(
   users: CheckUsers,
   backend: LogicClient,
@@ -28,7 +31,7 @@ export async function measureData(
   let received = 0
   onMessage(client, () => received++)
   await users.connect(client)
-  // The token expires in a day. The time of the connection must be a different one.
+  // The token expires in a day. The reported connection time must not be the expiry time.
   await countDevices(users, backend, client.uid, [`mobile ${client.deviceId}`])
   const beforeBytes = phone.receivedBytes
   await pause(idleMs)

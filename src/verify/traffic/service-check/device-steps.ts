@@ -14,9 +14,9 @@ import {
 } from './check-users.ts'
 import { messages } from './sending.ts'
 
-/** Duration of a check, and deviation of the clocks of the drill and the nodes. */
+/** Allows for the duration of a check, plus clock skew between the drill and the nodes. */
 const recentMs = 120_000
-/** Users of one look-up. */
+/** Maximum users per lookup. */
 const lookupMax = 500
 
 /** Presence must have exactly these devices of the user, each as its class and id. */
@@ -117,8 +117,8 @@ function judgeState(users: CheckUsers, shown: Conversation | undefined): void {
 
 /**
  * A phone connects to the same gateway from another network, and then to another gateway. The
- * earlier connections are still open, and their end must not affect the new one.
- * @param addresses of gateways of the user's set.
+ * earlier connections are still open, and closing them must not affect the new one.
+ * @param addresses the gateway addresses of the user's set.
  */
 export async function changeNetwork(
   users: CheckUsers,
@@ -148,9 +148,9 @@ export async function changeNetwork(
 }
 
 /**
- * A phone knows one gateway at first. When it can no longer reach it, it must use another one, and
- * send there what the user has written in the meantime.
- * @param addresses of at least two gateways of the user's set.
+ * A phone initially knows only one gateway. When that gateway becomes unreachable, the phone must
+ * fail over to another and send the messages queued in the meantime.
+ * @param addresses the addresses of at least two gateways of the user's set.
  */
 export async function loseGateway(
   users: CheckUsers,
@@ -190,7 +190,7 @@ export async function followRedirects(
 
 /**
  * The user connects with new phones until the first one is replaced.
- * @param limit of connected phones.
+ * @param limit the maximum number of connected phones.
  * @returns the new ones.
  */
 export async function replacePhone(

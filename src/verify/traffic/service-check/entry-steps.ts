@@ -23,8 +23,8 @@ export interface ExpectedGateways {
 }
 
 /**
- * Users sign in. One renews the sign-in, and connects with the new token to the gateways of the
- * answer.
+ * Users sign in. One renews the sign-in, and connects with the new token to the gateways in the
+ * response.
  */
 export async function signIn(
   users: CheckUsers,
@@ -66,7 +66,7 @@ export async function signIn(
       )
     ])
   } catch (error) {
-    // Also the code of a missing response.
+    // A missing response produces the same code.
     const isLate =
       error instanceof RingsetError &&
       (error.code === 'NO_ENTRY_POINT' || Number(error.facts.status) >= 500)
@@ -94,7 +94,7 @@ async function spreadUsers(
   users.wrong.push(`all ${sameSetCount} users of a set are sent to the same gateway, ${first}`)
 }
 
-/** Nothing that continues the session may remain in the store. */
+/** Checks that the store keeps nothing that could resume the session. */
 async function signOut(users: CheckUsers, entry: string, user: string): Promise<void> {
   const store = new MemoryStore()
   const client = createClient({ entry, user, store })

@@ -25,7 +25,7 @@ export class IdleUsers {
   #clients: readonly BasicClient[] = []
 
   /**
-   * @param prefix of their names.
+   * @param prefix the prefix for user names.
    * @param gateways address → gateway.
    */
   constructor(users: CheckUsers, prefix: string, gateways: ReadonlyMap<string, string>) {

@@ -3,7 +3,7 @@ import type { AppendOptions } from '@ringset/sdk/backend/append.ts'
 import { allAnswered } from '@ringset/sdk/backend/calls/batches.ts'
 import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 
-/** Some of them are in slots that move, if the scenario moves a tenth of all slots. */
+/** Enough that some are in slots that move, if the scenario moves a tenth of all slots. */
 const count = 40
 const keyStart = 'an order in the shop at the railway station, number '
 
@@ -16,12 +16,12 @@ export class KeptData {
   /** Message → its msgid. */
   readonly #sent = new Map<AppendOptions, number>()
 
-  /** @param prefix of the names of users who never connect. */
+  /** @param prefix the prefix for the names of users who never connect. */
   constructor(prefix: string) {
     this.#uids = Array.from({ length: count }, (_, i) => `${prefix}banned-${i + 1}`)
   }
 
-  /** Rejects with errors of the cluster. */
+  /** Rejects if a cluster request fails. */
   async store(backend: LogicClient): Promise<void> {
     const stored = this.#uids.map(async (uid, i) => {
       const to = this.#uids[(i + 1) % count]!
@@ -33,7 +33,7 @@ export class KeptData {
     await Promise.all(stored)
   }
 
-  /** Describes what is missing, and unbans the users. Rejects with errors of the cluster. */
+  /** Describes what is missing, and unbans the users. Rejects if a cluster request fails. */
   async lost(backend: LogicClient): Promise<string[]> {
     const users = allAnswered(await backend.lookup(this.#uids))
     const free = users.filter(({ bannedSinceMs }) => bannedSinceMs === 0)

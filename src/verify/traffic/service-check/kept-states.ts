@@ -3,7 +3,7 @@ import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import type { BasicClient } from '@ringset/sdk/client/api.ts'
 import { type CheckUsers, numberOf } from './check-users.ts'
 
-/** Some of them are in slots that move, if the scenario moves a tenth of all slots. */
+/** Enough that some are in slots that move, if the scenario moves a tenth of all slots. */
 const count = 40
 const received = 3
 const readTo = 1
@@ -11,8 +11,8 @@ const readTo = 1
 interface Reader {
   readonly uid: string
   /**
-   * In the same set. When the reader moves, the next set has no copy of the session yet, and must
-   * take over the counts.
+   * A user in the same set. When the reader moves, the next set has no copy of the session yet, and
+   * must take over the counts.
    */
   readonly friend: string
 }
@@ -38,7 +38,7 @@ export class KeptStates {
     })
   }
 
-  /** Rejects with errors of the cluster. */
+  /** Rejects if a cluster request fails. */
   async store(backend: LogicClient): Promise<void> {
     await this.#each(this.#readers, async (client, reader) => {
       const { uid, friend } = reader
@@ -55,7 +55,7 @@ export class KeptStates {
     })
   }
 
-  /** Rejects with errors of the cluster. */
+  /** Rejects if a cluster request fails. */
   async judge(): Promise<void> {
     let unread = 0
     let shown = 0

@@ -7,7 +7,7 @@ type Limits = Pick<
 
 /** The default of `limits.bodyBytes`. */
 const largestBytes = 65_536
-/** A returning user reads 16 such messages, and then half of them again. */
+/** Enough for a returning user, who reads 16 such messages and then rereads half of them. */
 const readsPerSecond = 32
 
 /**

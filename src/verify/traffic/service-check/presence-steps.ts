@@ -4,7 +4,9 @@ import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import { isConnected } from '../driver.ts'
 import { type CheckUser, type CheckUsers, onMessage, type Pair, sessionOf } from './check-users.ts'
 
-/** One signal per key. The cluster forwards two a second, and does not repeat lost ones. */
+/**
+ * One signal per keystroke. The cluster forwards two per second, and does not retransmit lost ones.
+ */
 const signalEveryMs = 100
 const typingMs = 4_000
 
@@ -40,7 +42,7 @@ export async function showTyping(users: CheckUsers, pair: Pair): Promise<void> {
   users.wrong.push(...wrong)
 }
 
-/** Both users must see the other one online, whatever the class of the device is. */
+/** Both users must see the other one online, regardless of device class. */
 export async function seeOnline(users: CheckUsers, a: CheckUser, b: CheckUser): Promise<void> {
   const online = new Set<string>()
   for (const [{ client }, other] of [
@@ -116,7 +118,7 @@ export async function watchOthers(
 /**
  * A device follows the presence of a contact after another device of its gateway has left, and
  * after its own connection was lost.
- * @param addresses of gateways of the user's set.
+ * @param addresses the gateway addresses of the user's set.
  */
 export async function keepWatching(
   users: CheckUsers,

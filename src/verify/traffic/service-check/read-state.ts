@@ -8,7 +8,7 @@ import {
 } from './check-users.ts'
 import { fromFriend, messages } from './sending.ts'
 
-/** See `messages` for who has written which. */
+/** See `messages` for the sender of each message. */
 export async function markRead(users: CheckUsers, pair: Pair): Promise<void> {
   const { phone, laptop, friend } = pair
   const session = sessionOf(pair)
@@ -32,7 +32,7 @@ export async function markRead(users: CheckUsers, pair: Pair): Promise<void> {
       `${own} and ${others} messages are unread instead of ${fromFriend} and ${fromPhone}`
     )
   }
-  // Each of these notices has the whole read state, so a later one would hide that one is missing.
+  // Each of these notices has the whole read state, so a later one would mask a missing one.
   await users.soon(
     'messages are shown as delivered to their sender',
     () => deliveredTo === messages
@@ -69,7 +69,7 @@ async function markEarlier(
   await users.connect(browser)
   await users.soon('a new device receives old messages', () => hasMessage)
   browser.markRead(session, msgid)
-  // Is answered after the mark.
+  // The response arrives after the read cursor update has been processed.
   await browser.conversations()
   await browser.close()
 }

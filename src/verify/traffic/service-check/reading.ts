@@ -14,8 +14,8 @@ import {
 import { messages, otherNames } from './sending.ts'
 
 /**
- * Several times the requests that a gateway handles for one user at a time, because some are lost
- * with their connection, or answered before it ends.
+ * Several times the number of requests that a gateway handles for one user at a time, because some
+ * are lost with their connection, or answered before it ends.
  */
 const reopenCount = 16
 
@@ -62,7 +62,7 @@ function judgePage(users: CheckUsers, { first, latest, stale, messages: shown }:
   if (stale) users.late.push('a history read came from a copy, although all sets respond')
 }
 
-/** Ends with more than `most` conversations, so that a list without an end is noticed. */
+/** Stops after more than `most` conversations, so that an endless list is detected. */
 export async function listAll(
   client: BasicClient,
   most: number,
@@ -109,7 +109,7 @@ export async function listConversations(users: CheckUsers, pair: Pair): Promise<
 /**
  * A user loses the connection several times before the history is loaded. The gateway must then
  * still have capacity for this user.
- * @param addresses of gateways of the user's set.
+ * @param addresses the gateway addresses of the user's set.
  */
 export async function reopenQuickly(
   users: CheckUsers,

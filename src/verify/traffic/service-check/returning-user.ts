@@ -5,12 +5,12 @@ import { MemoryStore } from '@ringset/sdk/client/store/store.ts'
 import { type CheckUsers, isWritten, numberOf, onMessage } from './check-users.ts'
 import { listAll } from './reading.ts'
 
-/** More than a page of the list, and than a page of the index of a user. */
+/** More than one page of the conversation list or of a user's index. */
 const otherCount = 70
-/** From one friend. More than a page of history. */
+/** Messages from one friend: more than one history page. */
 export const longConversationMessages = 300
 const pageMessages = 100
-/** Together more than a page, in the long conversation and in the list. */
+/** Enough to exceed one page, both in the long conversation and in the list. */
 const largeCount = 8
 
 /**
@@ -25,8 +25,8 @@ export class ReturningUser {
   readonly #textBytes: number
 
   /**
-   * @param prefix of the names.
-   * @param largeBytes size of its large messages.
+   * @param prefix the prefix for the names.
+   * @param largeBytes the size of the user's large messages.
    */
   constructor(users: CheckUsers, prefix: string, largeBytes: number) {
     this.#users = users
@@ -36,13 +36,13 @@ export class ReturningUser {
     this.#others = Array.from({ length: otherCount }, (_, i) => `${prefix}other-${i + 1}`)
   }
 
-  /** Rejects with errors of the cluster. */
+  /** Rejects if a cluster request fails. */
   async store(backend: LogicClient): Promise<void> {
     const uid = this.#uid
     const friend = this.#friend
     const write = (from: string, to: string, body: string): Promise<void> =>
       this.#users.append(backend, { uid: from, to, body })
-    // A user gets receipts only from those who have written back.
+    // A user gets receipts only from those who have replied.
     await write(uid, friend, 'hello')
     const order = { uid: friend, to: uid, key: 'order' }
     await this.#users.append(backend, { ...order, body: '1' })
@@ -59,7 +59,7 @@ export class ReturningUser {
     return `${i + 1}`.padEnd(i < largeCount ? this.#textBytes : 0)
   }
 
-  /** The user connects with the first device. Rejects with errors of the cluster. */
+  /** The user connects with the first device. Rejects if a cluster request fails. */
   async judge(): Promise<void> {
     const users = this.#users
     const friend = users.lasting(this.#friend)
@@ -92,7 +92,7 @@ export class ReturningUser {
     this.#judgeList(await listAll(client, 2 * otherCount))
     await client.close()
     const { msgid } = await friend.send({ to: this.#uid }, 'until later')
-    // With several pages, the receipt for a later one would hide that another is missing.
+    // With several pages, the receipt for a later one would mask a missing one.
     const again = users.lasting(this.#uid, { store })
     const missed: number[] = []
     onMessage(again, message => missed.push(message.msgid))
@@ -109,7 +109,7 @@ export class ReturningUser {
 
   /**
    * A browser that the friend opens now must show the receipt, too. A receipt may be late after a
-   * change of the leader, which a busy machine can cause.
+   * leader change, which a busy machine can cause.
    */
   async #judgeReceipt(msgid: number): Promise<void> {
     const browser = this.#users.lasting(this.#friend, { class: 'web' })

@@ -13,16 +13,19 @@ import {
   sessionOf
 } from './check-users.ts'
 
-/** In the conversation of the pair. `friend` writes the first ones, and `phone` the others. */
+/**
+ * The number of messages in the pair's conversation. `friend` writes the first ones, and `phone`
+ * the others.
+ */
 export const messages = 12
 export const fromFriend = 7
 /** Other users who have written to the user with two devices, or got a message. */
 export const otherNames = ['cid', 'dan', 'eve', 'fay']
 /** More than a client sends before the first acknowledgement. */
 const noteCount = 40
-/** Together more than a device gets in one page. */
+/** Enough to exceed the page size for a device. */
 const largeCount = 5
-/** Deviation of the clocks of the drill and the nodes. */
+/** Allowed clock skew between the drill and the nodes. */
 const clockErrorMs = 10_000
 
 /**
@@ -40,7 +43,7 @@ export async function send(
   let acks = 0
   const write = ({ client }: CheckUser, number: number): void => {
     const type = number % 4 === 3 ? 'url' : 'text'
-    // Two messages with the same text are two messages.
+    // Messages with the same text must not be deduplicated.
     const text = number < messages - 2 ? `${number} from ${client.uid}` : 'ok'
     void client.send({ session }, text, { type }).then(
       () => acks++,
@@ -160,11 +163,11 @@ export async function sendLarge(
   to: string,
   bodyBytes: number
 ): Promise<void> {
-  // The gateway delays the sender afterwards. A short token could expire in that time.
+  // The gateway throttles the sender afterwards. A short token could expire in that time.
   const client = users.lastingBrowser(`${to}'s friend`)
   const text = 'ä'.repeat(Math.floor(bodyBytes / 2))
   const what = `messages of ${bodyBytes} bytes`
-  // The gateway would delay a user who sends them all.
+  // The gateway would throttle a user who sends them all.
   const write = () => backend.append({ uid: client.uid, to, body: text })
   await Promise.all(Array.from({ length: largeCount }, write))
   const receiver = users.lasting(to)
@@ -180,8 +183,8 @@ export async function sendLarge(
 }
 
 /**
- * A user with several devices writes notes to the same user.
- * @param limits of connected devices.
+ * A user with several devices writes notes to self.
+ * @param limits the limits on connected devices.
  */
 export async function writeNotes(
   users: CheckUsers,
@@ -225,7 +228,7 @@ async function sendNotes(client: BasicClient, notes: readonly string[]): Promise
   return true
 }
 
-/** Users are notified of each message of others once, and not of their own. */
+/** Checks that users are notified once of each incoming message, and never of their own. */
 export function judgeNotifications(users: CheckUsers, { phone, laptop, friend }: Pair): void {
   for (const { client, got, notified } of [phone, laptop, friend]) {
     const others = got.filter(({ from }) => from !== client.uid).length

@@ -6,7 +6,7 @@ const textMax = 80
 
 type Content = Partial<Pick<Message, (typeof fields)[number]>>
 
-/** Messages as their senders know them. All devices, lists and pages of history must agree. */
+/** Messages as their senders sent them. All devices, lists and history pages must agree. */
 export class SentMessages {
   readonly #sent = new Map<string, Content>()
 
@@ -20,7 +20,7 @@ export class SentMessages {
     })
   }
 
-  /** @param content as far as it is known. */
+  /** @param content the known parts of the content. */
   add(sent: Sent, content: Content): void {
     const key = keyOf(sent)
     // A duplicate may repeat the key of another device, whose acknowledgement is late.
@@ -28,7 +28,7 @@ export class SentMessages {
       this.#sent.set(key, { ...content, atMs: sent.atMs })
   }
 
-  /** Describes the first difference; undefined: there is none. Other messages are ignored. */
+  /** Describes the first difference; undefined if there is none. Other messages are ignored. */
   difference(shown: readonly Message[]): string | undefined {
     for (const message of shown) {
       const sent = this.#sent.get(keyOf(message))

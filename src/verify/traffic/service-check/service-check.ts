@@ -57,30 +57,30 @@ export interface ServiceCheckOptions {
   readonly setOf: (uid: string) => string
   /** Two users of a session that the check must not be able to read. */
   readonly others: readonly [string, string]
-  /** Problems of the users of the load before the faults, as text. */
+  /** Problems that the workload's users had before the faults, as text. */
   readonly earlier: readonly string[]
   /** See `OnName`. */
   readonly onUser: (uid: string) => void
   readonly signal: AbortSignal
 }
 
-/** The second of two tokens has expired by then, and the third one is in use. */
+/** By this time the second token has expired, and the third is in use. */
 const checkMs = 1.5 * tokenMs + 500
 const namesMax = 50
-/** After this number of problems, also earlier ones, the check skips its remaining steps. */
+/** After this number of problems, including earlier ones, the check skips its remaining steps. */
 const problemsMax = 5
 const prepareMs = 60_000
-/** Several times what a step takes in which nothing works in time. */
+/** Several times the duration of a step in which everything times out. */
 const stepMs = 40_000
 
 /**
- * Two users and an operator test the functions of a messenger on a cluster without faults. Further
+ * Two users and an operator test the messaging features on a cluster without faults. Additional
  * users are idle, or banned, from before the faults.
  */
 export class ServiceCheck {
-  /** The functions that were tested. */
+  /** The features that were tested. */
   readonly tried: string[] = []
-  /** Whether the other functions were not tested because of the problems. */
+  /** Whether the remaining features were skipped because of earlier problems. */
   isCut = false
   readonly #options: ServiceCheckOptions
   readonly #users: CheckUsers
@@ -93,7 +93,7 @@ export class ServiceCheck {
   readonly #silent: SilentUser
   #config: ClusterConfig
   #backend: LogicClient | undefined
-  /** Whether all data from before the faults was stored. */
+  /** Whether all the pre-fault data was stored. */
   #isPrepared = false
 
   constructor(options: ServiceCheckOptions) {
@@ -129,7 +129,7 @@ export class ServiceCheck {
     return this.#users.violations
   }
 
-  /** Results that did not appear in time, as text. */
+  /** Results that arrived late or not at all, as text. */
   get late(): readonly string[] {
     return this.#users.late
   }
@@ -162,7 +162,7 @@ export class ServiceCheck {
   /**
    * Call when the cluster has recovered from all faults, and `setOf` knows the last move.
    * @param config the current one: faults may have added sets.
-   * @param electedMs time of the last election in any set, by `performance.now`.
+   * @param electedMs time of the last election in any set, on the `performance.now` clock.
    */
   async run(config: ClusterConfig, electedMs: number): Promise<void> {
     this.#config = config
@@ -176,7 +176,7 @@ export class ServiceCheck {
     await Promise.all([this.#users.close(), this.#backend?.close()])
   }
 
-  /** An error is a result of the check. */
+  /** Errors are recorded as check results. */
   async #withBackend(
     deadlineMs: number,
     work: (backend: LogicClient) => Promise<void>
@@ -266,13 +266,13 @@ export class ServiceCheck {
     await countDevices(users, backend, ann, connected)
     await this.#try('kick', kick(users, backend, newPhones[0]!, friend))
     await this.#try('ban', ban(users, backend, friend))
-    // Users of a failed gateway stay online until its lease ends.
+    // Users of a failed gateway stay online until its lease expires.
     if (!(await this.#vanished.leasesEnded(electedMs))) return
     await this.#try('users who have vanished', this.#vanished.judge(backend))
     if (this.#silent.isOver) await this.#try('device without power', this.#silent.judge(backend))
   }
 
-  /** Steps with users of their own. */
+  /** Steps that create their own users. */
   #ofFurtherUsers(backend: LogicClient): Promise<void>[] {
     const { prefix, secret, setOf } = this.#options
     const config = this.#config
@@ -310,14 +310,14 @@ export class ServiceCheck {
     ]
   }
 
-  /** Whether to skip the remaining steps. They would probably run into their timeouts. */
+  /** Whether to skip the remaining steps. They would probably time out. */
   #cutShort(): boolean {
     const { wrong, late } = this.#users
     this.isCut ||= wrong.length + late.length + this.#options.earlier.length >= problemsMax
     return this.isCut
   }
 
-  /** The other steps continue if one fails or does not end. */
+  /** The other steps continue if one fails or hangs. */
   async #try(name: string, step: Promise<void>): Promise<void> {
     try {
       const hasEnded = await within(

@@ -2,11 +2,11 @@ import { allAnswered } from '@ringset/sdk/backend/calls/batches.ts'
 import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import type { CheckUsers } from './check-users.ts'
 
-/** A client announces this interval at first, unless the cluster demands a longer one. */
+/** A client announces this interval initially, unless the cluster requires a longer one. */
 const firstHeartbeatMs = 30_000
 const marginMs = 2_000
 
-/** A user whose device has lost its power. Its connection stays open, but nothing is sent. */
+/** A user whose device has lost power. Its connection stays open, but nothing is sent. */
 export class SilentUser {
   readonly #users: CheckUsers
   readonly #uid: string
@@ -21,7 +21,7 @@ export class SilentUser {
     this.#uid = uid
   }
 
-  /** Call before the faults. Rejects with errors of the cluster. */
+  /** Call before the faults. Rejects if a cluster request fails. */
   async connect(): Promise<void> {
     const device = this.#users.metered(this.#uid)
     await device.client.connect()
@@ -36,7 +36,7 @@ export class SilentUser {
     return performance.now() - this.#silentMs > this.#patienceMs
   }
 
-  /** Rejects with errors of the cluster. */
+  /** Rejects if a cluster request fails. */
   async judge(backend: LogicClient): Promise<void> {
     await this.#users.soon('a user whose device has lost its power is offline', async () => {
       const [user] = allAnswered(await backend.lookup([this.#uid]))

@@ -3,21 +3,21 @@ import { allAnswered } from '@ringset/sdk/backend/calls/batches.ts'
 import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import type { CheckUsers } from './check-users.ts'
 
-/** Some of them are connected to any gateway that fails. */
+/** Enough that some are connected to whichever gateway fails. */
 const count = 16
-/** The check does not wait longer for the end of a lease. */
+/** The maximum time that the check waits for a lease to expire. */
 const waitMaxMs = 30_000
 
 /** Users who lose their connection in a fault, and do not return. They must not stay online. */
 export class VanishedUsers {
   readonly uids: readonly string[]
   readonly #users: CheckUsers
-  /** User → when the connection was lost, by `performance.now`. */
+  /** User → when the connection was lost, on the `performance.now` clock. */
   readonly #lostMs = new Map<string, number>()
   readonly #leaseMs: number
 
   /**
-   * @param prefix of the names.
+   * @param prefix the prefix for the names.
    * @param leaseMs time after which the cluster ignores a failed gateway.
    */
   constructor(users: CheckUsers, prefix: string, leaseMs: number) {
@@ -42,8 +42,8 @@ export class VanishedUsers {
   }
 
   /**
-   * Waits until the leases of all failed gateways have ended. Returns false at once if they outlast
-   * the drill.
+   * Waits until the leases of all failed gateways have expired. Returns false at once if they
+   * outlast the drill.
    * @param electedMs time of the last election. A new leader grants each gateway a full lease.
    */
   async leasesEnded(electedMs: number): Promise<boolean> {
@@ -55,7 +55,7 @@ export class VanishedUsers {
     return true
   }
 
-  /** Call after `leasesEnded`. Rejects with errors of the cluster. */
+  /** Call after `leasesEnded`. Rejects if a cluster request fails. */
   async judge(backend: LogicClient): Promise<void> {
     const uids = [...this.#lostMs.keys()]
     let online = 0

@@ -24,7 +24,7 @@ export function idleChecks({ judgement }: RunFacts, ran: readonly ReportCheck[])
   return idle.length === 0 ? [] : [`${idle.map(({ name }) => name).join(', ')} (no data)`]
 }
 
-/** Mentions the faults that the claim of liveness leaves out. */
+/** Mentions the faults that the liveness claim does not cover. */
 export function untestedLiveness({ untestedFaults }: LivenessScope): string[] {
   if (untestedFaults === 0) return []
   return [
@@ -49,7 +49,7 @@ export function testedClaims(
     return hadFaults && own.every(({ ok }) => ok === true) ? 'holds' : 'undecided'
   }
   const claims = plannedClaims(facts)
-  // A check that could not have failed claims nothing.
+  // A check that could not have failed supports no claim.
   if (ran.some(({ name, ok }) => name === 'liveness' && ok === false)) claims.push(livenessClaim())
   else if (tested.length > 0) claims.push(livenessClaim(tested))
   return claims.map(claim => ({ ...claim, result: resultOf(claim) }))

@@ -22,13 +22,13 @@ type Cause = ReturnType<typeof machineDuring>
 export interface Delay {
   readonly fromMs: number
   readonly untilMs: number
-  /** The part that counts against the limit. Default: all of it. */
+  /** The part that counts against the limit. Default: the whole wait. */
   readonly ms?: number
   /** The sets whose leaders the request waited for, if it needed no recovery. */
   readonly sets?: readonly string[]
 }
 
-/** Fewer lookups do not show how a set was doing. They take a second. */
+/** The minimum number of lookups needed to judge a set: one second's worth. */
 const lookupsLeast = 4
 /** A lookup counts as prompt if it is this many times as fast as the late request. */
 const promptTimes = 10

@@ -21,8 +21,8 @@ import { type FaultRecord, isInjected } from '../recovery.ts'
 import { examplesMax, type ReportCheck, type RunFacts } from '../report-checks.ts'
 
 /**
- * The timeouts of links and clients that no setting changes. They are not imported, so that a build
- * which raises one of them fails the drill.
+ * Link and client timeouts that are not configurable. They are not imported, so that a build which
+ * raises one of them fails the drill.
  */
 const fixedMs = { link: 1_500, backoff: 5_000, firstHeartbeat: 30_000, heartbeatAnswer: 10_000 }
 /** Between sites, a failover, a reconnect and the request need up to this many round trips. */
@@ -64,7 +64,7 @@ export function livenessCheck(facts: RunFacts): ReportCheck {
   }
 }
 
-/** What a pass of the liveness rule shows. */
+/** What a passing liveness check has demonstrated. */
 export interface LivenessScope {
   /** For example `sends, lookups during kill s1-a`. */
   readonly tested: readonly string[]
@@ -117,7 +117,7 @@ function causeOf(overdue: readonly Overdue[], facts: RunFacts): ReportCheck['mac
   return causes.size === 1 ? [...causes][0] : undefined
 }
 
-/** An operation of an administrator or a wrong clock excuses no delay. */
+/** Neither an administrative operation nor clock skew justifies a delay. */
 function effectOf({ action, nodes, sets, peers = [] }: FaultRecord): Faults {
   if (isOperation(action)) return {}
   const ways = nodes.flatMap(a => peers.filter(b => b !== a).map(b => [a, b] as const))

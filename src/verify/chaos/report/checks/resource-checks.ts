@@ -12,8 +12,8 @@ const logBytesPerSlot = 4 * 1_024
 /**
  * Limits for the growth of a process from the second quarter of the drill to the last. Its size
  * varies with the garbage collections, by up to a third of the first limit. Healthy processes keep
- * nothing for a message that every device has received, except in caches of limited size. Those of
- * large messages grow for longer.
+ * nothing for a message that every device has received, except in caches of limited size. With
+ * large messages, these caches keep growing for longer.
  */
 const growthBytes = 48 * 2 ** 20
 const growthBytesPerMessage = 4 * 1_024
@@ -59,7 +59,7 @@ function grown({ faults, samples, scenario, sights, startMs, endMs }: RunFacts):
   const beforeBytes = sum(growth => growth.beforeBytes)
   const endBytes = sum(growth => growth.endBytes)
   const times = endBytes / beforeBytes
-  // Half of the messages came between the middles of the two quarters.
+  // Half of the messages were sent between the midpoints of the two quarters.
   const { largeMessages } = scenario.workload
   const perMessage = growthBytesPerMessage + largeMessages * growthBytesPerLargeMessage
   const limitBytes = growthBytes + (perMessage * samples.length) / 2

@@ -85,7 +85,7 @@ function acknowledged(
     return { ...sinceFault(facts, fault, tookMs), tookMs, ms }
   })
   const { [`${at}Ms` as const]: ms, count } = percentiles(times.map(({ ms }) => ms))
-  // The detail has the figure of the recovery table. What does not count is added to the limit.
+  // Report the same value as the recovery table, and add the excluded time to the limit instead.
   const shownMs = Math.round(percentiles(times.map(({ tookMs }) => tookMs))[`${at}Ms`])
   const excusedMs = shownMs - Math.round(ms)
   const excuse = excusedMs > 0 ? `, plus ${excusedMs} ms without a sender` : ''
@@ -130,7 +130,7 @@ function idleMs({ rate, scenario, samples, faults }: RunFacts, fault: number, se
 
 /**
  * Users do not return to a repaired machine. So after some faults of a deployment, nearly all are
- * at one machine, and its fault leaves a set without senders until they have moved.
+ * on one machine, and a fault there leaves a set without senders until they have moved.
  */
 function withoutSendersMs({ isAttached, usersBack, scenario }: RunFacts, fault: number): number {
   const { count, p50Ms } = percentiles(
@@ -187,7 +187,7 @@ function attempted({ outages }: RunFacts, most: number): ReportCheck {
   }
 }
 
-/** The messages of the users who kept their connections, until the last of the others is back. */
+/** Checks the messages of users who stayed connected, until all other users have reconnected. */
 function whileOthersReturn({ faults, outages, samples, endMs }: RunFacts): AroundFaults | null {
   const [first] = faults
   if (first === undefined || outages.length === 0) return null
@@ -237,7 +237,7 @@ function awaited(
   return withCause(check, facts, untilAcknowledged(facts, compared.messages), mostMs)
 }
 
-/** Judges the messages that were due between the end of a drain's command and its undrain. */
+/** Checks the messages that were due between the completion of a drain command and the undrain. */
 function whileDrained(facts: RunFacts, mostMs: number): ReportCheck {
   const { faults, samples } = facts
   const name = 'drained'

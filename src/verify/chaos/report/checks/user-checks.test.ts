@@ -8,7 +8,7 @@ import { longestWaitText } from '../report-words.ts'
 const named = (name: string, change: Partial<RunFacts>) =>
   buildReport(facts(change)).checks.find(check => check.name === name)
 
-/** Each tenth message is from user `c`, and is acknowledged after `ackMs`. */
+/** Every tenth message is from user `c`, and is acknowledged after `ackMs`. */
 function withOther(ackMs: number, change: Partial<MessageSample> = {}): MessageSample[] {
   return traffic(6_000, 6_200, 12_000).map((message, i) => {
     const ackedMs = message.dueMs + ackMs

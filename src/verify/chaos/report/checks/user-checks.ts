@@ -17,7 +17,7 @@ export interface UsualWaits {
   readonly slowMs: ReadonlyMap<string, number>
 }
 
-/** Fewer messages have no reliable median. */
+/** With fewer messages, the median is unreliable. */
 const messagesLeast = 5
 /** A slow machine delays all users, so a user is only compared with the others. */
 const slowTimes = 5
@@ -97,8 +97,8 @@ function fairness({ users, usualMs, slowMs }: UsualWaits): ReportCheck {
 }
 
 /**
- * The time that users waited for a page of history. A copy in their own set must respond when the
- * home set of a conversation does not.
+ * The time that users waited for a history page. A copy in their own set must respond when the home
+ * set of a conversation does not.
  */
 export function readChecks({
   reads = [],
@@ -124,11 +124,11 @@ export function readChecks({
   ]
 }
 
-/** How often messages of one user in one session have another order than that of sending. */
+/** How often a user's messages in one session were stored out of sending order. */
 export interface SendingOrder {
   /** Messages that were sent while the one before was not acknowledged. */
   readonly pending: number
-  /** How many of them are before it in the session. */
+  /** How many of those were stored ahead of the previous message. */
   readonly reversed: number
   readonly examples: readonly string[]
 }

@@ -11,13 +11,11 @@ export interface Verdicts {
   /** The worse verdict of `safety` and `time`. `interrupted`: no check had failed until then. */
   readonly verdict: Verdict | 'interrupted'
   /**
-   * The verdict on safety. `fail`: a wrong result was observed. The speed of the machine cannot
-   * cause that.
+   * The safety verdict. `fail`: a wrong result was observed. The speed of the machine cannot cause
+   * that.
    */
   readonly safety: Verdict
-  /**
-   * The verdict on time. It is also `inconclusive` if limits were missed on a saturated machine.
-   */
+  /** The timing verdict. It is also `inconclusive` if limits were missed on a saturated machine. */
   readonly time: Verdict
 }
 

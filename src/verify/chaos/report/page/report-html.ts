@@ -1,4 +1,4 @@
-/** Markup of the page. Text that is not part of one is escaped. */
+/** Trusted HTML. All other text is escaped. */
 export class Markup {
   readonly text: string
 

@@ -102,9 +102,7 @@ function checksTable(report: ChaosReport): Markup {
   return table(['result', 'check', 'observed'], rows)
 }
 
-/**
- * A link to the message that a text names. Empty if the text names no message that was followed.
- */
+/** A link to the message mentioned in a text, or an empty string if that message was not traced. */
 function linkTo(text: string, { journeys }: ChaosReport): Markup | string {
   const i = journeys.findIndex(journey => journey.of === text)
   return i < 0 ? '' : html` <a href="#message-${i + 1}">Follow this message</a>`
