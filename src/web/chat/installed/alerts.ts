@@ -6,7 +6,7 @@ import { isAttentive, isWide } from '../view/page-state.ts'
 
 /** This key of `localValues` turns the sound off. */
 export const silentKey = 'ringset silent'
-/** Another device may change the quiet hours. */
+/** How long quiet hours are cached, since another device may change them. */
 const keptMs = 60_000
 const pauseMs = 2_000
 
@@ -23,7 +23,7 @@ export async function isQuietNow(chat: Chat): Promise<boolean> {
   return hours !== undefined && isQuiet(hours, Date.now())
 }
 
-/** The user is at this device, so the quiet hours take its time zone. */
+/** The user is at this device, so the quiet hours follow its time zone. */
 export async function followTimeZone(chat: Chat): Promise<void> {
   const { timeZone } = new Intl.DateTimeFormat().resolvedOptions()
   const differs = (hours: QuietHours | undefined): hours is QuietHours =>
@@ -53,7 +53,7 @@ function quietHoursOf(chat: Chat): Promise<QuietHours | undefined> {
   return known.get(chat)!.hours
 }
 
-/** Plays the tone for an unread message, unless the user looks at its place. */
+/** Plays the tone for an unread message, unless the user is viewing its conversation. */
 export async function sound(chat: Chat, { session, msgid, thread }: Message): Promise<void> {
   if (localValues.get(silentKey) || (await isQuietNow(chat))) return
   const listed = chat.conversations.of(session)
@@ -69,7 +69,7 @@ export async function sound(chat: Chat, { session, msgid, thread }: Message): Pr
 }
 
 export function playTone(): void {
-  // Browsers would hold the tone back until the first click.
+  // Browsers would defer the tone until the first click.
   if (navigator.userActivation?.hasBeenActive === false) return
   audio ??= new AudioContext()
   void audio.resume()

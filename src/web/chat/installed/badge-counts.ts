@@ -5,8 +5,8 @@ import { type UserStore, updateBadge } from './user-store.ts'
 const saveDelayMs = 500
 
 /**
- * Stores the unread counts, which the service worker continues while the page is closed. Returns a
- * function that ends it.
+ * Stores the unread counts, which the service worker keeps updating while the page is closed.
+ * Returns a function that stops this.
  */
 export function keepBadgeCounts(chat: Chat, store: UserStore): () => void {
   let timer: ReturnType<typeof setTimeout> | undefined
@@ -18,7 +18,7 @@ export function keepBadgeCounts(chat: Chat, store: UserStore): () => void {
       .peek()
       .map(conversation => [conversation.session, chat.countsOf(conversation).notified])
       .filter(([, count]) => count)
-    // With a full storage, the badge only stays as it is.
+    // If storage is full, the badge just keeps its old value.
     store
       .set('unread', Object.fromEntries(counts))
       .then(updateBadge)

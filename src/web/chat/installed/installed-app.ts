@@ -23,8 +23,8 @@ export function selectNotifiedUser(remembered: Remembered): void {
 }
 
 /**
- * Follows the user of the tab. Nothing of this exists over plain HTTP, on a shared computer, or if
- * the storage is blocked, and the chat works without it.
+ * Tracks the tab's current user. None of this is available over plain HTTP, on a shared computer or
+ * with storage blocked. The chat works without it.
  */
 export function runAsApp(account: Account, remembered: Remembered): void {
   if (!isSecureContext) return
@@ -56,7 +56,7 @@ async function follow(chat: Chat, signal: AbortSignal): Promise<void> {
     port!.postMessage(uid === chat.uid)
   }
   serviceWorker.addEventListener('message', answer, { signal })
-  // Without a network this fails, and the worker of an earlier start remains.
+  // Without a network this fails, and the worker from an earlier page load remains.
   serviceWorker.register(trustedScriptUrl(`${pageUrl}service-worker.js`)).catch(() => {})
   const registration = await serviceWorker.ready
   if (signal.aborted || !('Notification' in window)) return
@@ -68,7 +68,7 @@ async function follow(chat: Chat, signal: AbortSignal): Promise<void> {
   })
 }
 
-/** Also works without a network, and completes what a closed tab has left unfinished. */
+/** This also works offline, and completes what a closed tab has left unfinished. */
 async function forgetSignedOut(remembered: Remembered): Promise<void> {
   const stored = await UserStore.uids()
   const isGone = (uid: unknown): boolean => !remembered.users.some(user => user.uid === uid)

@@ -15,11 +15,12 @@ export interface NotificationSettings {
 
 /**
  * Whether the user gets notifications while the page is closed. `taken`: another user of the
- * browser gets them. `disabled`: by the operator. `failed`: the next connection tries again.
+ * browser gets them. `disabled`: the operator has turned them off. `failed`: the next connection
+ * tries again.
  */
 export type PushState = 'pending' | 'subscribed' | 'taken' | 'disabled' | 'unsupported' | 'failed'
 
-/** A subscription expires unless it is repeated. */
+/** A subscription expires unless it is renewed. */
 const renewalMs = 86_400_000
 
 /** A browser has one push subscription for the page. This key of `localValues` names its user. */
@@ -32,14 +33,14 @@ export class Notifications {
   readonly isOn = computed(
     () => this.permission.value === 'granted' && this.settings.value?.isOn === true
   )
-  /** The user has not answered the question about notifications in this browser. */
+  /** The user has not answered the notification prompt in this browser. */
   readonly isUndecided = signal(false)
   readonly push = signal<PushState>('pending')
   readonly #chat: Chat
   readonly #store: UserStore
   readonly #registration: ServiceWorkerRegistration
   readonly #stops: (() => void)[]
-  /** Changes of the subscription run one after the other. */
+  /** Serializes subscription changes. */
   #lastChange = Promise.resolve()
   #renewedAtMs = 0
   #isStopped = false
@@ -75,7 +76,7 @@ export class Notifications {
     this.#renewIfDue()
   }
 
-  /** Asks for the permission if it is needed, so the user must have clicked something. */
+  /** Requests permission if needed, so it must be called from a user gesture. */
   async change(change: Partial<NotificationSettings>): Promise<void> {
     if (change.isOn) {
       this.permission.value = await Notification.requestPermission()
@@ -142,7 +143,7 @@ export class Notifications {
     if (await (await import('./alerts.ts')).isQuietNow(this.#chat)) return
     const { uid, conversations, people } = this.#chat
     const { showsText } = await this.readSettings()
-    // A notification cannot change when the name arrives.
+    // Load the name first, because a notification cannot be updated once it is shown.
     if (from !== '') await people.load(from)
     const listed = conversations.of(session)
     if (this.#isStopped || !this.isOn.peek() || this.#isRead({ uid, session, msgid, thread }))
@@ -179,5 +180,5 @@ export class Notifications {
   }
 }
 
-/** Of the user of this tab. Undefined if the browser cannot show any. */
+/** The notifications for this tab's user. Undefined if the browser does not support them. */
 export const notifications = signal<Notifications | undefined>(undefined)

@@ -10,12 +10,12 @@ export interface Release {
 }
 
 const prefix = `ringset page ${pageUrl} `
-/** After this time without an answer, the page starts from the cache. */
+/** After this time without a response, the page starts from the cache. */
 const networkTimeoutMs = 3_000
 
 /**
- * The files of the page, for a start without a network. The server has priority for `index.html`,
- * so a reload always shows its release, with its current Content-Security-Policy.
+ * Caches the page's files so that it can start offline. `index.html` is fetched network-first, so a
+ * reload always shows the server's release, with its current Content-Security-Policy.
  */
 export class PageCache {
   readonly #release: Release
@@ -27,8 +27,8 @@ export class PageCache {
   }
 
   /**
-   * Rejects unless it gets all files of this release. During an upgrade, another entry point may
-   * answer. The previous worker then remains, and the browser tries again later.
+   * Rejects unless it downloads all files of this release. During an upgrade, another entry point
+   * may answer. The previous worker then remains, and the browser tries again later.
    */
   async install(): Promise<void> {
     const cache = await caches.open(this.#name)
@@ -42,7 +42,7 @@ export class PageCache {
     }
   }
 
-  /** Keeps the previous release too: open tabs still load its parts. */
+  /** Keeps the previous release too: open tabs still load its chunks. */
   async deleteOld(): Promise<void> {
     const old = (await caches.keys()).filter(name => name.startsWith(prefix) && name !== this.#name)
     await Promise.all(old.slice(0, -1).map(name => caches.delete(name)))
@@ -54,7 +54,7 @@ export class PageCache {
     if (request.method !== 'GET' || !address.startsWith(pageUrl)) return undefined
     const path = address.slice(pageUrl.length)
     if (path === '' || path === 'index.html') return this.#page(request)
-    // The name of an asset has a hash of its content, so the cache of any release may have it.
+    // Asset names include a content hash, so any release's cache can serve them.
     if (path.startsWith('assets/')) return cachedOrFetched(request, {})
     if (!this.#release.files.includes(path)) return undefined
     return cachedOrFetched(request, { cacheName: this.#name })

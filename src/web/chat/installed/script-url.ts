@@ -5,8 +5,9 @@ interface TrustedTypes {
 let policy: ReturnType<TrustedTypes['createPolicy']> | undefined
 
 /**
- * The Content-Security-Policy allows this one policy, once.
- * @param url of a worker of the page. It must be a constant.
+ * The Content-Security-Policy allows only this Trusted Types policy, and it can be created only
+ * once.
+ * @param url the URL of one of the page's workers. It must be a constant.
  */
 export function trustedScriptUrl(url: string): string {
   const { trustedTypes } = window as { trustedTypes?: TrustedTypes }

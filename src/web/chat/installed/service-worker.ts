@@ -50,7 +50,7 @@ async function showPush(payload: PushPayload): Promise<void> {
   const { type, uid, session, msgid, atMs, unread, ...message } = readPush(payload)
   const store = await UserStore.find(uid)
   if (store === undefined) {
-    // The user has signed out without a network, so the cluster still has the subscription.
+    // The user signed out while offline, so the cluster still has the subscription.
     await (await self.registration.pushManager.getSubscription())?.unsubscribe()
     return
   }
@@ -78,7 +78,7 @@ async function showPush(payload: PushPayload): Promise<void> {
   await updateBadge()
 }
 
-/** Uses a tab of the user, or else opens one. */
+/** Focuses one of the user's tabs, or opens a new one. */
 async function openTarget({ uid, session, thread }: NotificationTarget): Promise<void> {
   const tabs = await self.clients.matchAll({ type: 'window', includeUncontrolled: true })
   const found = await Promise.any(tabs.map(tab => askTab(tab, uid))).catch(() => undefined)
@@ -91,7 +91,10 @@ async function openTarget({ uid, session, thread }: NotificationTarget): Promise
   await self.clients.openWindow(`${pageUrl}?${userParameter}=${encodeURIComponent(uid)}#/${path}`)
 }
 
-/** Resolves if the tab has this user. It then opens the session that it gets from the port. */
+/**
+ * Resolves if the tab is signed in as this user. It then opens the session that it gets from the
+ * port.
+ */
 function askTab(tab: WindowClient, uid: string): Promise<{ tab: WindowClient; port: MessagePort }> {
   const { port1, port2 } = new MessageChannel()
   tab.postMessage(uid, [port2])

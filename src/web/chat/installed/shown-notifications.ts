@@ -6,10 +6,10 @@ import { pageUrl } from './user-store.ts'
 /** The `data` of a notification. */
 export interface NotificationTarget {
   readonly uid: string
-  /** Empty in a test. */
+  /** Empty for a test notification. */
   readonly session: string
   readonly msgid: number
-  /** The root, if only its thread shows the message. */
+  /** The thread root, if the message appears only in its thread. */
   readonly thread?: number | undefined
 }
 
@@ -29,7 +29,7 @@ export interface News extends NotificationTarget {
 /** `?user=UID` opens the page for one of the signed-in users. */
 export const userParameter = 'user'
 
-/** Replaces the notification of the conversation. A repeated one makes no sound. */
+/** Replaces the notification of the conversation. A repeated notification is silent. */
 export async function showNews(registration: ServiceWorkerRegistration, news: News): Promise<void> {
   const { type, uid, session, msgid, sender, group, unread } = news
   const tag = `${uid} ${session}`

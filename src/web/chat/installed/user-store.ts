@@ -1,12 +1,15 @@
 /** The page and the service worker both use this file and shown-notifications.ts. */
 
-/** The folder of the page. One origin may serve several clusters. */
+/** The page's folder. One origin may serve several clusters. */
 export const pageUrl = new URL('./', location.href).href
 
-/** The number changes with the format of the values. */
+/** The number is the version of the value format. */
 const prefix = `ringset user ${pageUrl} 1 `
 
-/** Unread messages by session. Only those count that the level of a conversation includes. */
+/**
+ * Unread messages by session. Counts only the messages that the conversation's notification level
+ * includes.
+ */
 export type UnreadCounts = Readonly<Record<string, number>>
 
 /**
@@ -27,7 +30,7 @@ export class UserStore {
 
   /** Undefined if the user is not signed in. */
   static async find(uid: string): Promise<UserStore | undefined> {
-    // Opening a cache creates it, so no deletion may come between the two steps.
+    // Opening a cache creates it, so a deletion must not run between the two steps.
     return await navigator.locks.request(prefix + uid, async () =>
       (await caches.has(prefix + uid)) ? await UserStore.create(uid) : undefined
     )
@@ -62,7 +65,7 @@ export class UserStore {
     await this.#cache.delete(addressOf(key))
   }
 
-  /** Releases up to 2.1.0 have kept conversations here. The store of the SDK has them now. */
+  /** Releases up to 2.1.0 kept conversations here. They are now in the SDK's store. */
   async deleteOldCopy(): Promise<void> {
     const old = (await this.keys()).filter(key => key === 'list' || key.startsWith('items '))
     await Promise.all(old.map(key => this.delete(key)))

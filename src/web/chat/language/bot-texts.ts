@@ -1,6 +1,6 @@
 import { language } from './language.ts'
 
-/** The texts of streams and incoming webhooks. They are loaded with their screens. */
+/** UI strings for streams and incoming webhooks. They are loaded with their screens. */
 const english = {
   writing: 'writing…',
   webhooks: 'Incoming webhooks',

@@ -93,5 +93,5 @@ const chinese: typeof english = {
   }
 }
 
-/** The texts of calls. They are loaded with their screens. */
+/** UI strings for calls. They are loaded with their screens. */
 export const callTexts = () => ({ en: english, zh: chinese })[language.value]

@@ -1,4 +1,4 @@
-/** All texts of the page in Simplified Chinese, in the order of english.ts. */
+/** All UI strings in Simplified Chinese, in the order of english.ts. */
 import { chineseCauses, chineseErrors } from './chinese-errors.ts'
 import type { Texts } from './english.ts'
 

@@ -1,6 +1,6 @@
 import type { ErrorCode } from '@ringset/sdk/client'
 
-/** The sentences for errors, in alphabetical order, for people who do not know the server. */
+/** User-facing error messages, in alphabetical order. They assume no knowledge of the server. */
 export const englishErrors = {
   NO_GATEWAY: 'No server is available right now.',
   OVERLOADED: 'The server is too busy. Try again in a moment.',

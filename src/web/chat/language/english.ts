@@ -1,6 +1,6 @@
 /**
- * All texts of the page in English. The type of this object requires the same of other languages.
- * A text with variable parts is a function, so that each language has its own order and plurals.
+ * All UI strings in English. Its type forces the other languages to define the same keys. A text
+ * with variable parts is a function, so that each language has its own word order and plurals.
  */
 import { englishCauses, englishErrors } from './english-errors.ts'
 
@@ -469,7 +469,7 @@ export const english = {
     findMember: 'Search members',
     showMore: 'Show more',
     notes: { own: 'you', owner: 'owner', admin: 'admin' },
-    /** @param until a time or a date; undefined for a mute without an end */
+    /** @param until a time or a date; undefined for an indefinite mute */
     muted: (until: string | undefined) => (until ? `muted until ${until}` : 'muted'),
     settings: 'Settings',
     requests: 'Join requests',
@@ -560,7 +560,7 @@ export const english = {
     adminsOnly: 'Only admins can post in this group.'
   },
 
-  /** The parts of a sentence about a change of a group. */
+  /** Sentence fragments that describe group changes. */
   groupEvents: {
     ownEnd: 'Your membership ended',
     sentence: (who: string, what: string) => `${who} ${what}`,
@@ -689,7 +689,7 @@ export const english = {
 
   shortcuts: { title: 'Shortcuts' },
 
-  /** @param text of the error, in English */
+  /** @param text the error message, in English */
   otherError: (text: string) => text,
 
   causes: englishCauses,

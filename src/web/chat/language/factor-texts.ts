@@ -1,4 +1,7 @@
-/** The texts of the second factor. They are loaded with its screens, also by the console. */
+/**
+ * UI strings for two-factor authentication. They are loaded with those screens, and the console
+ * uses them too.
+ */
 export const englishFactorTexts = {
   title: 'Two-factor authentication',
   isOff: 'A passkey or an authenticator app protects your account if your password is stolen.',

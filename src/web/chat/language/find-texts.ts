@@ -33,5 +33,5 @@ const chinese: typeof english = {
   write: '发消息'
 }
 
-/** The texts of the search, of the jump to a date and of profiles. They load with their screens. */
+/** UI strings for search, jump to date, and profiles. They load with their screens. */
 export const findTexts = () => ({ en: english, zh: chinese })[language.value]

@@ -70,5 +70,5 @@ const chinese: typeof english = {
   })
 }
 
-/** The texts with which an administrator manages guests. They are loaded with their screens. */
+/** UI strings for guest management. They are loaded with their screens. */
 export const guestTexts = () => ({ en: english, zh: chinese })[language.value]

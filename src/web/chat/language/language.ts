@@ -1,7 +1,10 @@
 import { computed, signal } from '@preact/signals'
 import type { Texts } from './english.ts'
 
-/** By the first part of their tag. `locale` applies if the browser has none for the language. */
+/**
+ * The supported languages, keyed by primary language subtag. `locale` applies if the browser has
+ * none for the language.
+ */
 export const languages = {
   en: {
     name: 'English',
@@ -35,8 +38,8 @@ export const t = new Proxy({} as Texts, {
 })
 
 /**
- * Shows the page in the chosen language, or else in the first one of the browser that it has.
- * Rejects if the texts cannot be loaded; the previous language then remains.
+ * Shows the page in the chosen language, or else in the browser's first supported language. Rejects
+ * if the texts cannot be loaded; the previous language then remains.
  * @param preferred `navigator.languages`
  */
 export async function loadLanguage(chosen: unknown, preferred: readonly string[]): Promise<void> {

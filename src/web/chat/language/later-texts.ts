@@ -123,5 +123,5 @@ const chinese: typeof english = {
   }
 }
 
-/** The texts of reminders, scheduled messages and commands. They load with their screens. */
+/** UI strings for reminders, scheduled messages and commands. They load with their screens. */
 export const laterTexts = () => ({ en: english, zh: chinese })[language.value]

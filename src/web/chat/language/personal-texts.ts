@@ -139,5 +139,5 @@ const chinese: typeof english = {
   quietHint: zone => `此时段内，你的所有设备都不会发出提示音或通知。时区：${zone}。`
 }
 
-/** The texts of threads, the user's lists and alerts. They load with their screens. */
+/** UI strings for threads, the user's lists and alerts. They load with their screens. */
 export const personalTexts = () => ({ en: english, zh: chinese })[language.value]

@@ -80,10 +80,10 @@ const chinese: typeof english = {
   forbidden: '你无权邀请此人。'
 }
 
-/** The texts of invitations and open groups. They are loaded with their screens. */
+/** UI strings for invitations and open groups. They are loaded with their screens. */
 export const teamTexts = () => ({ en: english, zh: chinese })[language.value]
 
-/** Whether a team still has the name that the page has given it, in any language. */
+/** Whether a team still has its default name, in any language. */
 export function isGivenName(teamName: string): boolean {
   return [english, chinese].some(({ teamOf }) => teamName.endsWith(teamOf('')))
 }

@@ -9,7 +9,7 @@ import { Chat } from './chat.ts'
 import { type DraftStore, draftsInMemory } from './draft.ts'
 import type { Remembered, User } from './remembered.ts'
 
-/** How the entry point verifies users: the answer of `GET /v1/sign-in`. */
+/** How the entry point verifies users: the response of `GET /v1/sign-in`. */
 export interface SignInOffer {
   readonly cluster: string
   readonly method: 'demo' | 'password' | 'token' | 'oidc' | 'none'
@@ -39,7 +39,7 @@ export type Screen =
 /** A signed-in user. */
 interface Session {
   readonly user: User
-  /** Set on a shared computer: it replaces the storage of the browser. */
+  /** Replaces browser storage on a shared computer. */
   readonly store: MemoryStore | undefined
   readonly drafts: DraftStore
 }
@@ -59,22 +59,27 @@ const sessionErrors = new Set([
   'SIGN_IN_REFUSED',
   'SIGNED_OUT'
 ])
-/** The page waits for the first connection until it is closed: the longest timeout. */
+/** The maximum timeout, because the page waits indefinitely for its first connection. */
 const foreverMs = 2 ** 31 - 1
-/** Someone who signs in waits for an answer. */
+/** Short, because the user is waiting for the result. */
 const signInTimeoutMs = 10_000
-/** The size of the messages that the browser keeps for reading without a network. */
+/** The size of the messages that the browser keeps for offline reading. */
 const messageStoreBytes = 8_388_608
 
 /** The user of this tab. */
 export class Account {
   readonly screen = signal<Screen>({ kind: 'sign-in' })
-  /** Above 0 while the page asks whether to sign out: the messages that would be deleted. */
+  /**
+   * The number of messages that signing out would delete. Nonzero while the confirmation is shown.
+   */
   readonly unsentAtSignOut = signal(0)
   readonly #options: AccountOptions
   #current: { readonly session: Session; readonly chat: Chat } | undefined
   #isDemo = false
-  /** A sign-out also deletes and ends what a new client of its user has begun. Never rejects. */
+  /**
+   * The sign-out in progress, which would also stop a new client of the same user and delete its
+   * data. Never rejects.
+   */
   #signingOut: Promise<unknown> | undefined
 
   constructor(options: AccountOptions) {
@@ -85,12 +90,12 @@ export class Account {
     return this.#options.entry
   }
 
-  /** True while a user is signed in who wants nothing stored. */
+  /** True if the signed-in user chose not to store anything. */
   get storesNothing(): boolean {
     return this.#current?.session.store !== undefined
   }
 
-  /** True if there are unsent messages that would end with the page. */
+  /** True if there are unsent messages that would be lost if the page closed. */
   get wouldLoseMessages(): boolean {
     const chat = this.#current?.chat
     if (chat?.uploads.waiting.value.length) return true
@@ -98,7 +103,7 @@ export class Account {
     return this.storesNothing || chat.client.storeError !== undefined
   }
 
-  /** Like `wouldLoseMessages`, also for drafts and refused messages. */
+  /** Like `wouldLoseMessages`, but including drafts and refused messages. */
   get wouldLoseWork(): boolean {
     const hasWork = this.storesNothing && this.#current!.chat.drafts.marks.value.size > 0
     return hasWork || this.wouldLoseMessages
@@ -125,7 +130,7 @@ export class Account {
     remembered.setTabUser(staysSignedIn ? user : undefined)
     const drafts = staysSignedIn ? remembered.draftsOf(user) : draftsInMemory()
     this.#show(client, { user, store, drafts })
-    // The page works without the group, and the next sign-in tries again.
+    // Failure is harmless: the next sign-in tries again.
     if (this.#isDemo) this.#joinDemoGroup(client).catch(() => {})
   }
 
@@ -141,7 +146,7 @@ export class Account {
   }
 
   /**
-   * Continues with the user of this tab, or in a new tab with the last user. The chat is shown at
+   * Resumes this tab's session or, in a new tab, that of the most recent user. The chat is shown at
    * once, even without a connection.
    */
   resume(): void {
@@ -157,7 +162,9 @@ export class Account {
     if (this.#current) this.#connect(this.#current.session)
   }
 
-  /** Signs out, unless that would delete messages. Then it sets `unsentAtSignOut`. */
+  /**
+   * Signs out, unless that would delete messages. In that case it sets `unsentAtSignOut` instead.
+   */
   async requestSignOut(): Promise<void> {
     const current = this.#current
     if (!current) return
@@ -187,7 +194,7 @@ export class Account {
     await forgotten
   }
 
-  /** The page is closed. Ends a session that is not stored; other tabs stay signed in. */
+  /** Called when the page closes. Ends a session that is not stored; other tabs stay signed in. */
   leave(): void {
     if (!this.storesNothing) return
     const { client } = this.#current!.chat
@@ -214,7 +221,7 @@ export class Account {
     const { entry, createClient } = this.#options
     const client = createClient({ ...settingsOf(entry, session.store), user: session.user.name })
     this.#show(client, session)
-    // The listener of `state` learns why it failed.
+    // Failures are reported to the `state` listener.
     client.connect({ timeoutMs: foreverMs }).catch(() => {})
   }
 
@@ -229,7 +236,7 @@ export class Account {
       if (this.#current?.chat !== chat) return
       const code = status.error?.code ?? ''
       if (code === 'BANNED' && !session.store) {
-        // The page deletes the files and counts of users whom it does not remember.
+        // The page deletes the files and counts of users who are no longer signed in.
         this.#forgetUser()
         this.#options.remembered.remove(session.user)
       }
@@ -260,12 +267,12 @@ export class Account {
   }
 }
 
-/** @param store of a shared computer, which keeps no messages. */
+/** @param store the store for a shared computer, which keeps no messages. */
 function settingsOf(entry: string, store: MemoryStore | undefined) {
   return { entry, store, passive: true, messageStoreBytes: store ? 0 : messageStoreBytes }
 }
 
-/** A password may have to wait for its turn. Other failures are reported after the usual time. */
+/** Password verification may be queued. Other failures are reported after the usual time. */
 async function connectFirst(client: BasicClient, { password }: Proof): Promise<void> {
   if (!password) return await client.connect({ timeoutMs: signInTimeoutMs })
   const stop = new AbortController()

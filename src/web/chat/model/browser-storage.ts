@@ -2,12 +2,12 @@
 export type WebStorage = Pick<Storage, 'getItem' | 'setItem' | 'removeItem'>
 
 /**
- * JSON values in the storage of the browser. No method throws. If the storage is blocked or full,
- * values remain in memory until the page is closed.
+ * JSON values in the browser storage. No method throws. If the storage is blocked or full, values
+ * remain in memory until the page is closed.
  */
 export class BrowserStorage {
   readonly #open: () => WebStorage
-  /** Values that could not be written. Undefined: the value could not be removed. */
+  /** Values that could not be written. Undefined if the value could not be removed. */
   readonly #unwritten = new Map<string, unknown>()
 
   /** @param open may throw: with blocked cookies, even reading `localStorage` does */

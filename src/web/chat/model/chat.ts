@@ -30,9 +30,9 @@ import { keepUploads } from './unsent/kept-uploads.ts'
 import { Later } from './unsent/later.ts'
 import { UnsentWork } from './unsent/unsent-work.ts'
 
-/** Users whose presence is watched: those of the newest conversations. */
+/** The number of users whose presence is watched, taken from the most recent conversations. */
 const maxWatched = 100
-/** The limit of the cluster for watched users, which also includes the people of open dialogs. */
+/** The cluster's limit on watched users, which also covers the people shown in open dialogs. */
 const maxWatchedInAll = 200
 
 /** Everything that the page shows for a signed-in user. */
@@ -48,9 +48,9 @@ export class Chat {
   readonly people: People
   readonly notices = new Notices()
   readonly threads = signal<readonly FollowedThread[]>([])
-  /** The unread replies that the levels include, and that `conversations.unread` does not. */
+  /** Unread replies that the notification levels include, but `conversations.unread` does not. */
   readonly unreadReplies = computed(() => this.#notifiedReplies(this.threads.value))
-  /** The number in the title of the page. */
+  /** The unread count in the page title. */
   readonly unread = computed(() => this.conversations.unread.value + this.unreadReplies.value)
   /** Set after the server was restored, until the user dismisses it. */
   readonly lost = signal<LostHistory | undefined>(undefined)
@@ -75,11 +75,14 @@ export class Chat {
   )
   /** The people of each open dialog that shows who is online. */
   readonly shownPeople = signal<readonly (readonly string[])[]>([])
-  /** When this page has learned of the user's last message in each session, for slow mode. */
+  /** When this page learned of the user's last message in each session, for slow mode. */
   readonly wroteAtMs = signal<ReadonlyMap<string, number>>(new Map())
-  /** Where the user has left conversations and threads, unless that was their end. */
+  /**
+   * Saved scroll positions of the conversations and threads that the user did not leave at the
+   * bottom.
+   */
   readonly positions = new Map<string, ScrollPosition>()
-  /** The newest message of another user, for screen readers. */
+  /** The newest message from another user, for screen readers. */
   readonly incoming = signal<Message | undefined>(undefined)
   /** The size of the largest message that the cluster accepts. */
   readonly bodyLimitBytes: ReadonlySignal<number>
@@ -107,13 +110,13 @@ export class Chat {
     this.uploads = new Uploads(client, () => import('./files/uploader.ts'))
     this.drafts = new UnsentWork(drafts, client, this.uploads)
     this.bodyLimitBytes = computed(() => {
-      // Each connection states the limit.
+      // The limit is reported on each connection.
       void this.connection.status.value
       return client.bodyLimitBytes
     })
     client.on('message', message => {
       if (this.#isWanted(message)) this.incoming.value = message
-      // Each scheduled item ends with a message of the user: the scheduled one, or a notice.
+      // Each scheduled item results in a message from the user: the scheduled one, or a notice.
       if (message.from === uid && (message.isDeferred || message.isReminder)) this.later.refresh()
       // Imported messages are older.
       if (Date.now() - message.atMs < 60_000) this.people.noteWriter(message.from)
@@ -175,7 +178,7 @@ export class Chat {
     return { ...counts, notified: unreadOf([conversation]) + this.#notifiedReplies(threads) }
   }
 
-  /** The keys of the places with unsent work that the list lacks: threads and new conversations. */
+  /** The keys of threads and new conversations that have unsent work but are not in the list. */
   draftSessions(): string[] {
     const { conversations, drafts } = this
     if (!conversations.loaded.value) return []
@@ -253,7 +256,7 @@ export class Chat {
     this.notices.dismiss()
   }
 
-  /** True if the page draws the user's attention to a new message. */
+  /** True if a new message should alert the user. */
   #isWanted({ from, session, content, thread, mentionsAll, isReminder }: Message): boolean {
     const isFollowed = this.threads.value.some(
       other => other.session === session && other.root === thread?.root
@@ -269,7 +272,7 @@ export class Chat {
     return notify === 'all' && thread?.broadcast !== false
   }
 
-  /** The cluster's answers need a connection, which begins after the store is open. */
+  /** Cluster responses need a connection, which is opened only after the store. */
   async #showStored(): Promise<void> {
     const { conversations, threads, blocked, lost } = await this.client.stored()
     this.lost.value = lost

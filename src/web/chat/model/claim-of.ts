@@ -1,5 +1,5 @@
 /**
- * The text of a claim of a JWT. Undefined if the text is not a JWT or has no such claim. The
+ * The string value of a JWT claim. Undefined if the text is not a JWT or has no such claim. The
  * signature is not checked: that is the task of the entry point.
  */
 export function claimOf(jwt: string, name: string): string | undefined {

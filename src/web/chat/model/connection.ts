@@ -2,8 +2,8 @@ import { computed, effect, type ReadonlySignal, signal } from '@preact/signals'
 import type { BasicClient, ConnectionStatus } from '@ringset/sdk/client'
 
 /**
- * Shorter interruptions, such as the restart of a gateway, are not shown. Ticks are counted and
- * not time, because a page that was frozen for a while needs a moment to connect again.
+ * Shorter interruptions, such as the restart of a gateway, are not shown. This counts ticks rather
+ * than time, because a page that was frozen for a while needs a moment to connect again.
  */
 const graceTicks = 4
 const tickMs = 250

@@ -9,19 +9,19 @@ const announcedMs = 60_000
 
 /** Who is online, who is typing, and whom the user has blocked. */
 export class Contacts {
-  /** Users of whom nothing is known yet are missing. */
+  /** Omits users whose presence is not known yet. */
   readonly online = signal<ReadonlyMap<string, boolean>>(new Map())
   /** Whether others see when this user is online. Undefined until it is known. */
   readonly visible = signal<boolean | undefined>(undefined)
   readonly blocked = signal<ReadonlySet<string>>(new Set())
   /** Sessions in which another user is typing. */
   readonly typing = new ExpiringSet(typingMs)
-  /** Those of them that screen readers announce. */
+  /** The subset that screen readers announce. */
   readonly announcedTyping = new ExpiringSet(typingMs)
   readonly #announced = new ExpiringSet(announcedMs)
   readonly #client: BasicClient
   #watched: string | undefined
-  /** What the cluster has. `visible` differs from it while changes are in progress. */
+  /** The value stored in the cluster. `visible` differs from it while changes are in progress. */
   #storedVisible: boolean | undefined
   #toggles = 0
 
@@ -49,7 +49,7 @@ export class Contacts {
     const wanted = [...uids].sort().join('\n')
     if (wanted === this.#watched) return
     this.#watched = wanted
-    // The client reports no more changes of the others.
+    // Drop the other users, because the client no longer reports their changes.
     this.online.value = new Map([...this.online.peek()].filter(([uid]) => uids.includes(uid)))
     this.#client.watchPresence(uids)
   }
@@ -62,7 +62,7 @@ export class Contacts {
     try {
       await this.#client.showPresence(!before)
     } catch {
-      // The client reports it if the change has taken effect after all.
+      // If the change took effect after all, the client will report it.
     }
     if (--this.#toggles === 0) this.visible.value = this.#storedVisible
   }

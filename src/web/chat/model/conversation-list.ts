@@ -2,7 +2,7 @@ import { batch, computed, signal } from '@preact/signals'
 import { type BasicClient, type Conversation, notifiedCount } from '@ringset/sdk/client'
 
 const pageSize = { first: 50, later: 200 }
-/** This number of conversations is read without a request of the user, to count unread messages. */
+/** How many conversations are preloaded to count unread messages. */
 const maxPreloaded = 1_000
 const retryMs = 3_000
 
@@ -51,7 +51,7 @@ export class ConversationList {
     return this.#shown.value.get(session)
   }
 
-  /** Shows the list of an earlier run until the first page is read. */
+  /** Shows the list cached by an earlier page load until the first page is read. */
   showStored(items: readonly Conversation[]): void {
     this.#stored.value = items
   }
@@ -76,7 +76,7 @@ export class ConversationList {
     if (this.#next.peek() !== undefined) await this.#readPages()
   }
 
-  /** While the user searches, the list is read to its end. */
+  /** Loads the entire list while the user is searching. */
   setSearched(isSearched: boolean): void {
     this.#isSearched = isSearched
     if (isSearched && !this.failed.peek()) void this.loadMore()
@@ -105,7 +105,7 @@ export class ConversationList {
     const listed = items.map(item => [item.session, item] as const)
     this.#listedCount += items.length
     batch(() => {
-      // An event is never older than a page.
+      // Events take precedence, because they are never older than a page.
       this.#bySession.value = new Map([...listed, ...this.#bySession.peek()])
       this.#next.value = next
       this.loaded.value = true
@@ -114,7 +114,10 @@ export class ConversationList {
   }
 }
 
-/** The unread messages that the levels of the conversations include. Requests have none. */
+/**
+ * Counts the unread messages included by each conversation's notification level, ignoring message
+ * requests.
+ */
 export function unreadOf(conversations: readonly Conversation[]): number {
   let sum = 0
   for (const conversation of conversations) {

@@ -57,7 +57,8 @@ export function parsePath(address: string): Destination | undefined {
 }
 
 /**
- * The session of a destination; undefined for an invalid name. A room gets a key of the same form.
+ * The session id for a destination; undefined for an invalid name. A room gets a key of the same
+ * form.
  */
 export function sessionOf(uid: string, { kind, name }: Destination): string | undefined {
   try {
@@ -76,9 +77,9 @@ export function titleOf({ group, peer }: Conversation): string {
   return group ? group.title || group.name : nameOf(peer)
 }
 
-/** @param session of a conversation of the user `uid`. `/ROOT` may follow it. */
+/** @param session the id of one of the conversations of user `uid`. `/ROOT` may follow it. */
 export function placeOfSession(uid: string, session: string): Destination {
-  // An id escapes `%` and `/` as an address does.
+  // An id escapes `%` and `/` as a URL does.
   const [type, first, second, third] = session.split('/').map(decodeURIComponent)
   if (type === 'group') return { kind: type, name: first!, thread: Number(second) || undefined }
   return {

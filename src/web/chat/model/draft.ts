@@ -6,11 +6,11 @@ export interface DraftStore {
   saveDraft(session: string, text: string): void
   /** The conversations that have a draft. */
   sessions(): string[]
-  /** Defined if the values outlast the page. Resolves with undefined if files do not. */
+  /** Defined if drafts survive a reload. Resolves with undefined if their files do not. */
   readonly openFiles?: (() => Promise<FileStore | undefined>) | undefined
 }
 
-/** Keeps the bytes of the files of drafts. */
+/** Stores the contents of draft attachments. */
 export interface FileStore {
   getBytes(key: string): Promise<ArrayBuffer | undefined>
   setBytes(key: string, bytes: Blob): Promise<void>
@@ -35,7 +35,7 @@ export function storedJson<T>(store: DraftStore, key: string): T | undefined {
   }
 }
 
-/** Drafts that end with the page. */
+/** Drafts that are lost when the page closes. */
 export function draftsInMemory(): DraftStore {
   const drafts = new Map<string, string>()
   return {
@@ -45,13 +45,13 @@ export function draftsInMemory(): DraftStore {
   }
 }
 
-/** Counts the changes that other tabs make to the storage of the browser. */
+/** Counts the changes that other tabs make to the browser storage. */
 export const changesOfOtherTabs = signal(0)
 globalThis.addEventListener?.('storage', () => changesOfOtherTabs.value++)
 
 const encoder = new TextEncoder()
 
-/** The text that the user has written in a conversation, but not sent. */
+/** The text that the user has typed in a conversation but not sent. */
 export class Draft {
   /** The text as it is sent: without empty lines around it, but with its indentation. */
   readonly message = computed(() =>
@@ -62,7 +62,7 @@ export class Draft {
   )
   readonly sizeBytes = computed(() => encoder.encode(this.message.value).length)
   readonly #writes = signal(0)
-  /** All tabs show one text, so that none of them overwrites that of another unseen. */
+  /** All tabs share the text, so that no tab silently overwrites another's draft. */
   readonly #text = computed(() => {
     void (this.#writes.value + changesOfOtherTabs.value)
     return this.#store.draftOf(this.#session)

@@ -3,7 +3,7 @@ import { t } from '../language/language.ts'
 
 const unanswered = /^(TIMEOUT|NO_ENTRY_POINT|UNREACHABLE|NOT_CONNECTED)$/
 
-/** An error of the page itself. Its message is in the user's language. */
+/** An error raised by the page itself. Its message is in the user's language. */
 export class PageError extends Error {}
 
 /** Why the connection has ended permanently. */
@@ -11,7 +11,7 @@ export function endOf({ error, replacedBy }: ConnectionStatus): string {
   return replacedBy ? t.connection.replacedBy[replacedBy.class] : explanation(error)
 }
 
-/** A sentence for people, who do not know the names and terms of the server. */
+/** A user-facing explanation that avoids server terminology. */
 export function explanation(error: unknown): string {
   if (error instanceof PageError) return error.message
   const known = error instanceof RingsetError ? causeOf(error) : undefined
@@ -32,7 +32,7 @@ function causeOf({ code, facts, message, cause }: RingsetError): string | undefi
   if (code === 'BANNED' && /guest/.test(message)) return t.causes.guestExpired
   if (!unanswered.test(code)) return texts[code]
   if (globalThis.navigator?.onLine === false) return t.causes.offline
-  // With a status, something has responded.
+  // An HTTP status means that some server responded.
   if (!facts.status) return texts[code] ?? texts.UNREACHABLE
   const source = cause instanceof RingsetError ? cause.code : code
   if (source === 'NO_ENTRY_POINT') return t.causes.proxy(`${facts.status}`)

@@ -10,26 +10,26 @@ import type { Groups, NamedGroup } from './search/groups.ts'
 import { hasOperators } from './search/query.ts'
 import { inSections, sectionOf } from './sections.ts'
 
-/** The list shows this number of conversations, and as many more on each request. */
+/** The number of conversations shown initially, and added each time the user asks for more. */
 const shownStep = 50
 /** In sections, the list also shows this number of starred conversations and groups. */
 const namedMax = 500
 
 export type Folder = 'chats' | 'requests' | 'archived'
 
-/** What the field above the conversations finds. */
+/** The results of the sidebar's search field. */
 interface Found {
-  /** The best match first. */
+  /** Sorted with the best match first. */
   readonly conversations: readonly Conversation[]
   /** Open groups that are not among the conversations. */
   readonly openGroups: readonly NamedGroup[]
   /** Users with whom there is no conversation yet. The last one may be the typed uid. */
   readonly newPeers: readonly string[]
-  /** What the return key opens: the best match. */
+  /** What the Enter key opens: the best match. */
   readonly chosen: Destination | undefined
 }
 
-/** The field above the conversations, and the part of the list that is shown below it. */
+/** The sidebar's search field, and the part of the list that is shown below it. */
 export class Finder {
   readonly name = computed(() => this.text.trim().normalize())
   /** The folder that is shown while the field is empty. A search covers all of them. */
@@ -43,7 +43,8 @@ export class Finder {
     const folders: Record<Folder, Conversation[]> = { chats: [], requests: [], archived: [] }
     for (const conversation of this.#list.items.value) {
       const { isRequest, settings, isBlocked, group } = conversation
-      // As after a demotion. Unlike the setting `archived`, this ends when the user rejoins.
+      // This happens after a demotion, for example. Unlike the `archived` setting, this ends when
+      // the user rejoins.
       const isGone =
         (group?.state === 'left' || group?.state === 'removed') && settings.clearedTo > 0
       const isHidden = settings.archived || isGone || (isRequest && isBlocked)
@@ -107,7 +108,7 @@ export class Finder {
     this.#search = new PeopleSearch(people)
     this.#list = list
     this.#uid = uid
-    // Without a match, the return key must not open a conversation that arrives later.
+    // Without a match, the Enter key must not open a conversation that arrives later.
     effect(() => {
       const isDecided = this.#isSubmitted.value && !this.isSearching.value
       if (isDecided && this.found.value.chosen === undefined) this.cancelSubmit()
@@ -118,7 +119,7 @@ export class Finder {
     return this.#search.isPartial.value
   }
 
-  /** The directory has more people who match. */
+  /** Whether the directory has more matches. */
   get hasMorePeople(): boolean {
     return this.#search.hasMore.value
   }
@@ -159,7 +160,7 @@ function namesOf(conversation: Conversation): string[] {
 }
 
 /**
- * @param uid of the user of the page
+ * @param uid the signed-in user
  * @param inDirectory the users whom the directory has found for `name`, the best match first
  * @param groups those that match `name`, the best match first
  */
@@ -184,7 +185,7 @@ export function findConversations(
     !(name[0] === '#' && groups.length > 0) &&
     !people.own.value?.refusesUnknownUsers &&
     sessionOf(uid, { kind: 'user', name })
-  // The user's own name leads to the notes, but another person with such a name comes first.
+  // The user's own name opens their notes to self, but another person with such a name comes first.
   const isOwnName = inDirectory.includes(uid) || [uid, ...searchedNames(uid)].includes(name)
   const candidates = [
     ...inDirectory.filter(peer => peer !== uid),
@@ -200,7 +201,7 @@ export function findConversations(
   const openGroups = groups.filter(group => !own.has(group.name))
   const [open] = openGroups
   const peer = best ? (isBestExact ? undefined : exact) : open ? exact : newPeers[0]
-  // The whole name of an open group comes before a conversation whose name only contains it.
+  // An exact match with an open group ranks above a conversation whose name only contains it.
   const isOpenExact = open !== undefined && hasName([open.name, open.title], name.replace(/^#/, ''))
   const prefersOpen = best === undefined || (isOpenExact && !hasName(namesOf(best), name))
   const first = prefersOpen ? open && { kind: 'group' as const, name: open.name } : placeOf(best)

@@ -2,12 +2,12 @@ import { signal } from '@preact/signals'
 import type { BasicClient, Conversation } from '@ringset/sdk/client'
 import type { ConversationList } from './conversation-list.ts'
 
-/** Of the groups that the user administers, the newest ones are asked for their requests. */
+/** Join requests are fetched for this many of the most recent groups that the user administers. */
 const maxGroups = 50
 
-/** How many users wait for approval in the groups that the user administers. */
+/** How many users are waiting for approval in the groups that the user administers. */
 export class JoinRequests {
-  /** By the name of the group. */
+  /** Keyed by the group's name. */
   readonly counts = signal<ReadonlyMap<string, number>>(new Map())
   readonly #client: BasicClient
   /** Groups whose count is known, or is being read. */

@@ -11,6 +11,6 @@ export function requestPreview(
   if (!hasFeature('linkPreviews')) return
   const [link] = previewableLinks(text)
   if (link === undefined || preview?.url.endsWith(link.address)) return
-  // The message is complete without it.
+  // The preview is optional, so errors are ignored.
   new Personal(client).addPreview(message, link.address).catch(() => {})
 }

@@ -23,11 +23,13 @@ import { editKey, type UnsentWork } from './unsent/unsent-work.ts'
 
 /** A message counts as recent for this time after its arrival. */
 const recentMs = 1_000
-/** The limit of the cluster. */
+/** The cluster's limit on mentions per message. */
 const maxMentions = 100
-/** A message can be at the bottom of the view only if there are about this many above it. */
+/**
+ * A message can be scrolled to the bottom of the view only if there are about this many above it.
+ */
 const itemsInView = 40
-/** A jump within the stored copy is repeated if the cluster answers within this time. */
+/** A jump within the cached messages is redone if the cluster responds within this time. */
 const jumpRepeatMs = 10_000
 /** With this `offsetPx`, the view scrolls past a message to the end of the list. */
 const endOffsetPx = 1_000_000
@@ -37,12 +39,12 @@ const amendTimeoutMs = 3_600_000
 
 /** Mentions that have notified no one. */
 export interface Unreached {
-  /** As they were written, without the `@`. */
+  /** The names as typed, without the `@`. */
   readonly names: readonly string[]
   /** The uids of those among them who are not members. */
   readonly outsiders: readonly string[]
   readonly isOfEdit: boolean
-  /** The text of the message. */
+  /** The message's text. */
   readonly text: string
 }
 
@@ -52,7 +54,7 @@ export interface ScrollPosition {
   readonly offsetPx: number
 }
 
-/** What the page adds to a conversation of the SDK: the draft, and what the user has seen. */
+/** The page's state on top of an SDK conversation: the draft, and what the user has seen. */
 export class OpenConversation {
   readonly kind = 'conversation'
   readonly live: LiveConversation
@@ -63,13 +65,13 @@ export class OpenConversation {
   readonly key: string
   /** `endSubject` removes it. */
   readonly subject: Signal<Subject | undefined>
-  /** Of the last message or edit. */
+  /** The mentions in the last message or edit that notified no one. */
   readonly unreached = signal<Unreached | undefined>(undefined)
   /** Whether the main timeline also shows the next reply in a thread. */
   readonly broadcast = signal(false)
   /** The message to which the view scrolls next. Without an offset, it is highlighted. */
   readonly target = signal<{ msgid: number; offsetPx?: number | undefined } | undefined>(undefined)
-  /** The view is below unread messages that the user has not seen, so none becomes read. */
+  /** The view is below unread messages that the user has not seen, so none is marked as read. */
   readonly hasSkipped = signal(false)
   readonly title = computed(() => {
     const group = this.snapshot.value.group ?? this.#conversations.of(this.live.session)?.group
@@ -80,12 +82,12 @@ export class OpenConversation {
     const { group } = this.snapshot.value
     return group?.state === 'member' && group.role !== 'member' && !group.dissolved
   })
-  /** False for a former member, and after the end of the group. */
+  /** False for a former member, and after the group is dissolved. */
   readonly isActive = computed(() => {
     const { group } = this.snapshot.value
     return !this.live.group || (group?.state === 'member' && !group.dissolved)
   })
-  /** The group is too large for `snapshot.members` to have all. */
+  /** The group is too large for `snapshot.members` to list everyone. */
   readonly lacksMembers = computed(() => {
     const { group, members } = this.snapshot.value
     return !!members && !!group && group.memberCount > Math.max(members.length, loadedMax)
@@ -100,20 +102,20 @@ export class OpenConversation {
   readonly #connection: Connection
   readonly #stops: (() => void)[]
   readonly #conversations: ConversationList
-  /** The last text whose mentions were looked up, even without success. */
+  /** The last text whose mentions were looked up, even if the lookup failed. */
   #lookedUp = ''
-  /** The message to show once it is read. */
+  /** The message to show once it has loaded. */
   #sought: { msgid: number; offsetPx: number | undefined; isAsked: boolean } | undefined
-  /** The last jump within the stored copy. The first answer may replace those messages. */
+  /** The last jump within the stored copy. The first response may replace those messages. */
   #jumpInCopy: { msgid: number; offsetPx: number | undefined; atMs: number } | undefined
   #isLookingUp = false
   #isClosed = false
-  /** No unread message up to this msgid has stayed outside the view. */
+  /** Every unread message up to this msgid has been on screen. */
   #seenTo = 0
   /** The newest msgid that this page has marked as read. */
   #markedTo = 0
   #newestVisible = 0
-  /** The first msgid of each recent change that has brought messages of others. */
+  /** The first msgid of each recent change that added messages from other users. */
   #arrivals: { readonly msgid: number; readonly atMs: number }[] = []
 
   constructor(
@@ -167,7 +169,7 @@ export class OpenConversation {
     ]
   }
 
-  /** The text in the composer. An edit leaves the user's draft as it is. */
+  /** The text in the composer. Editing a message does not affect the user's draft. */
   get draft(): Draft {
     const subject = this.subject.value
     return subject?.action === 'edit' ? subject.draft : this.#draft
@@ -194,7 +196,7 @@ export class OpenConversation {
     return isAllowed && (!this.live.root || this.broadcast.value)
   }
 
-  /** Sends an edit, a reaction or a pin. Like a message, it outlasts an interruption. */
+  /** Sends an edit, a reaction or a pin. Like a message, it survives a disconnect. */
   amend(send: (options: CallOptions) => Promise<void>): Promise<void> {
     if (this.#connection.status.peek().state !== 'connected') {
       this.#notices.inform(t.connection.changeWaits)
@@ -210,7 +212,7 @@ export class OpenConversation {
     this.#subject.end()
   }
 
-  /** The names of all members in a text. The handle of a member has priority. */
+  /** The mentions in a text that address all members. A member's handle takes precedence. */
   namesOfAllIn(text: string): string[] {
     if (!this.live.group || !text.includes('@')) return []
     const taken = this.#mentionable()
@@ -251,7 +253,7 @@ export class OpenConversation {
     const parts = this.#partsOf(text)
     await this.#notices.attempt(() => {
       if (this.hasFiles) this.#uploads.send(session, { text, ...parts })
-      // The item of the message shows a later failure.
+      // A later failure is shown on the message itself.
       else
         this.live
           .send(Object.values(parts).some(Boolean) ? { text, ...parts } : text)
@@ -261,7 +263,7 @@ export class OpenConversation {
     })
   }
 
-  /** Gives the draft, without its files, to `take`. Rejects if a mention cannot be looked up. */
+  /** Passes the draft, without its files, to `take`. Rejects if a mention cannot be looked up. */
   async handOverDraft(take: (content: Content) => void): Promise<void> {
     const text = this.#draft.message.peek()
     const unknown = this.#unknownMentions(text)
@@ -377,9 +379,9 @@ export class OpenConversation {
   /**
    * A read cursor includes all earlier messages. So it follows the view only while no unread
    * message lies above it.
-   * @param oldest the first item of which a part is visible
-   * @param newest the last item that is visible to its end
-   * @param isSeen whether the user looks at the page
+   * @param oldest the first partly visible item
+   * @param newest the last item whose bottom edge is visible
+   * @param isSeen whether the user is looking at the page
    */
   noteVisible(oldest: number, newest: number, isSeen: boolean): void {
     // The view is about to leave these messages.
@@ -395,7 +397,8 @@ export class OpenConversation {
 
   /** Marks what `noteVisible` has found as read. */
   markSeen(): void {
-    // The first call also ends a mark as unread. Later ones end it only for further messages.
+    // The first call also clears "mark as unread". Later calls clear it only if more messages were
+    // seen.
     if (this.#seenTo <= this.#markedTo) return
     this.#markedTo = this.#seenTo
     this.live.markRead(this.#seenTo)
@@ -404,14 +407,14 @@ export class OpenConversation {
     if (isAtEnd) this.live.trim()
   }
 
-  /** The user gives up the unread messages above the view. */
+  /** Marks the skipped messages above the viewport as read. */
   markSkipped(): void {
     this.#seenTo = Math.max(this.#seenTo, this.#newestVisible)
     this.hasSkipped.value = false
     this.markSeen()
   }
 
-  /** Whether there are unread messages before the range. */
+  /** Whether there are unread messages before the loaded range. */
   get lacksUnread(): boolean {
     const { hasOlder, items, unread, readTo } = this.snapshot.peek()
     if (!hasOlder || (items[0]?.msgid ?? 0) <= Math.max(this.#seenTo, readTo)) return false
@@ -425,7 +428,7 @@ export class OpenConversation {
     if (msgid !== undefined) await this.scrollTo(msgid)
   }
 
-  /** The msgid of the first unread message of the range. A visitor has none. */
+  /** The msgid of the first unread message in the loaded range. A visitor has none. */
   firstUnread(): number | undefined {
     const snapshot = this.snapshot.peek()
     if (snapshot.group?.state === 'none') return undefined
@@ -434,7 +437,8 @@ export class OpenConversation {
 
   /**
    * The msgid of the message that newer ones must not push out of the view. It is unread, or has
-   * only just arrived: the first messages of a burst count as read while the others still arrive.
+   * only just arrived: the first messages of a burst count as read while the others are still
+   * arriving.
    */
   firstToKeepVisible(): number | undefined {
     const msgids = [this.firstUnread(), this.#arrivals.find(isRecent)?.msgid]

@@ -3,13 +3,13 @@ import type { MessageItem, Room, RoomMessage, RoomSnapshot } from '@ringset/sdk/
 import type { Draft } from './draft.ts'
 import type { Notices } from './notices.ts'
 
-/** A room in which this tab listens, until the user leaves it or closes the page. */
+/** A room that this tab subscribes to, until the user leaves it or closes the page. */
 export class OpenRoom {
   readonly kind = 'room'
   readonly room: Room
   readonly draft: Draft
   readonly snapshot: Signal<RoomSnapshot>
-  /** The messages in the form of a conversation's, so that the same components show them. */
+  /** The messages in conversation format, so that the same components can render them. */
   readonly items = computed(() =>
     this.snapshot.value.messages.map(message => this.#itemOf(message))
   )
@@ -23,7 +23,7 @@ export class OpenRoom {
     this.draft = draft
     this.#uid = uid
     this.#notices = notices
-    // The snapshot has the error.
+    // Errors are reported in the snapshot.
     room.join().catch(() => {})
     this.snapshot = signal(room.snapshot)
     this.#stop = room.on('change', snapshot => {

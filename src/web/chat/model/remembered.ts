@@ -9,9 +9,9 @@ export interface User {
 }
 
 /**
- * What the browser keeps besides the client's own store: the users who stay signed in, their
- * drafts, and the user of this tab. Each tab has its own user, so that two people can chat in two
- * windows of one browser.
+ * What the browser stores in addition to the client's own store: the users who stay signed in,
+ * their drafts, and the user of this tab. Each tab has its own user, so that two people can chat in
+ * two windows of one browser.
  */
 export class Remembered {
   readonly #local: BrowserStorage
@@ -42,7 +42,7 @@ export class Remembered {
     return isUser(stored) ? stored : undefined
   }
 
-  /** The users who have not signed out, the last one to sign in first. */
+  /** The users who have not signed out, most recent sign-in first. */
   get users(): User[] {
     const stored = this.#local.get(this.#usersKey)
     return Array.isArray(stored) ? stored.filter(isUser) : []

@@ -12,10 +12,12 @@ export interface MessageRow {
   readonly kind: 'message'
   readonly key: string
   readonly item: MessageItem
-  /** Messages that one user sends within a few minutes form a series with one time. */
+  /** Messages that one user sends within a few minutes form a series with one timestamp. */
   readonly startsSeries: boolean
   readonly endsSeries: boolean
-  /** The state of the user's own message is shown where it differs from that of the next one. */
+  /**
+   * The delivery state of the user's own message is shown only if it differs from the next one's.
+   */
   readonly marksState: boolean
 }
 
@@ -32,7 +34,8 @@ export function rowsOf(
   )
   const continues = (a?: ConversationItem, b?: ConversationItem): b is MessageItem =>
     b !== firstUnread && a?.kind === 'message' && b?.kind === 'message' && isSameSeries(a, b)
-  // Imported messages are older than the creation of their group, which then gets no date.
+  // Imported messages are older than the creation of their group, which then gets no date
+  // separator.
   const firstMs = items.find(item => item.kind === 'message')?.atMs ?? Number.POSITIVE_INFINITY
   for (const [index, item] of items.entries()) {
     const before = items[index - 1]
@@ -62,7 +65,10 @@ export function rowsOf(
   return rows
 }
 
-/** Consecutive joins and additions are one line. It names an actor only if there is just one. */
+/**
+ * Consecutive joins and additions are collapsed into one line. It names an actor only if there is
+ * just one.
+ */
 function foldedArrivals(row: Row | undefined, item: ConversationItem): Row | undefined {
   if (row?.kind !== 'event' || item.kind !== 'event') return undefined
   const events = [row.event, item.event]

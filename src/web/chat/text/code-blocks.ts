@@ -1,11 +1,11 @@
-/** Further lines stay together. */
+/** Lines beyond this limit are not split. */
 const maxLines = 5_000
 
 const fence = /^(\s*)(`{3,})([^`]*)$/
-/** People also begin a block at the end of a sentence. */
+/** People also open a code block at the end of a sentence. */
 const fenceAfterText = /^(\s*[^\s`>*-][^`]*)(```[\w+#]*)$/
 
-/** A first line with only one of these names is a label. Any other may be a command. */
+/** A first line with only one of these names is a language tag. Anything else may be a command. */
 const languages = new Set(
   `bash c c# c++ clojure cmake console cpp cs csharp css csv dart diff dockerfile elixir erlang go
   golang gradle graphql groovy haskell hcl html http ini java javascript js json json5 jsonc jsx
@@ -15,7 +15,7 @@ const languages = new Set(
   zsh`.split(/\s+/)
 )
 
-/** The lines of a message. Each block of code begins with a line of its own. */
+/** The lines of a message. Each code block begins with a line of its own. */
 export function linesOf(text: string): string[] {
   // A browser needs quadratic time to normalise or draw a run of combining marks.
   const lines = text.replace(/(\p{M}{2,30})\p{M}*/gu, '$1').split(/\r?\n/)
@@ -33,8 +33,8 @@ export function linesOf(text: string): string[] {
 }
 
 /**
- * The block of code that begins with a line. One line is no block. Unlike in CommonMark, text
- * beside the backticks belongs to the code.
+ * The code block that begins with a line. A single line does not form a block. Unlike in
+ * CommonMark, text beside the backticks belongs to the code.
  * @param lineAt undefined after the last line
  */
 export function codeAt(lineAt: (line: number) => string | undefined, start: number) {
@@ -56,12 +56,12 @@ export function codeAt(lineAt: (line: number) => string | undefined, start: numb
   return { block: { kind: 'code' as const, text, language }, end }
 }
 
-/** Whether a text ends between three backticks and the three that close them. */
+/** Whether a text ends inside an open code fence. */
 export function endsInCodeBlock(text: string): boolean {
   return text.split(/`{3,}/).length % 2 === 0
 }
 
-/** The same, also for code within a line. */
+/** Like `endsInCodeBlock`, but including inline code. */
 export function endsInCode(text: string): boolean {
   const line = text.slice(text.lastIndexOf('\n') + 1)
   return endsInCodeBlock(text) || line.split(/(?<!`)`(?!`)/).length % 2 === 0

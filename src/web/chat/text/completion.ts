@@ -2,7 +2,7 @@ import { endsInCode } from './code-blocks.ts'
 
 /** A name that the user is typing after an `@`, a `#` or a colon. */
 interface Completion {
-  /** Position of the sign. */
+  /** Position of the trigger character. */
   readonly start: number
   readonly typed: string
 }
@@ -17,19 +17,19 @@ const typedAfter =
 
 /** Undefined unless the text before the caret ends with the beginning of a mention. */
 export const completionAt = typedAfter(/(?<![a-z\d])@((?:[^@\s][^@\n]*)?)$/i)
-/** `:ta`, but not `:D` or `10:30`, after which the return key must send. */
+/** Matches `:ta`, but not `:D` or `10:30`, where the Enter key must send the message. */
 export const shortcodeAt = typedAfter(/(?<![a-z\d:/]):([a-z][\w+-]+|[+-]1)$/i)
 export const groupNameAt = typedAfter(/(?<![a-z\d#/&])#(\p{L}[^\s#]*)$/iu)
 
 const noMatch = 4
 
-/** Whether one of the names is the typed text, apart from case and accents. */
+/** Whether one of the names equals the typed text, ignoring case and accents. */
 export function hasName(names: readonly string[], typed: string): boolean {
   return names.some(name => folded(name) === folded(typed))
 }
 
 /**
- * The items of which a name contains the typed text, the best match first. Ignores case and
+ * The items with a name that contains the typed text, the best match first. Ignores case and
  * accents. Equally good matches keep their order.
  */
 export function bestMatches<T>(items: readonly T[], namesOf: (item: T) => string[], typed: string) {
@@ -48,13 +48,13 @@ export function bestMatches<T>(items: readonly T[], namesOf: (item: T) => string
     .map(({ item }) => item)
 }
 
-/** The names in a list with commas. */
+/** Splits a comma-separated list of names. */
 export function namesIn(text = ''): string[] {
   const names = text.split(/[,，]/).map(name => name.trim().normalize())
   return [...new Set(names)].filter(name => name !== '' && name !== '@')
 }
 
-/** Without case and accents. */
+/** Folds case and strips accents. */
 export function folded(name: string): string {
   return name
     .normalize('NFKD')

@@ -10,7 +10,7 @@ export function namesText(names: readonly string[], count = names.length): strin
   return t.common.names(shown, count - shown.length)
 }
 
-/** A name within a sentence. Its direction of writing does not affect the words around it. */
+/** A name within a sentence. Its text direction does not affect the words around it. */
 export function isolated(name: string): string {
   return /[^\0-\u058f\u2026\u2e80-\ud7ff]/.test(name) ? `\u2068${name}\u2069` : name
 }
@@ -19,7 +19,7 @@ export function isolated(name: string): string {
 type LabelOf = (uid: string) => string
 
 /**
- * A change of a group as a sentence for the user `uid`. A `join` may have several users.
+ * Describes a group change to the user `uid`. A `join` may have several users.
  * @param backEnd names the actor of a change that no user has made.
  */
 export function eventText(
@@ -98,7 +98,7 @@ function changesOf({ settings }: GroupEvent): string[] {
 
 const unitsMs = { day: 86_400_000, hour: 3_600_000, minute: 60_000, second: 1_000 }
 
-/** In the largest unit that divides it: "90 days". */
+/** Formats a duration in the largest unit that divides it: "90 days". */
 export function lifetimeText(ms: number): string {
   const [unit, unitMs] = Object.entries(unitsMs).find(([, one]) => ms % one === 0) ?? [
     'second',
@@ -117,7 +117,7 @@ export function retentionText(
   return limits.length === 0 ? t.retention.turnedOff(who) : t.retention.set(who, limits)
 }
 
-/** Empty if messages stay. */
+/** Empty if messages never expire. */
 export function limitTexts({ maxAgeMs, maxCount }: RetentionItem['policy']): string[] {
   return [
     maxAgeMs > 0 && lifetimeText(maxAgeMs),

@@ -1,6 +1,6 @@
 import { wordCharacter } from './markdown.ts'
 
-/** The signs around a text, or before each of its lines. */
+/** The Markdown delimiters around a text, or before each of its lines. */
 const signs = { bold: '**', italic: '*', strike: '~~', code: '`', quote: '> ', list: '- ' } as const
 
 export type Format = keyof typeof signs
@@ -16,7 +16,7 @@ export interface Replacement {
   readonly selection: readonly [start: number, end: number]
 }
 
-/** Gives the selected part of a text a format, or removes the format that it has. */
+/** Toggles a format on the selected text. */
 export function toggleFormat(
   text: string,
   start: number,
@@ -70,7 +70,9 @@ function styledRange(text: string, start: number, end: number, format: Format): 
   return [from, to]
 }
 
-/** At the end of a styled text, the same key continues without the style, behind any spaces. */
+/**
+ * At the end of a styled text, the same shortcut moves the caret out of the style, past any spaces.
+ */
 function leaveStyle(text: string, at: number, sign: string): Replacement {
   let start = at
   while (text[start - 1] === ' ') start--
@@ -79,14 +81,14 @@ function leaveStyle(text: string, at: number, sign: string): Replacement {
   return { start, end: caret, text: sign + text.slice(start, at), selection: [caret, caret] }
 }
 
-/** How often the character of a sign is repeated from a position on. */
+/** The length of the run of delimiter characters at a position. */
 function runOf(text: string, at: number, step: number, sign: string): number {
   let count = 0
   while (text[at + count * step] === sign[0]) count++
   return count
 }
 
-/** A style ends with its line, so each line gets its own signs. */
+/** A style cannot span lines, so each line gets its own delimiters. */
 function toggleLines(inner: string, start: number, sign: string): Replacement {
   const has = (line: string): boolean => line.startsWith(sign) && line.endsWith(sign)
   const content = /\S(?:.*\S)?/g

@@ -6,7 +6,7 @@ export interface Invitee {
 
 export const inviteesMax = 200
 
-/** The people of a list as mail programs write it: `Ann Lee <ann@example.com>, bob`. */
+/** Parses an email-style recipient list: `Ann Lee <ann@example.com>, bob`. */
 export function inviteesOf(text: string): Invitee[] {
   const all = (text.match(/(?:"[^"\n]*"|[^,;，；\n])+/g) ?? []).flatMap(entry => {
     const words = entry.replace(/["<>]/g, ' ').trim().split(/\s+/)
@@ -17,6 +17,6 @@ export function inviteesOf(text: string): Invitee[] {
       ? { user, name: words.includes(user) ? words.filter(word => word !== user).join(' ') : '' }
       : []
   })
-  // A second invitation would replace the link of the first one.
+  // A second invitation would invalidate the first one's link.
   return [...new Map(all.map(one => [one.user.toLowerCase(), one])).values()]
 }

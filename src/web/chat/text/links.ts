@@ -1,16 +1,16 @@
 import { LinkifyIt } from 'linkify-it'
 
-/** Longer addresses remain text, because a part of an address leads to another page. */
+/** Longer URLs stay plain text, because a truncated URL would point to a different page. */
 const maxLinkLength = 4_000
 
 const linkify = new LinkifyIt()
 /** The library requires a space or punctuation before an address, and Chinese text has neither. */
 export const addressStart = /\b(?:https?:\/\/|www\.)/i
-/** A character that changes the direction of the text could show an address as another one. */
+/** A bidirectional control character could disguise one URL as another. */
 const addressLimit = /[\s\p{Bidi_Control}]/u
 
 export interface Address {
-  /** As it is written. */
+  /** The URL as written. */
   readonly text: string
   readonly href: string
 }
@@ -20,7 +20,9 @@ export function wordAt(text: string, index: number): string {
   return text.slice(index, index + 2 * maxLinkLength).split(addressLimit, 1)[0]!
 }
 
-/** The web address that begins at `index`. Other schemes, such as `javascript:`, have none. */
+/**
+ * The web address that begins at `index`. Other schemes, such as `javascript:`, are not recognized.
+ */
 export function addressAt(text: string, index: number): Address | undefined {
   const word = wordAt(text, index)
   if (word.search(addressStart) !== 0) return undefined
@@ -33,7 +35,7 @@ export function addressAt(text: string, index: number): Address | undefined {
 }
 
 /**
- * The host to which an address leads, unless the address spells it. Letters of another script, a
+ * The host that a URL points to, unless the URL shows it literally. Letters of another script, a
  * user name before an `@` and escapes can each make it look like another host.
  */
 export function disguisedHost({ text, href }: Address): string | undefined {

@@ -1,14 +1,14 @@
 /**
- * Lists, tables, headings and quotes, by markdown-it. The page loads it on demand. It must be fast
- * also for hostile texts: `marked` 18 needed over a second for 8,000 characters.
+ * Lists, tables, headings and quotes, parsed by markdown-it. The page loads it on demand. It must
+ * be fast even on hostile input: `marked` 18 needed over a second for 8,000 characters.
  */
 import MarkdownIt from 'markdown-it'
 import { codeAt, linesOf } from './code-blocks.ts'
 import { type Block, blockStarts, Parser } from './markdown.ts'
 
-/** A longer text has only styles and code. */
+/** Longer texts get only inline styles and code. */
 const maxLength = 65_536
-/** The same for a text with more tokens, of which an item or a cell has three to five. */
+/** The equivalent limit in tokens. A list item or table cell takes three to five. */
 const maxTokens = 6_000
 
 const markdown = new MarkdownIt('zero', { maxNesting: 20 })
@@ -47,12 +47,12 @@ function fence(state: State, start: number, end: number, isTest: boolean): boole
   return true
 }
 
-/** In CommonMark, the answer below a quote, a list or a table would become a part of it. */
+/** In CommonMark, a reply below a quote, a list or a table would become part of it. */
 function endsBlock(state: State, line: number, _: number, isTest: boolean): boolean {
   if (!isTest) return false
   if (state.parentType === 'table') return !lineOf(state, line).includes('|')
   if (state.parentType === 'blockquote' || state.sCount[line]! < state.blkIndent) return true
-  // CommonMark lets only the number 1 begin a list below a text.
+  // In CommonMark, only a list that starts with 1 can interrupt a paragraph.
   return blockStarts.list.test(lineOf(state, line))
 }
 

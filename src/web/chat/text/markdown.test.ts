@@ -42,7 +42,7 @@ function shortBlock(block: Block): string {
   }
 }
 
-/** Also checks that the page loads the library if it makes a difference. */
+/** Also checks that the page loads the library whenever that changes the result. */
 function parsed(text: string, groups?: string[]): string[] {
   const blocks = parseBlocks(text, [], groups).map(shortBlock)
   if (!mayHaveBlocks(text)) expect(parseMarkdown(text, [], groups).map(shortBlock)).toEqual(blocks)

@@ -1,7 +1,7 @@
 /**
- * The Markdown of messages: styles, links, mentions and blocks of code. Unlike CommonMark it keeps
- * line breaks and indentation, and has no HTML or images. In doubt, a sign remains text. The time
- * grows with the length of the text. markdown-blocks.ts adds the other blocks.
+ * The Markdown of messages: styles, links, mentions and code blocks. Unlike CommonMark it keeps
+ * line breaks and indentation, and has no HTML or images. Ambiguous delimiters stay plain text.
+ * Parsing time is proportional to the length of the text. markdown-blocks.ts adds the other blocks.
  */
 import { codeAt, linesOf } from './code-blocks.ts'
 import { addressAt, addressStart, disguisedHost, wordAt } from './links.ts'
@@ -32,21 +32,27 @@ export type Block =
   | { readonly kind: 'quote'; readonly blocks: readonly Block[] }
   /** `number`: as it is written; undefined for bullets. */
   | { readonly kind: 'list'; readonly items: { number: number | undefined; blocks: Block[] }[] }
-  /** The first row has the headings. `aligns`: of each column; empty by default. */
+  /**
+   * The first row has the headings. `aligns` gives each column's alignment, which is empty by
+   * default.
+   */
   | { readonly kind: 'table'; readonly aligns: readonly string[]; readonly rows: Span[][][] }
   | { readonly kind: 'rule' }
 
 type BasicBlock = Extract<Block, { kind: 'text' | 'code' }>
 
-/** Further addresses of a message remain text. */
+/** Any more URLs in a message stay plain text. */
 const maxLinks = 100
-/** The same after addresses of this total length, also invalid ones. */
+/** The equivalent limit on the total length of URLs, including invalid ones. */
 const maxLinksLength = 12_000
-/** Further `@` and `#` remain text. Each is compared with all mentioned names. */
+/** Beyond this limit, `@` and `#` stay plain text. Each is compared with all mentioned names. */
 const maxMentions = 200
-/** Further signs of a message remain text. This bounds the work and the number of elements. */
+/**
+ * Any more delimiters in a message stay plain text. This bounds the work and the number of
+ * elements.
+ */
 const maxMarks = 1_000
-/** A folded text shows about this number of characters. */
+/** A collapsed text shows about this many characters. */
 const foldedLength = 2_000
 /** Three of the longest emoji, with spaces. */
 const maxEmojiLength = 64
@@ -58,7 +64,7 @@ const styles: Readonly<Record<string, readonly Style[]>> = {
   '***': ['strong', 'em'],
   '~~': ['s']
 }
-/** How the first line of a block begins. `> 50 people` and `# of users` are no blocks. */
+/** How the first line of a block begins. `> 50 people` and `# of users` do not start blocks. */
 export const blockStarts = {
   blockquote: /^>(?: (?!\d)|$)/,
   list: /^(?:[-*]|[1-9]\d{0,5}\.) {1,4}(?=\S)/,
@@ -67,7 +73,7 @@ export const blockStarts = {
 }
 /** The line below the headings of a table. */
 const tableRule = /^(?=.*\|)(?=.*-)[-|: ]+$/
-/** Its backslash and underscores are no marks. */
+/** Its backslash and underscores are not markup. */
 const shrug = /¯\\_\(ツ\)_\/¯/
 const marks = new RegExp(
   `${shrug.source}|\\\\[*_~\`[]|\`+|\\*+|_+|~+|[@#[]|${addressStart.source}`,
@@ -77,15 +83,15 @@ const label = /\[([^[\]\n\p{Bidi_Control}]{1,200})\]\(/uy
 /** A character of a script whose words have spaces between them. */
 export const wordCharacter =
   /[[\p{L}\p{M}\p{N}]--[\p{scx=Han}\p{scx=Hira}\p{scx=Kana}\p{sc=Hang}\p{sc=Thai}]]/v
-/** A word, a file name or a path goes on with this. */
+/** Matches the continuation of a word, file name or path. */
 const continuation = new RegExp(`^[._@\\-]?${wordCharacter.source}`, 'v')
-/** Beside these, a sign belongs to a path, a pattern or a formula. */
+/** Next to these characters, a delimiter belongs to a path, a pattern or a formula. */
 const beforeNoStyle = /[./\\^=+)\]<>-]/
 
 /**
- * Knows only text and code.
- * @param mentions the handles and uids that `@` may precede
- * @param groups the names that `#` may precede
+ * Parses only text and code blocks.
+ * @param mentions the handles and uids that can follow `@`
+ * @param groups the names that can follow `#`
  */
 export function parseMarkdown(
   text: string,
@@ -101,7 +107,7 @@ export function mayHaveBlocks(text: string): boolean {
   return linesOf(text).some(line => patterns.some(pattern => pattern.test(line.trimStart())))
 }
 
-/** A mark that may be closed later, and the position of its text in the spans. */
+/** A delimiter that may be closed later, and the position of its text in the spans. */
 interface Opener {
   readonly mark: string
   readonly at: number
@@ -138,7 +144,7 @@ export class Parser {
     return [...blocks, ...this.text(lines.slice(start))]
   }
 
-  /** Blocks have a distance of their own, so one empty line before a text is left out. */
+  /** Blocks have their own margins, so one empty line before a text is left out. */
   text(lines: readonly string[]): BasicBlock[] {
     const text = lines.slice(lines[0] === '' ? 1 : 0).join('\n')
     return text.trim() === '' ? [] : [{ kind: 'text', spans: this.spans(text) }]
@@ -165,7 +171,7 @@ export class Parser {
     return spans
   }
 
-  /** The span that begins with a mark, and the number of characters that it replaces. */
+  /** The span that begins with a delimiter, and the number of characters that it replaces. */
   #spanAt(
     text: string,
     index: number,
@@ -174,7 +180,7 @@ export class Parser {
   ): [Span, number] | undefined {
     if (mark[0] === '\\') return undefined
     if (mark[0] === '`') {
-      // Some people type it as an apostrophe.
+      // Some people type a backtick as an apostrophe.
       const isText = mark.length > 3 || wordCharacter.test(text[index - 1] ?? '')
       const end = isText ? -1 : text.indexOf(mark, index + mark.length)
       if (end < 0) return undefined
@@ -219,7 +225,10 @@ export class Parser {
   }
 }
 
-/** Closes the style that the same mark has opened, or opens one. `2*3*4` and `a_b_c` have none. */
+/**
+ * Closes the style that the same delimiter opened, or opens one. `2*3*4` and `a_b_c` are not
+ * styled.
+ */
 function addStyleMark(
   spans: Span[],
   openers: Opener[],
@@ -241,8 +250,8 @@ function addStyleMark(
 }
 
 /**
- * The longest of the names that follows the sign at `index` as a whole word. The case only decides
- * between uids that differ in nothing else.
+ * The longest of the names that follows the sigil at `index` as a whole word. Case matters only for
+ * uids that are otherwise identical.
  */
 function mentionAt(text: string, index: number, names: readonly Name[]): string | undefined {
   if (wordCharacter.test(text[index - 1] ?? '')) return undefined
@@ -258,7 +267,7 @@ function mentionAt(text: string, index: number, names: readonly Name[]): string 
     .find(name => typed(name).toLowerCase() === name.toLowerCase())
 }
 
-/** Those of the names that the text mentions outside code. */
+/** The names that the text mentions outside code. */
 export function mentionsIn(text: string, names: readonly string[]): string[] {
   const lowerCase = text.toLowerCase()
   const candidates = names.filter(name => lowerCase.includes(`@${name.toLowerCase()}`))
@@ -278,7 +287,7 @@ export function previewableLinks(text: string): { address: string; href: string 
     .filter(({ address }) => !text.includes(`<${address}`))
 }
 
-/** What looks like a mention, but is none of these names. */
+/** Finds apparent mentions that match none of these names. */
 export function unknownMentions(text: string, names: readonly string[]): string[] {
   const word = `${wordCharacter.source}{1,64}`
   const handles = new RegExp(`(?<=@)(?:${word}(?:[._\\-]${word}){0,9}|\\p{L}{1,32})`, 'gv')
@@ -289,7 +298,7 @@ export function unknownMentions(text: string, names: readonly string[]): string[
   return typed.filter(one => !isKnown(one))
 }
 
-/** The beginning of a text in one line, without the signs of Markdown. */
+/** The start of a text as a single line, without Markdown syntax. */
 export function plainText(text: string, maxLength = 200): string {
   const lines = linesOf(text.slice(0, 2 * maxLength))
   const isTable = lines.some(line => tableRule.test(line))
@@ -317,14 +326,15 @@ function leavesOfBlock(block: BasicBlock): Leaf[] {
 function leavesOf(spans: readonly Span[]): Leaf[] {
   return spans.flatMap(span => {
     if (typeof span === 'string' || !('spans' in span)) return [span]
-    // Without its line, the text would say the opposite.
+    // Without the strikethrough, the text would mean the opposite.
     return span.kind === 's' ? ['~', ...leavesOf(span.spans), '~'] : leavesOf(span.spans)
   })
 }
 
 /**
  * The beginning of a long text. The browser lays out hidden text too, and for some scripts the time
- * grows faster than the length. An address is not cut, because its part leads to another page.
+ * grows faster than the length. URLs are never cut, because a truncated URL would point to a
+ * different page.
  */
 export function foldedText(text: string): string {
   const head = text.slice(0, foldedLength)
@@ -334,12 +344,12 @@ export function foldedText(text: string): string {
   return text.slice(0, length === undefined ? index : Math.max(foldedLength, index + length))
 }
 
-/** True for more than twenty lines, also in the widest window. */
+/** True for more than twenty lines, even in the widest window. */
 export function isLong(text: string): boolean {
   return text.length > foldedLength || text.split('\n', 22).length > 21
 }
 
-/** True for one to three emoji without other text. They are shown larger. */
+/** True for one to three emoji without other text. Such messages are displayed larger. */
 export function isOnlyEmoji(text: string): boolean {
   return text.length <= maxEmojiLength && /^(?:\p{RGI_Emoji}\s*){1,3}$/v.test(text)
 }

@@ -4,7 +4,7 @@ import { parseReminder } from './reminder-phrase.ts'
 beforeAll(() => void vi.stubEnv('TZ', 'Europe/Berlin'))
 afterAll(() => void vi.unstubAllEnvs())
 
-/** Saturday, 10:30 in Berlin. Its clocks go forward in the next night. */
+/** Saturday, 10:30 in Berlin. Daylight saving time starts that night. */
 const now = new Date('2027-03-27T09:30Z')
 
 it.each([

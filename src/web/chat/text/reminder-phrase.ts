@@ -1,19 +1,19 @@
 import { casual as american, GB as british, type ParsedResult, type Parser } from 'chrono-node/en'
 import { casual as chinese } from 'chrono-node/zh'
 
-/** The hour of a day that is named without a time. */
+/** The default hour when only a day is given. */
 const morningHour = 9
-/** Without “am”, people mean the afternoon by an hour below this one. */
+/** Without “am”, an hour below this one is taken to mean the afternoon. */
 const earliestHour = 7
 const partOfDay = /morning|noon|evening|night|[早午晚夜晨]/i
 const isChinese = (text: string): boolean => /[\p{sc=Han}]/u.test(text)
 
 const repetition =
   /\b(?:(?:every|each)\s+(?:other\s+|\d+\w*\s+)?(?:\w*day|week|month|year|quarter|hour|min|morning|afternoon|evening|night|mon|tue|wed|thu|fri|sat|sun|\d)|everyday|(?:mon|tues|wednes|thurs|fri|satur|sun|week)days|weekends|(?:daily|nightly|weekly|biweekly|fortnightly|(?:bi)?monthly|quarterly|yearly|hourly|annually)(?=\s+(?:at|on|to|from|starting|(?:mon|tues|wednes|thurs|fri|satur|sun)day)\b|\s+\d+(?::|\s*[ap]m)|\W*$))|每[个個隔逢]?[\d一二两三四五六十半]*[个個]?[天日周週月年晚早星礼禮小分工]|工作日|天天/i
-/** A text that ends like this has a part of the time that was not understood. */
+/** A text with this suffix contains part of a time expression that was not parsed. */
 const danglingBefore =
   /(?:\d(?:st|nd|rd|th)?|\b(?:before|after|until|of|next|last|this|past|half|quarter|from|or|and|week|weekend|month)|[月号號周週年底末初下大每])[\s,，]*$/i
-/** The same for the beginning of a text that follows the time. */
+/** Like `danglingBefore`, for the start of a text that follows the time. */
 const danglingAfter =
   /^[\s,，]*(?:[\d./:-]|(?:at|on|in|of|before|after|next|and|or|from|week|ago)\b|[点點半号號底]|[一三]刻|[一二两三四五六七八九十]+[点點号號分])/i
 
@@ -22,7 +22,7 @@ export interface ReminderPhrase {
   /** The time that the phrase names. Undefined unless it has one, and all of it is understood. */
   readonly atMs: number | undefined
   readonly text: string
-  /** The phrase asks for a recurring reminder, which does not exist. */
+  /** The phrase asks for a recurring reminder, which is not supported. */
   readonly isRecurring?: true
 }
 
@@ -35,7 +35,7 @@ export function parseReminder(phrase: string, now: Date, locale: string): Remind
   const rest = phrase.trim().replace(/^(me\b|我)\s*/i, '')
   const unknown = { atMs: undefined, text: withoutLink(rest) }
   if (repetition.test(rest)) return { ...unknown, isRecurring: true }
-  // The library would take “9 to March” for a range.
+  // The library would mistake “9 to March” for a range.
   const head = /^(?!to\s)(.+?)\s(?:to|that|about)\s/is.exec(rest)?.[1] ?? rest
   const first = timesIn(head, now, locale).find(({ index }) =>
     /^(on|at|在|于)?\s*(the\s+)?$/i.test(rest.slice(0, index))
@@ -63,7 +63,7 @@ const dayOf = (date: Date) => ({
   day: date.getDate()
 })
 
-/** “The 15th” is the next day with that number. The library knows it only with a month. */
+/** “The 15th” is the next day with that number. The library recognizes it only with a month. */
 const dayOfMonth: Parser = {
   pattern: () => /\b(?:on )?the (\d\d?)(?:st|nd|rd|th)(?=\s+at\b|\W*$)/i,
   extract({ refDate: now }, [, digits]) {
@@ -88,7 +88,7 @@ function timesIn(text: string, now: Date, locale: string): ParsedResult[] {
 const after = (phrase: string, { index, text }: ParsedResult): string =>
   phrase.slice(index + text.length)
 
-/** Removes the words and signs that join the time and the text. */
+/** Removes the words and punctuation that join the time and the text. */
 const withoutLink = (text: string): string =>
   text.replace(/^[\s,:，：]*((to|that|about)\s|提醒我)?/i, '').trim()
 
@@ -115,7 +115,7 @@ function timeOf({ start, text }: ParsedResult, now: Date): number {
   ).getTime()
 }
 
-/** The hour on a 24-hour clock. From 24 on, it is in the night after the named day. */
+/** The hour on a 24-hour clock. Values of 24 and above fall in the night after the given day. */
 function hourMeant(hour: number, text: string, hasMeridiem: boolean): number {
   if (/中午/.test(text) && hour < earliestHour) return hour + 12
   if (/\b(to)?night|晚/i.test(text) && hour % 12 < 5) return 24 + (hour % 12)

@@ -3,7 +3,7 @@ import type { Chat } from '../model/chat.ts'
 import { labelOf } from '../model/people/names.ts'
 import { previewOf } from './message/message-text.tsx'
 
-/** Reads new messages to users of screen readers. */
+/** Announces new messages to screen readers. */
 export function Announcer({ chat }: { readonly chat: Chat }) {
   const message = chat.incoming.value
   return (

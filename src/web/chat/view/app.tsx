@@ -60,7 +60,7 @@ export function App({ account }: { readonly account: Account }) {
 }
 
 function Messenger({ account, chat }: SectionProps) {
-  // Before the list creates its links.
+  // Must run before the list creates its links.
   useMemo(() => beginAddresses(account.storesNothing), [chat])
   // `useSignalEffect` would leave the previous composer in place until the next frame.
   useLayoutEffect(() => placeInAddress.subscribe(() => followAddress(chat)), [chat])
@@ -83,7 +83,7 @@ function Messenger({ account, chat }: SectionProps) {
   )
   useSignalEffect(() => {
     if (!isAttentive.value || chat.connection.status.value.state !== 'connected') return
-    // The next look at the page tries again.
+    // Retried the next time the user looks at the page.
     import('../installed/alerts.ts').then(alerts => alerts.followTimeZone(chat)).catch(() => {})
   })
   useLayoutEffect(() => void saveChosenName(chat), [chat])
@@ -120,7 +120,7 @@ const refreshIntervalMs = 60_000
 
 /**
  * No event reports what another device has scheduled, or that a guest has become a member. So the
- * page asks when the user returns or opens a conversation, and now and then while it is in use.
+ * page asks when the user returns or opens a conversation, and periodically while it is in use.
  */
 function useRefresh(chat: Chat): void {
   useSignalEffect(() => {

@@ -6,7 +6,7 @@ import { RoomIcon } from './icons.tsx'
 const characters = new Intl.Segmenter()
 
 interface AvatarProps {
-  /** The uid of a user; otherwise the title. */
+  /** A user's uid; otherwise the title. */
   readonly name: string
   readonly kind?: Destination['kind']
   /** The name is not looked up in the directory. */

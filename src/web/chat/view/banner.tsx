@@ -12,7 +12,7 @@ const RestoreNotice = lazy(
   () => null
 )
 
-/** Visible from an interruption of the connection until each message is sent or seen to fail. */
+/** Shown from a disconnect until every message has been sent or visibly failed. */
 export function Banner({ account, chat }: { readonly account: Account; readonly chat: Chat }) {
   useLayoutEffect(() => {
     const probe = (): void => void chat.connection.probe()

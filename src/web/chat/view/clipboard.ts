@@ -2,7 +2,7 @@ import { t } from '../language/language.ts'
 import { PageError } from '../model/explanation.ts'
 import type { Notices } from '../model/notices.ts'
 
-/** Call it in the handler of a click or a key. */
+/** Must be called from a click or key handler. */
 export function copyText(notices: Notices, text: string): void {
   void notices.attempt(
     () => navigator.clipboard?.writeText(text) ?? copyByCommand(text),
@@ -10,7 +10,7 @@ export function copyText(notices: Notices, text: string): void {
   )
 }
 
-/** A page that was loaded by plain HTTP has no `navigator.clipboard`. */
+/** A page that was loaded over plain HTTP has no `navigator.clipboard`. */
 function copyByCommand(text: string): void {
   const onCopy = (event: ClipboardEvent): void => {
     event.preventDefault()

@@ -15,7 +15,7 @@ const shortDateOfYear = dateFormat({ dateStyle: 'short' })
 
 const dayMs = 24 * 3_600_000
 
-/** A timer until midnight would miss it after a suspension, or a change of the time zone. */
+/** A timer set for midnight would be wrong after system sleep or a time zone change. */
 const today = signal(startOfDay(Date.now()))
 setInterval(() => {
   today.value = startOfDay(Date.now())
@@ -53,7 +53,7 @@ export function agoText(atMs: number, nowMs: number): string {
   return isSameYear(atMs, nowMs) ? shortDate(atMs) : shortDateOfYear(atMs)
 }
 
-/** Calendar days. A day with a change of the clock has 23 or 25 hours. */
+/** Calendar days. A day with a daylight saving transition has 23 or 25 hours. */
 function daysBetween(fromMs: number, toMs: number): number {
   // A view that shows the result is rendered again on the next day.
   void today.value

@@ -130,7 +130,7 @@ export const CalendarIcon = outline('M4 5.5h12V16H4zM4 9h12M7.5 3.5v3M12.5 3.5v3
 export const RoomIcon = outline('M8 4 7 16M13 4l-1 12M4.5 7.5H16M4 12.5h11.5')
 export const ShieldIcon = outline('M10 3 4.5 5v5c0 3.5 2.5 5.8 5.5 7 3-1.2 5.5-3.5 5.5-7V5z')
 
-/** Two overlapping rings: the sign of ringset. */
+/** Two overlapping rings: the ringset logo. */
 export const Rings = ({ class: state = '' }: { readonly class?: string }) => (
   <svg class={`rings ${state}`} viewBox="0 0 36 24" aria-hidden="true">
     <circle cx="12" cy="12" r="9.5" />

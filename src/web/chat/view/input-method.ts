@@ -2,7 +2,7 @@
 const inputMethodKeyCode = 229
 
 /**
- * In an input method for Chinese, Japanese or Korean, the return key confirms a word. That key must
+ * In an input method for Chinese, Japanese or Korean, the Enter key confirms a word. That key must
  * not send a message or submit a form, in any field of the page. Safari ends the composition before
  * it reports the key, so `isComposing` is false there.
  */

@@ -48,8 +48,8 @@ export function lazyDialog<P extends object>(load: () => Promise<FunctionCompone
 }
 
 /**
- * Only a reload helps if the server has another release by now, and in browsers that do not retry a
- * failed import. Drafts and unsent messages survive it.
+ * Only a reload helps if the server now has a different release, and in browsers that do not retry
+ * a failed import. Drafts and unsent messages survive it.
  */
 function Pending({ failures, onRetry }: PlaceholderProps) {
   if (failures === 0) return <p class="hint late">{t.common.loading}</p>

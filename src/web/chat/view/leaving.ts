@@ -2,7 +2,7 @@ import type { Account } from '../model/account.ts'
 
 const reloadIntervalMs = 60_000
 
-/** Protects a session that the browser does not store. */
+/** Guards against losing or exposing a session that the browser does not store. */
 export function guardLeaving(account: Account): void {
   window.addEventListener('beforeunload', event => {
     if (account.wouldLoseWork) event.preventDefault()

@@ -5,7 +5,7 @@ import { people } from '../model/people/names.ts'
 
 const readAttention = (): boolean => document.visibilityState === 'visible' && document.hasFocus()
 
-/** True while the user looks at this page. Only then messages count as read. */
+/** True while the user is looking at this page. Messages are marked as read only then. */
 export const isAttentive = signal(readAttention())
 
 for (const event of ['focus', 'blur', 'visibilitychange', 'pageshow']) {
@@ -27,7 +27,7 @@ function matching(query: string) {
   return matches
 }
 
-/** There is room for a thread beside its conversation. */
+/** Whether there is room for a thread beside its conversation. */
 export const isWide = matching('(min-width: 70rem)')
 
 /** The page shows either the sidebar or a conversation. */
@@ -48,7 +48,7 @@ export const layout = computed(
 
 const storedList = localValues.get(preferenceKeys.list)
 
-/** The form of the list of conversations. `auto`: sections for a team in a wide window. */
+/** The style of the conversation list. `auto`: sections for a team in a wide window. */
 export const listChoice = signal<'auto' | 'sections' | 'recent'>(
   storedList === 'sections' || storedList === 'recent' ? storedList : 'auto'
 )
@@ -62,13 +62,14 @@ let hiddenPaths: Map<string, number> | undefined
 /** The address `#/PATH` names what is open. */
 export const placeInAddress = signal(readPlace())
 
-/** True if the previous entry of the browser's history is the list of conversations. */
+/** True if the previous entry of the browser's history is the conversation list. */
 let followsList = false
 
-/** The number of navigations within the page. `replaceAddress` is not one. */
+/** The number of navigations within the page. `replaceAddress` does not count. */
 export const navigations = signal(0)
 
-// `hashchange` comes in a later task. Keys before it would go to the previous conversation.
+// `hashchange` fires in a later task, so keystrokes before it would go to the previous
+// conversation.
 window.addEventListener('popstate', () => {
   navigations.value++
   // Only a new entry has no state; see `claimAddress`.
@@ -76,7 +77,7 @@ window.addEventListener('popstate', () => {
   placeInAddress.value = readPlace()
 })
 
-/** Shows the list of conversations without a new entry in the browser's history. */
+/** Shows the conversation list without a new entry in the browser's history. */
 export function returnToList(): void {
   if (followsList) history.back()
   else location.replace('#/')
@@ -132,7 +133,7 @@ export function replaceAddress(place: Destination): void {
   placeInAddress.value = place
 }
 
-/** The whole address of a place, for other people. */
+/** The absolute URL of a place, for sharing. */
 export function linkTo(place: Destination): string {
   return `${location.origin}${location.pathname}#/${pathOf(place)}`
 }

@@ -19,7 +19,7 @@ export function useShortcuts(props: SectionProps): void {
       event.stopPropagation()
       action()
     }
-    // Before the fields and lists, which have their own use of the arrow keys.
+    // Runs before fields and lists, which also handle the arrow keys.
     document.addEventListener('keydown', onKeyDown, true)
     return () => document.removeEventListener('keydown', onKeyDown, true)
   }, [props.chat])
@@ -42,7 +42,7 @@ function actionOf(event: KeyboardEvent, props: SectionProps): (() => void) | und
   return () => showView({ kind: 'search', words: '' })
 }
 
-/** Marks everything as read. This cannot be undone, so the user sees its extent first. */
+/** Marks everything as read. This cannot be undone, so the user first sees how much it affects. */
 export function markAllRead({ client, catchUp, conversations, notices }: Chat): void {
   const stops = catchUp.stops.peek()
   if (stops.length === 0 && conversations.isComplete.peek()) {
@@ -55,7 +55,7 @@ export function markAllRead({ client, catchUp, conversations, notices }: Chat): 
   confirmAction(question, () => client.markAllRead())
 }
 
-/** The focus is mostly in the composer. Parts that can scroll themselves keep the keys. */
+/** Focus is usually in the composer. Scrollable elements handle these keys themselves. */
 function turnPage(focused: Element, pages: number): (() => void) | undefined {
   const isLongText = focused.matches('textarea') && focused.scrollHeight > focused.clientHeight + 2
   if (isLongText || focused.closest('.scroller, nav, .side-view, [popover]')) return undefined
@@ -85,7 +85,7 @@ function focusFinder(): void {
   returnToList()
 }
 
-/** The next conversation of the shown folder in this direction. After the last, the first. */
+/** The next conversation of the shown folder in this direction. Wraps around at the end. */
 function openNeighbour(chat: Chat, step: number): void {
   const shown = chat.finder.found.peek().conversations
   const listed = step > 0 ? shown : shown.toReversed()

@@ -2,7 +2,7 @@ import { useLayoutEffect, useRef } from 'preact/hooks'
 import { t } from '../language/language.ts'
 import type { Account } from '../model/account.ts'
 
-/** Asks before a sign-out deletes unsent messages. */
+/** Asks for confirmation before a sign-out deletes unsent messages. */
 export function SignOutQuestion({ account }: { readonly account: Account }) {
   const dialog = useRef<HTMLDialogElement>(null)
   useLayoutEffect(() => dialog.current!.showModal(), [])

@@ -23,7 +23,7 @@ const typingPauseMs = 150
  * The page knows the profiles of small groups. For a larger one this finds the profiles that match
  * a text, and adds their users to the list of members if that is incomplete.
  * @param limit see `Directory.search`
- * @returns whether further members may match
+ * @returns whether additional members may match
  */
 export function useMemberSearch(
   chat: Chat,
@@ -38,7 +38,7 @@ export function useMemberSearch(
   useEffect(() => {
     if (!isNeeded) return undefined
     const timer = setTimeout(() => {
-      // After a failure the list stays as it is, and the next letter tries again.
+      // After a failure the list stays as it is, and the next keystroke tries again.
       for (const query of [{ prefix: text }, { uids }])
         open.live.loadMoreMembers(query).catch(() => {})
     }, typingPauseMs)

@@ -23,7 +23,9 @@ export const mayAct = computed(() => overview.value?.operator.role === 'administ
 export const needsSignIn = computed(() => greeting.value !== undefined && !session.value)
 
 const pollMs = 400
-/** An entry point that takes longer is stalled. The time doubles after each failure. */
+/**
+ * An entry point that takes longer is considered stalled. The timeout doubles after each failure.
+ */
 const stalledMs = 2_500
 const isolatedRetryMs = 10_000
 

@@ -25,7 +25,7 @@ export function bytes(value: number): string {
   return `${Number((value / 1_024 ** power).toPrecision(3))}\u00a0${unit}`
 }
 
-/** In the time zone of the browser. */
+/** Formats a time in the browser's time zone. */
 export function clock(atMs: number): string {
   return new Date(atMs).toLocaleTimeString('en-GB')
 }
@@ -38,19 +38,21 @@ export function utcDay(atMs: number, omitted?: 'year' | 'day'): string {
     .join(' ')
 }
 
-/** With the date, unless it is today. */
+/** Formats a time, with the date unless it is today. */
 export function moment(atMs: number): string {
   const date = new Date(atMs)
   if (date.toDateString() === new Date().toDateString()) return clock(atMs)
   return date.toLocaleString('en-GB', { dateStyle: 'medium', timeStyle: 'short' })
 }
 
-/** Errors of the server begin in lower case and have no period. */
+/** Server errors begin in lower case and have no period. */
 export function sentence(text: string): string {
   return text.charAt(0).toUpperCase() + text.slice(1) + (/[.!?]$/.test(text) ? '' : '.')
 }
 
-/** Messages and remedies are shared with the command line. This omits their advice for it. */
+/**
+ * Messages and remedies are shared with the command line. This strips their command-line advice.
+ */
 export function withoutCommands(text: string, keepsFirst = true): string {
   const clauses = text.split(/(?<=[.;]) |(?<=:) (?=(?:\w+ )?`ringset )/)
   const kept = clauses.filter(

@@ -6,7 +6,10 @@ export type Metric = Exclude<keyof Day, 'date' | 'isPartial'>
 /** The days of one point in a chart, ascending. */
 export type Period = readonly Day[]
 
-/** Weeks from Monday on. Earlier days are left out, because a part of a week looks like a dip. */
+/**
+ * Groups days into weeks that start on Monday. Earlier days are left out, because a part of a week
+ * looks like a dip.
+ */
 export function weeksOf(days: readonly Day[]): Period[] {
   return days.flatMap(({ date }, i) =>
     new Date(date).getUTCDay() === 1 ? [days.slice(i, i + 7)] : []
@@ -27,7 +30,7 @@ const combine: Record<Metric, (values: number[]) => number> = {
   fileBytes: last
 }
 
-/** The figure of a whole period; null if none of its days has it. */
+/** The metric for a whole period; null if none of its days has it. */
 export function metricOf(period: Period, figure: Metric): number | null {
   const values = period.flatMap(day => day[figure] ?? [])
   return values.length === 0 ? null : combine[figure](values)

@@ -8,12 +8,12 @@ import pRetry from 'p-retry'
 import { tabValues } from '../../chat/model/browser-storage.ts'
 import { deviceKey } from '../../chat/view/sign-in/device-key.ts'
 
-/** A refusal of the server, or UNREACHABLE. */
+/** An error from the server, or UNREACHABLE. */
 export class Failure extends Error {
   readonly code: string
   readonly remedy: string
   readonly status: number
-  /** Of SECOND_FACTOR_REQUIRED. */
+  /** Set for SECOND_FACTOR_REQUIRED. */
   readonly ticket: string
 
   constructor(
@@ -44,7 +44,7 @@ const home = new URL('..', location.href).href
 const sessionKey = `ringset console ${home}`
 const visitKey = `${sessionKey} provider`
 const answerMs = 20_000
-/** While others guess passwords, a sign-in may need several attempts. */
+/** During a password-guessing attack, a sign-in may need several attempts. */
 const signInMs = 120_000
 
 /** The sign-in ends with the tab, and is separate from that of the chat page. */
@@ -57,7 +57,7 @@ export function learnOrigins(origins: readonly string[]): void {
   entries = [...new Set([...entries, ...origins.map(origin => `${origin}/`)])]
 }
 
-/** Continues with the next entry point, unless that has happened since `failed` was used. */
+/** Fails over to the next entry point, unless that has happened since `failed` was used. */
 export function failOver(failed = entries[0]): void {
   if (entries[0] === failed) entries.push(entries.shift()!)
 }
@@ -89,7 +89,7 @@ export async function read<Name extends keyof Reads>(
   })
 }
 
-/** Is not retried: after UNREACHABLE, the audit log shows whether it has arrived. */
+/** Writes are not retried. After UNREACHABLE, the audit log shows whether the request arrived. */
 export function write<Name extends keyof Writes>(
   call: Name,
   body: Writes[Name][0]
@@ -122,7 +122,7 @@ export function takeSecret(): void {
   location.replace('#cluster')
 }
 
-/** Leaves the page for that of the identity provider. */
+/** Redirects to the identity provider. */
 export async function visitProvider(): Promise<void> {
   const bytes = crypto.getRandomValues(new Uint8Array(24))
   const secret = Array.from(bytes, byte => byte.toString(16).padStart(2, '0')).join('')

@@ -7,9 +7,9 @@ import { mayAct, overview, signOut } from '../model/cluster.ts'
 import { type Failure, failOver, write } from '../model/server.ts'
 import { type Answer, Dialog, FailureNote, IconButton, Loaded, Prose } from './parts.tsx'
 
-/** The action that waits for a confirmation. */
+/** The action awaiting confirmation. */
 const asked = signal<Action | undefined>(undefined)
-/** Of an action without a dialog. */
+/** The last error from an action without a dialog. */
 const lastFailure = signal<Failure | undefined>(undefined)
 /** Tasks whose result stays visible until it is dismissed. */
 const followed = signal<ReadonlySet<string>>(new Set())
@@ -27,14 +27,14 @@ const isFinal = [
   'remove-sink',
   'revoke-link'
 ]
-/** Their effect is visible elsewhere on the page. */
+/** Whether the action's effect is visible elsewhere on the page. */
 const isQuiet = ['traffic', 'trace', 'kill', 'pause', 'cut', 'restore']
 
 export function ask(action: Action): void {
   asked.value = action
 }
 
-/** Without a confirmation. */
+/** Runs an action without confirmation. */
 export function act(action: Action): void {
   lastFailure.value = undefined
   run(action).catch(failure => {
@@ -44,7 +44,7 @@ export function act(action: Action): void {
 
 async function run(action: Action): Promise<void> {
   const { id } = await write('run', action).catch((failure: Failure) => {
-    // The dialog returns after the sign-in.
+    // The dialog reopens after the sign-in.
     if (failure.code === 'SIGN_IN_TOO_OLD') signOut(failure)
     throw failure
   })
@@ -53,7 +53,7 @@ async function run(action: Action): Promise<void> {
   if (hitsServer && action.do !== 'restore') failOver()
 }
 
-/** Viewers get no button. */
+/** Hidden from viewers. */
 export function ActionButton(props: {
   readonly action: Action
   readonly class?: string
@@ -205,7 +205,7 @@ export function taskText({ state, text, node }: Task): string {
     : text
 }
 
-/** Stops or continues a long action. */
+/** Stops or resumes a long-running action. */
 export function TaskButton(props: { readonly task: Task; onContinue?(action: Action): void }) {
   const { id, state, again } = props.task
   if (again === undefined) return null

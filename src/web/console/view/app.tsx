@@ -37,7 +37,7 @@ const allPages = [
 const pagesOf = (now: Overview | undefined) => allPages.slice(now?.nodes.length === 1 ? 0 : 1)
 
 const hash = signal(location.hash)
-// Unlike `hashchange`, this event comes before the next key or click.
+// Unlike `hashchange`, this event fires before the next key or click.
 addEventListener('popstate', () => {
   hash.value = location.hash
 })

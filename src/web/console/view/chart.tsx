@@ -4,7 +4,7 @@ import { clock, utcDay } from '../model/format.ts'
 
 export interface Series {
   readonly label: string
-  /** Any CSS colour, also a variable. */
+  /** Any CSS colour, including a variable. */
   readonly colour: string
   readonly values: readonly (number | null)[]
 }
@@ -14,7 +14,7 @@ export interface ChartProps {
   readonly atMs: readonly number[]
   readonly series: readonly Series[]
   readonly format: (value: number) => string
-  /** Formats a value for the legend, if that has room for more digits than the axis. */
+  /** Formats a value for the legend, which has room for more digits than the axis. */
   readonly formatExactly?: (value: number) => string
   /** The period in UTC that each point stands for. The last one is marked as unfinished. */
   readonly unit?: 'day' | 'week'
@@ -23,12 +23,12 @@ export interface ChartProps {
   /** The period that is shown. */
   readonly fromMs: number
   readonly toMs: number
-  /** The axis reaches at least this value. */
+  /** The axis extends to at least this value. */
   readonly leastMax: number
   readonly heightPx: number
   /** Draws bars instead of lines, and no legend. */
   readonly bars?: boolean
-  /** Vertical lines with a text. */
+  /** Labelled vertical lines. */
   readonly marks?: readonly {
     readonly atMs: number
     readonly text: string
@@ -74,7 +74,10 @@ export function Chart(props: ChartProps) {
   return <div class="chart" ref={holder} role="img" aria-label={label} />
 }
 
-/** A canvas understands neither variables nor `light-dark()`. Each drawing follows the theme. */
+/**
+ * A canvas understands neither variables nor `light-dark()`. Colours are resolved on each draw, so
+ * that they follow the theme.
+ */
 function resolved(element: HTMLElement, colour: string): () => string {
   return () => {
     element.style.outlineColor = colour

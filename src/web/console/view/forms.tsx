@@ -9,7 +9,7 @@ import { Dialog, FailureNote, ownChanges, useRead } from './parts.tsx'
 
 export const openForm = signal<VNode | undefined>(undefined)
 
-/** Viewers get no button. */
+/** Hidden from viewers. */
 export function FormButton(props: {
   readonly form: VNode
   readonly label?: string
@@ -37,9 +37,9 @@ export async function issue(label: string, asked: Issue): Promise<Result> {
 
 interface FormProps {
   readonly title: string
-  /** The text of the button. */
+  /** The button label. */
   readonly action: string
-  /** The dialog shows the results. Without any, it closes. */
+  /** The dialog shows the results. If there are none, it closes. */
   readonly onSubmit: (
     values: Record<string, string>,
     all: FormData
@@ -66,7 +66,7 @@ export function FormDialog({ title, action, onSubmit, children }: FormProps) {
     } catch (error) {
       const failure = error as Failure
       setState({ failure })
-      // The dialog returns after the sign-in.
+      // The dialog reopens after the sign-in.
       if (failure.code === 'SIGN_IN_TOO_OLD') signOut(failure)
     }
     ownChanges.value++

@@ -56,7 +56,7 @@ function panelsOf({ columns }: History, { sets }: Overview): Panel[] {
   ]
 }
 
-/** Fetches the hour once, and then only new points. */
+/** Fetches the last hour once, and then only new points. */
 function useHistory(): Answer<History> {
   const [answer, setAnswer] = useState<Answer<History>>({})
   useEffect(() => {

@@ -29,10 +29,10 @@ export function Card({ title, note, tools, class: kind = '', children }: CardPro
 }
 
 interface TableProps {
-  /** On a phone, the cells of a row are below each other. */
+  /** On a phone, the cells of a row are stacked vertically. */
   readonly stacks?: boolean
   readonly label: string
-  /** A title that begins with `#` is that of a column of numbers. */
+  /** A title that begins with `#` marks a numeric column. */
   readonly columns: readonly string[]
   readonly rows: readonly (readonly ComponentChildren[])[]
   readonly empty: ComponentChildren
@@ -99,7 +99,7 @@ export function Facts(props: {
   )
 }
 
-/** A text of the server, in which backticks enclose code. */
+/** Renders text from the server, in which backticks enclose code. */
 export function Prose({ text }: { readonly text: string }) {
   return <>{text.split('`').map((part, i) => (i % 2 === 1 ? <code key={i}>{part}</code> : part))}</>
 }

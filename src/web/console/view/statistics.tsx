@@ -20,7 +20,7 @@ const dailyPointsMax = 90
 interface Panel extends Pick<ChartProps, 'format' | 'leastMax' | 'formatExactly' | 'isSize'> {
   readonly title: string
   readonly note: string
-  /** The label of each figure that has a line. */
+  /** The label of each plotted metric. */
   readonly lines: Partial<Record<Metric, string>>
 }
 

@@ -34,7 +34,7 @@ export const hasAccounts = (): boolean => greeting.value?.signIn === 'accounts'
 export const linkTo = (kind: string, name: string): string =>
   `#${kind === 'group' ? 'groups' : 'users'}?${new URLSearchParams({ [kind]: name })}`
 
-/** The uid of a user with a name is only in the address: it may be a hash. */
+/** For a named user, the uid appears only in the URL, because it may be a hash. */
 export function Link(props: {
   readonly kind: 'user' | 'group'
   readonly name: string

@@ -67,7 +67,7 @@ function Finder(props: {
   readonly label: string
   readonly button: string
   readonly value: string | null | undefined
-  /** Instead of opening an address. The text may then be empty. */
+  /** Called instead of navigating. The text may then be empty. */
   readonly onFind?: (text: string) => void
 }) {
   const { kind, label, button, value, onFind } = props

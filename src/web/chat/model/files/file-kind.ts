@@ -22,7 +22,10 @@ export function filesText(files: readonly Attachment[]): string {
   return kind === 'video' || kind === 'voice' ? t.files[kind] : nameOf(files[0]!)
 }
 
-/** Without characters that change the direction of text, which can disguise the extension. */
+/**
+ * The file name, without characters that change the direction of text, which can disguise the
+ * extension.
+ */
 export function nameOf({ name }: Pick<Attachment, 'name'>): string {
   return name.replace(/[\p{Bidi_Control}\p{Cc}]/gu, '')
 }

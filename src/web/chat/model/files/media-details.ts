@@ -3,7 +3,7 @@ import { kindOf } from './file-kind.ts'
 
 type Details = Pick<UploadOptions, 'width' | 'height' | 'durationMs' | 'thumbnail'>
 
-/** The longer side: twice its size in a message, for dense screens. */
+/** The length of the longer side: twice the display size, for high-density screens. */
 const thumbnailPx = 720
 const quality = 0.8
 const readTimeoutMs = 5_000
@@ -65,7 +65,7 @@ async function withThumbnail(
   context.fillRect(0, 0, size.width, size.height)
   context.drawImage(source, 0, 0, size.width, size.height)
   const webp = await canvas.convertToBlob({ type: 'image/webp', quality })
-  // Safari writes no WebP.
+  // Safari cannot encode WebP.
   const data =
     webp.type === 'image/webp' ? webp : await canvas.convertToBlob({ type: 'image/jpeg', quality })
   return { width, height, thumbnail: { data, ...size } }

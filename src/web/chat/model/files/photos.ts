@@ -4,7 +4,7 @@ import { withoutMetadata } from './picture-metadata.ts'
 
 const quality = 0.92
 
-/** Some systems know no media type for the formats of cameras. */
+/** Some systems report no media type for camera formats. */
 export function isPhoto({ type, name }: File): boolean {
   return (
     /^image\/(?!svg)/.test(type) ||

@@ -6,7 +6,7 @@ function cleaned(file: string): string | undefined {
   return parts && Buffer.concat(parts).toString('latin1')
 }
 
-// The parts in angle brackets must go.
+// The parts in angle brackets must be removed.
 it.each([
   [
     'JPEG',

@@ -1,6 +1,6 @@
 /*
- * Copies only the parts of a picture that a decoder needs. A location can be in Exif, XMP, IPTC,
- * comments, the notes of a manufacturer, and further pictures or a video after the end.
+ * Copies only the parts of a picture that a decoder needs. Location data can be in Exif, XMP, IPTC,
+ * comments, maker notes, or images and video appended to the file.
  */
 
 type Bytes = Uint8Array<ArrayBuffer>
@@ -9,7 +9,7 @@ type Bytes = Uint8Array<ArrayBuffer>
 const partsMax = 50_000
 const pngChunks = /IHDR|PLTE|IDAT|IEND|tRNS|gAMA|cHRM|sRGB|iCCP|cICP|sBIT|pHYs|acTL|fcTL|fdAT/
 const webpChunks = /VP8[ LX]|ALPH|ANIM|ANMF|ICCP/
-/** In the chunk VP8X: the file has Exif, and XMP. */
+/** The Exif and XMP flags of the VP8X chunk. */
 const webpMetadataFlags = 0x0c
 const jpeg = { end: 0xd9, scan: 0xda, firstApplication: 0xe0, exif: 0xe1 } as const
 const gif = { extension: 0x21, image: 0x2c, end: 0x3b, control: 0xf9 } as const
@@ -19,7 +19,10 @@ const viewOf = (bytes: Bytes) => new DataView(bytes.buffer, bytes.byteOffset, by
 const textAt = (bytes: Bytes, at: number, length: number): string =>
   String.fromCharCode(...bytes.subarray(at, at + length))
 
-/** The parts of a file with the same pixels. Undefined if the picture must be drawn again. */
+/**
+ * Strips a file's metadata without changing its pixels. Returns undefined if the image must be
+ * re-encoded.
+ */
 export function withoutMetadata(bytes: Bytes): Bytes[] | undefined {
   const head = textAt(bytes, 0, 12)
   try {
@@ -62,7 +65,7 @@ function endOfScan(bytes: Bytes, start: number): number {
   return bytes.length
 }
 
-/** From the first directory of Exif data. 1 is upright. */
+/** Reads the orientation from the first Exif directory. 1 is upright. */
 function orientationIn(exif: Bytes): number {
   const view = viewOf(exif.subarray(textAt(exif, 0, 4) === 'Exif' ? 6 : 0))
   const isLittle = view.getUint8(0) === 0x49

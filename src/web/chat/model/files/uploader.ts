@@ -8,7 +8,7 @@ import { Upload, type Uploads } from './uploads.ts'
 
 const instances = new WeakMap<BasicClient, Files>()
 
-/** One for each client, because it remembers addresses. */
+/** One instance per client, because it caches URLs. */
 export function filesOf(client: BasicClient): Files {
   if (!instances.has(client)) instances.set(client, new Files(client))
   return instances.get(client)!
@@ -37,7 +37,7 @@ export async function upload(client: BasicClient, upload: Upload): Promise<Attac
   }
 }
 
-/** Replaces the upload of a photo by that of its unchanged file. */
+/** Replaces a photo's upload with an upload of the original file. */
 export function chooseOriginal(uploads: Uploads, photo: Upload): void {
   const original = Object.assign(new Upload(photo.place, photo.file, {}), { isOriginal: true })
   const replaced = (all: readonly Upload[]) =>

@@ -4,9 +4,9 @@ import { t } from '../../language/language.ts'
 import { placeKey, sessionOfKey } from '../draft.ts'
 import { explanation, isOutage, PageError } from '../explanation.ts'
 
-/** The limit of the cluster. */
+/** The cluster's limit on files per message. */
 const maxFiles = 10
-/** After an outage an upload begins again after this time, or with the next connection. */
+/** After an outage, an upload is retried after this delay or on reconnect. */
 const retryMs = 30_000
 
 /** A file that the user has chosen for a message. */
@@ -16,11 +16,14 @@ export class Upload {
   readonly place: string
   readonly session: string
   readonly file: File
-  /** What the page knows beforehand, as of a recording. */
+  /** Details that are known in advance, for example for a recording. */
   readonly details: MediaDetails
   /** A photo that is sent as a file, with its metadata. */
   readonly isOriginal?: boolean | undefined
-  /** It is from an earlier start of the page. Its file is empty if the bytes were not kept. */
+  /**
+   * Whether it was restored from an earlier page load. Its file is empty if the bytes were not
+   * kept.
+   */
   readonly isRestored?: boolean
   readonly sentBytes = signal(0)
   readonly thumbnail = signal<Blob | undefined>(undefined)
@@ -37,14 +40,14 @@ export class Upload {
   }
 }
 
-/** A message that the user has sent, and whose files are not all stored yet. */
+/** A sent message that is waiting for its uploads to finish. */
 export interface WaitingMessage {
   readonly session: string
   readonly content: Content
   readonly uploads: readonly Upload[]
 }
 
-/** Loads what only an upload needs. */
+/** Lazily loads the upload code. */
 export type LoadUploader = () => Promise<{
   upload(client: BasicClient, upload: Upload): Promise<Attachment>
   discard(client: BasicClient, session: string, file: Attachment): Promise<void>
@@ -74,7 +77,7 @@ export class Uploads {
     )
   }
 
-  /** Begins to upload the files. Throws a `PageError` if a message cannot have all of them. */
+  /** Begins to upload the files. Throws a `PageError` if a message cannot hold that many. */
   attach(place: string, files: readonly File[], details: MediaDetails = {}): void {
     const room = Math.max(0, maxFiles - this.attachedTo(place).length)
     const added = files.slice(0, room).map(file => new Upload(place, file, details))
@@ -118,7 +121,7 @@ export class Uploads {
     return await uploader.upload(this.#client, upload)
   }
 
-  /** Retries the uploads that an outage has ended. */
+  /** Retries the uploads that failed in an outage. */
   resume(): void {
     for (const upload of this.#all()) if (upload.retryTimer) void this.begin(upload)
   }
@@ -137,7 +140,7 @@ export class Uploads {
     this.#sendComplete()
   }
 
-  /** @returns the text of a waiting message that has lost its last file, and is not sent */
+  /** @returns the text of a waiting message that has no files left and is therefore not sent */
   remove(upload: Upload): string {
     const others = (uploads: readonly Upload[]) => uploads.filter(other => other !== upload)
     const waiting = this.waiting
@@ -172,7 +175,7 @@ export class Uploads {
       const isSent = this.isSentElsewhere(message)
       this.waiting.value = this.waiting.peek().filter(other => other !== message)
       if (isSent) continue
-      // The item of the message shows a failure.
+      // Failures are shown on the message itself.
       this.#client
         .conversation({ session })
         .send({ ...content, files })

@@ -2,15 +2,18 @@ import { signal } from '@preact/signals'
 import type { Conversation, Team } from '@ringset/sdk/client'
 import type { DraftStore } from '../draft.ts'
 
-/** The limit of the groups in one request. */
+/** The maximum number of groups per request. */
 const groupsAtOnce = 100
 /** The cluster marks a group some seconds after a back end has added a guest. */
 const recheckMs = 5_000
-/** No event reports an expiry or a promotion, so all answers are renewed at this interval. */
+/** No event reports an expiry or a promotion, so all results are refreshed at this interval. */
 const keptMs = 300_000
 const storeKey = 'groups with guests'
 
-/** Which of the user's groups have guests. It is stored, because people also write offline. */
+/**
+ * Which of the user's groups have guests. This is persisted, because people can also write while
+ * offline.
+ */
 export class GuestGroups {
   readonly #names = signal<ReadonlySet<string>>(new Set())
   #store: DraftStore | undefined
@@ -40,7 +43,7 @@ export class GuestGroups {
       if (this.#memberCounts.has(name)) this.#rechecked.add(name)
       this.#memberCounts.set(name, memberCount)
     }
-    // A crowded group changes all the time, so a known group waits for the next recheck.
+    // A busy group changes all the time, so a known group waits for the next recheck.
     void this.#read(changed.map(({ name }) => name).filter(name => !this.#rechecked.has(name)))
     if (this.#rechecked.size === 0) return
     this.#recheck ??= setTimeout(() => {
@@ -56,13 +59,13 @@ export class GuestGroups {
   }
 
   stop(): void {
-    // A late answer must not write to the store after a sign-out.
+    // A late response must not write to the store after a sign-out.
     this.#store = undefined
     clearInterval(this.#renewal)
     clearTimeout(this.#recheck)
   }
 
-  /** A group keeps its mark until a complete answer lacks it. */
+  /** A group stays marked until a complete response omits it. */
   async #read(names: readonly string[]): Promise<void> {
     for (let at = 0; at < names.length; at += groupsAtOnce) {
       const asked = names.slice(at, at + groupsAtOnce)

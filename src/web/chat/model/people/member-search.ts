@@ -1,7 +1,7 @@
 import type { BasicClient, Conversation, Directory, Profile } from '@ringset/sdk/client'
 import { bestMatches } from '../../text/completion.ts'
 
-/** The search covers this many people, beginning with the smallest groups. */
+/** The search covers this many people, starting with the smallest groups. */
 const searchedMax = 1_000
 const foundMax = 20
 

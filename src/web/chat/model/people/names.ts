@@ -3,10 +3,13 @@ import type { Feature, Profile } from '@ringset/sdk/client'
 import { isolated } from '../../text/event-text.ts'
 import { foldedName, type People } from './people.ts'
 
-/** Of the user of this tab. Like the texts of the language, names are needed everywhere. */
+/**
+ * The profile cache for this tab's user. It is global because, like UI strings, names are needed
+ * everywhere.
+ */
 export const people = signal<People | undefined>(undefined)
 
-/** Undefined while it is loaded; null if the user has none. */
+/** Undefined while loading; null if the user has no profile. */
 export function profileOf(uid: string): Profile | null | undefined {
   return people.value && uid !== '' ? people.value.profileOf(uid) : null
 }
@@ -17,7 +20,7 @@ export function nameOf(uid: string): string {
   return profile === undefined ? '…' : (profile?.name ?? uid)
 }
 
-/** `@handle`; empty if the name says the same. */
+/** `@handle`; empty if it matches the name. */
 export function handleOf(uid: string): string {
   const profile = profileOf(uid)
   return profile && profile.handle !== profile.name ? `@${profile.handle}` : ''
@@ -25,7 +28,8 @@ export function handleOf(uid: string): string {
 
 /**
  * The handle, only where the name could mislead: another known user has the same name, or the
- * handle has no word of it. Chinese names are exempt from the latter, since handles are in pinyin.
+ * handle shares no word with it. Chinese names are exempt from the latter, since handles are in
+ * pinyin.
  */
 export function distinguishingHandle(uid: string): string {
   const handle = handleOf(uid)
@@ -44,19 +48,19 @@ export function labelOf(uid: string): string {
   return handle === '' ? name : `${name} (${isolated(handle)})`
 }
 
-/** The texts by which a user is found in a list. It loads no profile. */
+/** The strings that a list search matches against a user. Does not load the profile. */
 export function searchedNames(uid: string): string[] {
   const profile = people.value?.known(uid)
   if (!profile) return [uid]
   return [profile.name, profile.handle, `@${profile.handle}`]
 }
 
-/** What follows the `@` in a mention of a user. It loads no profile. */
+/** What follows the `@` in a mention of a user. Does not load the profile. */
 export function mentionOf(uid: string): string {
   return people.value?.known(uid)?.handle ?? uid
 }
 
-/** The users by what may follow the `@` in a mention: a handle, or else a uid. */
+/** Maps mention names (the handle, or else the uid) to users. */
 export function mentionNames(uids: readonly string[]): Map<string, string> {
   return new Map([
     ...uids.map(uid => [uid, uid] as const),
@@ -72,15 +76,18 @@ export function loadNames(uids: readonly string[]): void {
   for (const uid of uids.slice(0, loadedMax)) profileOf(uid)
 }
 
-/** What may follow the `@` in a mention of all members. */
+/** The names that mention all members when they follow an `@`. */
 export const namesOfAll = ['all', 'channel', 'here', 'everyone', '所有人', '全体成员']
 
-/** What the page calls itself, and the changes that no person has made. */
+/** The name used for the page itself, and as the actor of system changes. */
 export function teamName(): string {
   return people.value?.teamName.value || 'ringset'
 }
 
-/** Whether the cluster has a feature on. While that is unknown, as offline, the page offers it. */
+/**
+ * Whether a cluster feature is enabled. If that is unknown, such as when offline, the page offers
+ * it.
+ */
 export function hasFeature(name: Feature): boolean {
   return people.value?.own.value?.features?.includes(name) ?? true
 }

@@ -2,7 +2,7 @@ import { batch, signal } from '@preact/signals'
 import type { Profile } from '@ringset/sdk/client'
 import type { People } from './people.ts'
 
-/** A search begins after this pause in typing. */
+/** The debounce delay for searches. */
 const pauseMs = 150
 const timeoutMs = 3_000
 
@@ -10,7 +10,7 @@ const timeoutMs = 3_000
 export class PeopleSearch {
   /** The best match first. Empty after a failure. */
   readonly found = signal<readonly Profile[]>([])
-  /** While it is true, `found` belongs to an earlier text. */
+  /** While true, `found` holds the results of an earlier query. */
   readonly isPending = signal(false)
   /** People of a set that is down may be missing. */
   readonly isPartial = signal(false)

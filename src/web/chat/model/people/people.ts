@@ -14,11 +14,11 @@ import type { DraftStore } from '../draft.ts'
 const checkedMs = 30_000
 const roleSettlesMs = 3_000
 const retryMs = 5_000
-/** Profiles in memory, and those that the browser keeps for a start without a network. */
+/** The maximum number of profiles kept in memory, and stored for offline startup. */
 const knownMax = 20_000
 const storedMax = 200
 /**
- * The delay before the profiles are stored. It is less than that of the stored conversations, which
+ * The delay before the profiles are stored. It is shorter than the delay for conversations, which
  * need the names.
  */
 const saveDelayMs = 200
@@ -27,7 +27,7 @@ const teamKey = 'team'
 const teamNameKey = 'team name'
 
 interface Person {
-  /** Undefined while it is loaded; null without one, or if it could not be loaded. */
+  /** Undefined while loading; null if there is no profile or it could not be loaded. */
   readonly profile: Signal<Profile | null | undefined>
   readonly pictureUrl: Signal<string | undefined>
   checkedAtMs: number
@@ -51,11 +51,11 @@ export class People {
   /** Undefined until the entry point has answered. */
   readonly own = signal<OwnProfile | undefined>(undefined)
   /**
-   * Whether the users know each other. The value is stored, so that the list has its form from the
-   * start.
+   * Whether the cluster's users form a team and know each other. The value is stored, so that the
+   * list has the right layout from the start.
    */
   readonly isTeam = signal(false)
-  /** Empty without one. It is stored for a start without a network. */
+  /** Empty if the team has no name. Stored so that the page can start offline. */
   readonly teamName = signal('')
   /** The `foldedName`s that several known users have. */
   readonly sharedNames = signal<ReadonlySet<string>>(new Set())
@@ -86,7 +86,7 @@ export class People {
     for (const profile of storedProfiles(store)) this.#set(profile)
   }
 
-  /** Undefined while it is loaded; null if the user has none. */
+  /** Undefined while loading; null if the user has no profile. */
   profileOf(uid: string): Profile | null | undefined {
     const person = this.#personOf(uid)
     if (Date.now() - person.checkedAtMs > checkedMs) void this.load(uid)
@@ -123,7 +123,7 @@ export class People {
     )
   }
 
-  /** A local address of the user's picture. */
+  /** A local URL for the user's picture. */
   pictureOf(uid: string): string | undefined {
     const pictureId = this.profileOf(uid)?.pictureId
     if (!pictureId) return undefined
@@ -139,7 +139,7 @@ export class People {
 
   /**
    * A change of the user's groups may be part of a demotion or promotion. The profile can lag
-   * behind, so it is read now and once more when the changes have ended.
+   * behind, so it is read now and once more after the changes have settled.
    */
   checkOwnRole(): void {
     if (this.#isStopped) return
@@ -200,7 +200,7 @@ export class People {
     for (const { pictureUrl } of this.#known.values()) URL.revokeObjectURL(pictureUrl.peek() ?? '')
   }
 
-  /** Each change repeats the search of a list, so the profiles of one answer change at once. */
+  /** Each change reruns list searches, so the profiles from one response are updated in a batch. */
   async #changeWithOthers(change: () => void): Promise<void> {
     this.#changes.push(change)
     await Promise.resolve()

@@ -8,12 +8,12 @@ import {
 import { type Destination, placeOf } from '../destination.ts'
 import { placeKey } from '../draft.ts'
 
-/** The steps that `previous` can go back. */
+/** How many steps `previous` can go back. */
 const trailMax = 100
 
 /**
- * The kinds of unread places, in the order in which they are read. A place is `quiet` if the level
- * of its conversation excludes it.
+ * The kinds of unread places, in the order in which they are read. A place is `quiet` if its
+ * conversation's notification level excludes it.
  */
 const kinds = ['direct', 'mention', 'thread', 'rest', 'quiet'] as const
 type Kind = (typeof kinds)[number]
@@ -62,21 +62,21 @@ export function stopsOf(
 }
 
 /**
- * Leads through all unread places in rounds. A place that the user leaves unread comes again only
- * in the next round, so it cannot keep the user from the others.
+ * Steps through all unread conversations and threads in rounds. One that the user leaves unread
+ * comes up again only in the next round, so it cannot block the others.
  */
 export class CatchUp {
   readonly stops = computed(() => this.#readStops())
   /** The unread places other than the open one. */
   readonly others = computed(() => this.stops.value.filter(({ key }) => key !== this.#openKey()))
-  /** The user is at the place that the last step has opened. */
+  /** Whether the user is still at the place that the last step opened. */
   readonly isActive = computed(() => {
     const last = this.#trail.value.at(-1)
     return last !== undefined && last.key === this.#openKey()
   })
   /** Why the last step has stopped at its place. */
   readonly reason = computed(() => this.#trail.value.at(-1)?.kind)
-  /** Where `next` leads. */
+  /** The destination of `next`. */
   readonly upcoming = computed(() => {
     const others = this.others.value
     return others.find(stop => !this.#isVisited(stop)) ?? others[0]
@@ -104,7 +104,7 @@ export class CatchUp {
     return stop
   }
 
-  /** The place of the step before. Without one, the last unread place. */
+  /** Returns the previous step's place or, if there is none, the last unread place. */
   previous(): Stop | undefined {
     const trail = this.isActive.peek() ? this.#trail.peek().slice(0, -1) : []
     const stop = trail.at(-1) ?? this.others.peek().at(-1)
@@ -121,8 +121,8 @@ export class CatchUp {
   }
 
   /**
-   * Whether a place has had its turn. After a pause, a place with a further message has its turn
-   * again.
+   * Whether a place was already visited in this round. After a pause, a new message makes it
+   * eligible again.
    */
   #isVisited({ key, atMs }: Stop): boolean {
     const visitedMs = this.#visited.value.get(key)

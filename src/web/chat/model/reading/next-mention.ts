@@ -6,7 +6,7 @@ const pagesMax = 10
 
 /**
  * The msgid of the next mention among the messages that were unread when a place was opened.
- * @param shown the mention that the user has seen last. The first one follows the last one.
+ * @param shown the mention that the user saw last. The search wraps around.
  */
 export async function nextMention(
   client: BasicClient,

@@ -5,7 +5,7 @@ import type { ConversationList } from '../conversation-list.ts'
 
 /** The list of open groups is read again if a search needs it after this time. */
 const keptMs = 30_000
-/** A request begins after this pause in typing. */
+/** The debounce delay for requests. */
 const pauseMs = 150
 const timeoutMs = 3_000
 
@@ -17,18 +17,16 @@ const uniqueOf = (groups: readonly NamedGroup[]): NamedGroup[] => [
   ...new Map(groups.map(group => [group.name, group])).values()
 ]
 
-/**
- * The groups that the user can name: the user's own ones, and the open ones that the page has seen.
- */
+/** The groups that the user can refer to: their own, and the open groups that the page has seen. */
 export class Groups {
-  /** While it is true, a better match may be unknown. */
+  /** While true, a better match may still arrive. */
   readonly isPending = signal(false)
   readonly #team: Team
   readonly #list: ConversationList
   readonly #open = signal<ReadonlyMap<string, NamedGroup>>(new Map())
   /** The entry point also finds a group by its description. */
   readonly #found = signal({ text: '', groups: [] as readonly NamedGroup[] })
-  /** A text, so that a new message does not render the others again. */
+  /** Kept as a string, so that a new message does not re-render the others. */
   readonly #names = computed(() =>
     JSON.stringify(
       this.all()
@@ -55,7 +53,7 @@ export class Groups {
     return this.all().find(group => group.name === name)?.title || name
   }
 
-  /** The names that `#` may precede. The first call loads the open groups. */
+  /** The names that can follow `#`. The first call loads the open groups. */
   linkable(): string[] {
     if (!this.#others) void this.others()
     return JSON.parse(this.#names.value)

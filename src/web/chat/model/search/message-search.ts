@@ -15,13 +15,13 @@ interface SearchState {
   /** Where older results begin; undefined if there are none. */
   readonly next?: string | undefined
   readonly isPartial?: boolean
-  /** Nothing is searched without words, a sender or the filter for files. */
+  /** Whether the query is empty: it has no words, sender or file filter. */
   readonly isEmpty?: boolean
   readonly isLoading?: boolean
   readonly failure?: string
 }
 
-/** Characters of a result before the first word that was searched, and in all. */
+/** The number of excerpt characters before the first match, and in total. */
 const leadLength = 30
 const excerptLength = 160
 
@@ -35,7 +35,7 @@ export class MessageSearch {
     this.#chat = chat
   }
 
-  /** @param text its operators replace the filters. */
+  /** @param text the query. Its operators override the filters. */
   async find(text: string, filters: SearchRange = {}): Promise<void> {
     const { words, ...operators } = parseQuery(text)
     const nothing = { words, messages: [], isEmpty: true }
@@ -102,7 +102,7 @@ async function rangeOf(
   }
 }
 
-/** By the handle, or else the only known person with such a name. */
+/** Finds a user by handle, or else by a unique name among the known users. */
 async function userOf({ people, uid }: Chat, typed: string): Promise<string | undefined> {
   if (typed.toLowerCase() === 'me') return uid
   const name = typed.replace(/^@/, '')
@@ -121,7 +121,7 @@ async function sessionNamed(chat: Chat, typed: string): Promise<string> {
     groups.find(({ name }) => [wanted, folded(prefix) + wanted].includes(folded(name))) ??
     groups.find(({ title }) => folded(title) === wanted)
   if (group) return groupSession(group.name)
-  // The list of conversations may not be loaded to its end.
+  // The conversation list may not be fully loaded.
   const name = typed.replace(/^#/, '')
   const info =
     typed[0] !== '@' &&
@@ -136,7 +136,7 @@ async function sessionNamed(chat: Chat, typed: string): Promise<string> {
   return p2pSession(chat.uid, peer)
 }
 
-/** The part of a text around the searched words. The parts at odd positions are these words. */
+/** The excerpt around the search terms. The parts at odd indexes are the matches. */
 export function excerptOf(text: string, words: string): string[] {
   const wordsOf = (some: string): string[] => some.match(/[\p{L}\p{N}\p{M}]+/gu) ?? []
   const typed = wordsOf(words)

@@ -1,10 +1,10 @@
 type Operator = 'from' | 'in' | 'before' | 'after' | 'on' | 'has'
 
-/** Chinese keyboards type a wide colon. */
+/** Chinese keyboards type a full-width colon. */
 const operator =
   /(?<!\S)(?:(from|in|before|after|on)[:：](?:[@#]?"[^"]*"|\s(?=[@#])\S+|\S+)|(has)[:：]files?(?!\S))/gi
 
-/** A search as it is typed: `budget from:@tom in:#design`. The last value of an operator counts. */
+/** A search as it is typed: `budget from:@tom in:#design`. The last value of an operator wins. */
 export function parseQuery(text: string): { words: string } & Partial<Record<Operator, string>> {
   const values = [...text.matchAll(operator)].map(([all, name = 'has']) => [
     name.toLowerCase(),
@@ -19,7 +19,10 @@ export function parseQuery(text: string): { words: string } & Partial<Record<Ope
   }
 }
 
-/** Operators of other products. Searched as words, they would give misleading results. */
+/**
+ * Finds search operators from other products. If treated as search terms, they would give
+ * misleading results.
+ */
 export const unknownOperatorIn = (words: string): string | undefined =>
   /(?<=\S\s+)-\p{L}\S*|(?<!\S)(?:has|is|during|with)[:：]\S+/iu.exec(
     words.replace(/["“„][^"“”]*["“”]/g, '""')

@@ -3,7 +3,7 @@ import type { Attachment, Content, MediaDetails } from '@ringset/sdk/client'
 import { type DraftStore, type FileStore, storedJson } from '../draft.ts'
 import { Upload, type Uploads, type WaitingMessage } from '../files/uploads.ts'
 
-/** A larger file outlasts the page only if its upload has finished. */
+/** A larger file survives a reload only if its upload has finished. */
 const keptFileBytes = 100 * 1024 * 1024
 const prefix = 'file '
 
@@ -14,14 +14,14 @@ interface KeptUpload {
   readonly details: MediaDetails
   readonly isOriginal: boolean | undefined
   readonly result: Attachment | undefined
-  /** Of a message that waits for it. `id`: of its first file. */
+  /** The message that is waiting for this file. `id` is the id of the message's first file. */
   readonly message: { readonly id: string; readonly content: Content } | undefined
 }
 
 /**
- * Keeps the files of unsent messages for the next start of the page: their descriptions with the
- * drafts, and their bytes in the `FileStore`, if the browser has one.
- * @returns a function that ends it
+ * Keeps the files of unsent messages across page loads: their descriptions with the drafts, and
+ * their bytes in the `FileStore`, if the browser has one.
+ * @returns a function that stops this
  */
 export function keepUploads(uploads: Uploads, store: DraftStore): () => void {
   let written = new Map<string, string>()
@@ -47,7 +47,7 @@ export function keepUploads(uploads: Uploads, store: DraftStore): () => void {
     }
     written = kept
   })
-  // Each tab that is opened meanwhile has the message too. The first one to finish sends it.
+  // Each tab that is opened meanwhile also loads the message. The first one to finish sends it.
   uploads.isSentElsewhere = ({ uploads: [first] }) => store.draftOf(prefix + first!.id) === ''
   const keys = store.sessions().filter(key => key.startsWith(prefix))
   void Promise.all(keys.map(key => read(store, key))).then(found => {
@@ -71,7 +71,7 @@ function describe(upload: Upload, waiting: WaitingMessage | undefined): KeptUplo
   return { place, name: file.name, type: file.type, details, isOriginal, result, message }
 }
 
-/** Operations run in their order, so that a deletion follows the write of its file. */
+/** Operations run in order, so that a deletion follows the write of its file. */
 let lastOperation: Promise<unknown> = Promise.resolve()
 
 function withFiles<T>(
@@ -83,7 +83,7 @@ function withFiles<T>(
       const files = await store.openFiles?.()
       return files && (await use(files))
     })
-    // The storage is full, or the page was loaded by plain HTTP.
+    // The storage is full, or the page was loaded over plain HTTP.
     .catch(() => undefined)
   lastOperation = result
   return result
@@ -102,7 +102,7 @@ async function read(store: DraftStore, key: string): Promise<Found | undefined> 
     isOriginal,
     isRestored: true
   })
-  // With its bytes it is uploaded again, because the cluster deletes files that no message has.
+  // Upload it again if the bytes are available, because the cluster deletes unreferenced files.
   if (!bytes) upload.result.value = result
   return { upload, message }
 }

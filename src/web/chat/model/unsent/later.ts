@@ -1,7 +1,7 @@
 /*
  * The user's reminders and scheduled messages. A new one first enters an outbox in the browser's
- * storage, with an idempotency key, and is retried with that key until the cluster has answered.
- * So it survives a reload and an outage, and a lost answer cannot schedule it twice.
+ * storage, with an idempotency key, and is retried with that key until the cluster has answered. So
+ * it survives a reload and an outage, and a lost response cannot schedule it twice.
  */
 
 import { computed, signal } from '@preact/signals'
@@ -23,7 +23,9 @@ type NewItem = Pick<Scheduled, 'kind' | 'session' | 'content' | 'about' | 'atMs'
 export interface LaterItem extends Scheduled {
   /** Set while the item is in the outbox: its key in the store, and its idempotency key. */
   readonly key?: string
-  /** The user has deleted it from the outbox, but the cluster may have it and does not know yet. */
+  /**
+   * The user has deleted it from the outbox, but the cluster may have it and has not been told yet.
+   */
   readonly isDeleted?: boolean
 }
 
@@ -57,7 +59,7 @@ export class Later {
     this.refresh()
   }
 
-  /** Like `sync`, in the background. Calls that wait for their turn are merged. */
+  /** Like `sync`, in the background. Queued calls are coalesced. */
   refresh(): void {
     if (!this.#isQueued) this.sync().catch(() => {})
   }
@@ -80,25 +82,25 @@ export class Later {
         throw error
       }
       this.#listed.value = await this.#schedule.list()
-      // The cluster ends an item a moment after its message has arrived here.
+      // The cluster marks an item as done a moment after its message has arrived here.
       const isDue = this.#listed.peek().some(({ atMs, error }) => !error && atMs <= Date.now())
       if (isDue) this.#retry = setTimeout(() => this.refresh(), retryMs)
     })
   }
 
-  /** Rejects as `Schedule.change`. */
+  /** Rejects like `Schedule.change`. */
   async change(item: LaterItem, atMs: number, content = item.content): Promise<void> {
     if (item.key) {
       await this.#inTurn(() => this.#withdraw(item)).finally(() => this.refresh())
       return this.add({ ...item, atMs, content })
     }
     const body = item.kind === 'message' ? content : content.text
-    // Another device may have edited the text, so a new time alone must not write it.
+    // Another device may have edited the text, so changing only the time must not overwrite it.
     const change = { time: { atMs }, ...(content !== item.content && { body }) }
     await this.#schedule.change(item.id, change).finally(() => this.refresh())
   }
 
-  /** Rejects as `Schedule.cancel`. For an item in the outbox, it needs no connection. */
+  /** Rejects like `Schedule.cancel`. For an item in the outbox, it needs no connection. */
   async cancel(item: LaterItem): Promise<void> {
     try {
       if (item.key) this.#save(item.key, { ...item, isDeleted: true })
@@ -125,7 +127,7 @@ export class Later {
   async #finishDeletion(item: LaterItem): Promise<void> {
     await this.#withdraw(item).catch((error: RingsetError) => {
       if (isOutage(error) || error.code === 'RATE_LIMITED') throw error
-      // The conversation or the list then shows what has become of it.
+      // The conversation or the list then shows its final state.
       this.#save(item.key!, undefined)
     })
   }

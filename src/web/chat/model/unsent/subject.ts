@@ -11,7 +11,7 @@ export type Quoted = Pick<
   'msgid' | 'from' | 'type' | 'text' | 'content' | 'recalled' | 'recalledBy'
 >
 
-/** The message that the text in the composer answers or replaces. */
+/** The message being replied to or edited in the composer. */
 export type Subject =
   | { readonly action: 'reply'; readonly item: Quoted }
   | { readonly action: 'edit'; readonly item: Quoted; readonly draft: Draft }
@@ -22,7 +22,10 @@ interface Surroundings {
   readonly drafts: UnsentWork
 }
 
-/** Stands for a message until it is read. The text of another user is never stored with a draft. */
+/**
+ * A placeholder for a message until it is loaded. The text of another user is never stored with a
+ * draft.
+ */
 const unread = {
   type: 'text',
   text: '…',
@@ -32,8 +35,8 @@ const unread = {
 } as const
 
 /**
- * The subject of one composer, which stays until it is sent or cancelled. One that another has
- * replaced returns afterwards.
+ * The subject of one composer, which stays until it is sent or cancelled. If another subject
+ * replaces it, it is restored afterwards.
  */
 export class KeptSubject {
   readonly current = signal<Subject | undefined>(undefined)

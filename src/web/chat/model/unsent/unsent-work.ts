@@ -3,7 +3,7 @@ import type { BasicClient, OutgoingMessage } from '@ringset/sdk/client'
 import { type DraftStore, placeKey } from '../draft.ts'
 import type { Uploads } from '../files/uploads.ts'
 
-/** What the list shows for a place with work that is not sent. */
+/** The badge that the list shows for a conversation or thread with unsent work. */
 export interface UnsentBadge {
   readonly kind: 'draft' | 'failed'
   readonly text: string
@@ -14,9 +14,9 @@ const textKey = /^(?:edit (\d+) )?((?:p2p|group)\/.+)$/s
 
 export const editKey = (place: string, msgid: number): string => `edit ${msgid} ${place}`
 
-/** Stores the drafts, and knows all places that have a draft, files or a refused message. */
+/** Stores the drafts, and tracks all places that have a draft, files or a refused message. */
 export class UnsentWork implements DraftStore {
-  /** By the key of the place. */
+  /** Keyed by the key of the place. */
   readonly marks: ReadonlySignal<ReadonlyMap<string, UnsentBadge>>
   /** The keys of the places that the page shows. */
   readonly shown = signal<readonly string[]>([])
@@ -27,9 +27,9 @@ export class UnsentWork implements DraftStore {
   readonly #store: DraftStore
   readonly #texts = signal<ReadonlyMap<string, string>>(new Map())
   readonly #failed = signal<readonly OutgoingMessage[]>([])
-  /** The times of messages are unique. */
+  /** Keyed by message timestamp, which is unique. */
   readonly #seen = signal<ReadonlySet<number>>(new Set())
-  /** The keys of the edits that wait for the cluster. */
+  /** The keys of the edits that are waiting for the cluster. */
   readonly #submitted = signal<readonly string[]>([])
 
   constructor(store: DraftStore, client: BasicClient, uploads: Uploads) {
@@ -80,7 +80,7 @@ export class UnsentWork implements DraftStore {
     return this.#store.sessions()
   }
 
-  /** The page shows a place until the returned function is called. */
+  /** Marks a place as shown until the returned function is called. */
   show(place: string): () => void {
     this.shown.value = [...this.shown.peek(), place]
     this.#noteSeen()
@@ -110,7 +110,7 @@ export class UnsentWork implements DraftStore {
     this.withdrawEdit(key)
   }
 
-  /** The edit is in progress again. */
+  /** Returns a submitted edit to the in-progress state. */
   withdrawEdit(key: string): void {
     this.#submitted.value = this.#submitted.peek().filter(other => other !== key)
   }

@@ -6,7 +6,7 @@ import { Sender } from '../message/message.tsx'
 import { MessageText } from '../message/message-text.tsx'
 import { layout } from '../page-state.ts'
 
-/** The messages that bots are writing, as further items of the list of messages. */
+/** The messages that bots are streaming, appended to the message list. */
 export function Streams({ chat, open }: ConversationProps) {
   const [streams, setStreams] = useState<StreamedMessage[]>([])
   useEffect(() => new Bots(chat.client).watchStreams(open.live.session, setStreams), [open])

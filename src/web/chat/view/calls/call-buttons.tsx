@@ -10,12 +10,12 @@ import { CameraIcon, PhoneIcon } from '../icons.tsx'
 import { lazy } from '../lazy.tsx'
 import type { CallIntent } from './call-model.ts'
 
-/* The part of calls that is in the first load. */
+/* The call code that is part of the initial bundle. */
 
-/** For the code that loads on demand. Undefined until it is needed. */
+/** Passes intents to the lazily loaded call code. Undefined until it is needed. */
 const wishes = signal<readonly CallIntent[] | undefined>(undefined)
 const isInCall = signal(false)
-/** Much longer than a call rings, because the clock of the device may be wrong. */
+/** Much longer than a call rings, because the device's clock may be wrong. */
 const recentMs = 300_000
 const CallScreens = lazy(async () => (await import('./call-screens.tsx')).CallScreens)
 
@@ -23,7 +23,7 @@ function intent(other: CallIntent): void {
   wishes.value = [...(wishes.peek() ?? []), other]
 }
 
-/** Also lets the call ring. Undefined if the request fails. */
+/** Also starts the call ringing. Undefined if the request fails. */
 async function statusOf({ client }: Chat, place: string): Promise<CallStatus | undefined> {
   const status = await client
     .request<CallStatus>('GET', 'calls', { query: { place } })
@@ -81,7 +81,7 @@ export function CallButtons({ chat, place, news }: ButtonProps) {
       isCurrent = false
     }
   }, [news, isJoined, isConnected])
-  // Each of the buttons would end the running call.
+  // Any of these buttons would end the current call.
   if (isJoined) return null
   const isRoom = place.startsWith('room/')
   if (call?.state === 'active' && call.kind !== 'phone') {

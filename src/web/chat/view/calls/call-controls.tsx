@@ -101,7 +101,7 @@ function Devices({ chat, call: { media }, speaker, onSpeaker }: ControlProps) {
   const [devices, setDevices] = useState<MediaDeviceInfo[]>([])
   useEffect(() => {
     const { mediaDevices } = navigator
-    // A page without HTTPS has none.
+    // `mediaDevices` is unavailable without HTTPS.
     if (!mediaDevices) return undefined
     const list = () => void mediaDevices.enumerateDevices().then(setDevices)
     list()

@@ -7,7 +7,7 @@ import type { Chat } from '../../model/chat.ts'
 import { callStepOf } from '../../text/call-text.ts'
 import { confirmAction } from '../overlays/overlay.tsx'
 
-/** What the first load asks for. `check`: a call may be ringing. */
+/** A request from the initial bundle to the call code. `check`: a call may be ringing. */
 export interface CallIntent {
   readonly action: 'check' | 'voice' | 'video' | 'join'
   readonly place: string
@@ -18,7 +18,7 @@ export interface CallIntent {
 export class CallModel {
   readonly calls: Calls
   readonly ringing = signal<readonly CallInfo[]>([])
-  /** It remains after an end that needs an explanation. */
+  /** The current call. It stays set after ending if the reason must be shown. */
   readonly current = signal<Call | undefined>(undefined)
   readonly asksForNumber = signal(false)
   readonly #chat: Chat
@@ -76,7 +76,7 @@ export class CallModel {
     this.#stopListening()
   }
 
-  /** Marks the notices of a call that the user has handled, unless other messages are unread. */
+  /** Marks a handled call's notices as read, unless other messages are unread. */
   async #markRead(notice: Message): Promise<void> {
     const { client, conversations, uid } = this.#chat
     const { session, msgid, content } = notice

@@ -17,7 +17,7 @@ interface PanelProps {
   onClose(): void
 }
 
-/** Above this level a member speaks, and is shown so for a moment longer. */
+/** Above this audio level a member is shown as speaking, and the indicator lingers briefly. */
 const speaking = { level: 0.02, holdMs: 800, pollMs: 200 }
 
 /** The running call, beside the conversation. */
@@ -40,7 +40,7 @@ export function CallPanel({ chat, call, onClose }: PanelProps) {
   }, [isOver])
   const waits = state === 'ringing' && !participants.some(participant => participant.isConnected)
   useEffect(() => (waits ? repeatTones([425], 1) : undefined), [waits])
-  // The button that has started the call is gone.
+  // The button that started the call is gone.
   const panel = useRef<HTMLElement>(null)
   useEffect(() => panel.current!.focus(), [])
   const isPhone = info?.kind === 'phone'
@@ -112,7 +112,7 @@ export function CallPanel({ chat, call, onClose }: PanelProps) {
   )
 }
 
-/** The number of columns that gives the largest tiles of 4 to 3. The panel renders often enough. */
+/** The number of columns that gives the largest 4:3 tiles. The panel renders often enough. */
 function columnsFor(tiles: number, grid: HTMLElement | null): number {
   const { clientWidth = 1, clientHeight = 1 } = grid ?? {}
   const widthWith = (columns: number): number =>

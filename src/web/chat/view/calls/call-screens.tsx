@@ -53,7 +53,7 @@ export function CallScreens({ chat, wishes, isInCall }: ScreenProps) {
   )
 }
 
-/** They leave the focus where it is, unless a modal dialog would make them unreachable. */
+/** The cards do not take focus, unless a modal dialog would make them unreachable. */
 function Cards({ children }: { readonly children: ComponentChildren }) {
   const ref = useRef<HTMLDialogElement>(null)
   useLayoutEffect(() => {

@@ -1,4 +1,4 @@
-/** Repeats some notes until the result is called. Silent if the browser allows no sound yet. */
+/** Loops the notes until the returned function is called. Silent while the browser blocks audio. */
 export function repeatTones(notesHz: readonly number[], noteSeconds: number): () => void {
   const context = new AudioContext()
   const play = (): void => {

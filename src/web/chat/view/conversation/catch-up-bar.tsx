@@ -29,7 +29,7 @@ function nameOfStop({ conversation, place }: Stop): string {
   return place.thread ? t.list.threadIn(title) : title
 }
 
-/** Why catching up has stopped here. A mention may be far below the first unread message. */
+/** Shows why *Catch up* stopped here. A mention may be far below the first unread message. */
 function Reason({ chat, open }: ConversationProps) {
   const reason = chat.catchUp.reason.value!
   const shown = useRef(0)
@@ -51,7 +51,7 @@ function Reason({ chat, open }: ConversationProps) {
   )
 }
 
-/** The bar below the messages of the place that catching up has opened. */
+/** The bar below the messages of a conversation that *Catch up* opened. */
 export function CatchUpBar({ chat, open }: ConversationProps) {
   const { isActive, upcoming, others } = chat.catchUp
   if (!isActive.value || open !== (chat.thread.value ?? chat.open.value)) return null

@@ -30,28 +30,28 @@ interface ComposerProps {
   readonly onSend: () => unknown
   /** Asks for the time at which the draft is sent. */
   readonly onSendLater?: (() => void) | undefined
-  /** Whether the text replaces that of a message. Such a text is never a command. */
+  /** Whether an existing message is being edited. Such a text is never a command. */
   readonly isEdit?: boolean
   /** The users who can be mentioned. */
   readonly names?: readonly string[] | undefined
-  /** In a large group, it is searched for further ones. */
+  /** The open conversation, which is searched for more members in a large group. */
   readonly open?: OpenConversation
   /** The user may mention all members. */
   readonly offersAll?: boolean
   /** The conversation whose bots offer commands. */
   readonly session?: string
-  /** What the text answers or replaces. The field takes the focus when it changes. */
+  /** The message being replied to or edited. The field takes the focus when it changes. */
   readonly subject?: object | undefined
   readonly onInput?: () => void
-  /** Gets the keys for which the composer has no use. */
+  /** Receives the key events that the composer does not handle. */
   readonly onKeyDown?: (event: KeyboardEvent) => void
   /** A message with files needs no text. */
   readonly hasFiles?: boolean
-  /** The text stays in the field, because it would be refused now. */
+  /** Whether sending is blocked for now. The text stays in the field. */
   readonly mustWait?: boolean
   /** Shown after the field. */
   readonly tools?: ComponentChildren
-  /** Replaces the button that sends while there is nothing to send. */
+  /** Replaces the send button while there is nothing to send. */
   readonly idleAction?: ComponentChildren
   /** Shown above the field. */
   readonly children?: ComponentChildren
@@ -141,7 +141,7 @@ function useCommandCheck(props: ComposerProps): (send: () => unknown) => void {
   }
 }
 
-/** On touch screens and in a block of code, the return key begins a new line. */
+/** On touch screens and in a code block, the Enter key begins a new line. */
 function sendsOn(event: KeyboardEvent, { value, selectionStart }: HTMLTextAreaElement): boolean {
   if (event.key !== 'Enter' || event.shiftKey || !hasKeyboard.matches) return false
   return event.ctrlKey || event.metaKey || !endsInCodeBlock(value.slice(0, selectionStart))
@@ -156,18 +156,18 @@ function SendButton({ isDisabled }: { readonly isDisabled: boolean }) {
   )
 }
 
-/** Keeps the text and the height of the field equal to the draft. */
+/** Keeps the field's text and height in sync with the draft. */
 function useField(draft: Draft, subject: object | undefined) {
   const field = useRef<HTMLTextAreaElement>(null)
   useLayoutEffect(() => {
     const { current } = field
-    // An assignment would end the composition of an input method.
+    // Assigning the value would interrupt IME composition.
     if (current!.value !== draft.text) current!.value = draft.text
     current!.style.height = 'auto'
     current!.style.height = `${current!.scrollHeight}px`
   })
   useLayoutEffect(() => {
-    // A composer that appears later, as after a join, leaves the focus in the field that has it.
+    // A composer that appears later, such as after a join, must not steal focus from another field.
     const isWriting = document.activeElement?.matches('input:not(:placeholder-shown)')
     if (subject || (hasKeyboard.matches && !isWriting)) field.current!.focus()
   }, [subject])
@@ -192,16 +192,18 @@ function TooLong({
   )
 }
 
-/** What the list offers: the text to insert, and its user or bot. */
+/** An autocomplete suggestion: the text to insert, and its user or bot. */
 interface Choice {
   readonly text: string
   /** Empty unless it names a user or a bot. */
   readonly uid: string
-  /** Users have none. */
+  /** Absent for users. */
   readonly description?: string
 }
 
-/** The commands that begin with the typed text. They are read when it begins with a slash. */
+/**
+ * The commands that begin with the typed text. They are loaded when the text starts with a slash.
+ */
 function useCommands({ chat, session, draft }: ComposerProps, typed: string): Choice[] {
   const [commands, setCommands] = useState<SlashCommand[]>([])
   const isWanted = draft.text[0] === '/'
@@ -240,12 +242,12 @@ function useSigns({ chat, draft }: ComposerProps, caret: number) {
     uid: '',
     description: title === name ? '' : title
   }))
-  // The return key sends a name that is complete.
+  // If the name is already complete, Enter sends the message.
   const isComplete = choices[0]?.text === `#${group.typed}`
   return { start: group.start, label: t.composer.groups, choices: isComplete ? [] : choices }
 }
 
-/** The people of the directory outside the group who match the beginning of a mention. */
+/** Non-members from the directory who match a partly typed mention. */
 function useOutsiders({ chat, open, names }: ComposerProps, typed: string): Choice[] {
   const isSought =
     names !== undefined &&
@@ -270,7 +272,10 @@ function ChoiceLabel({ text, uid, description }: Choice) {
   )
 }
 
-/** Offers names, groups, emoji and commands after their signs. The focus remains in the field. */
+/**
+ * Autocompletes names, groups, emoji and commands after their trigger characters. The focus remains
+ * in the field.
+ */
 function useCompletion(props: ComposerProps, insert: (text: string, start: number) => void) {
   const { chat, names = [] } = props
   const { text } = props.draft

@@ -37,7 +37,7 @@ const SendLaterDialog = lazyDialog(
 )
 const Recorder = lazy(async () => (await import('../files/recorder.tsx')).Recorder)
 const OutsiderNote = lazy(async () => (await import('./outsider-note.tsx')).OutsiderNote)
-/** A page that was loaded by plain HTTP gets no microphone. */
+/** A page served over plain HTTP cannot access the microphone. */
 const canRecord = 'MediaRecorder' in window && 'mediaDevices' in navigator
 
 /** The longest delay of a timer. */
@@ -91,7 +91,7 @@ function groupObstacle(chat: Chat, open: OpenConversation): Obstacle | undefined
   const listed = chat.conversations.of(open.live.session)?.group?.state
   if (isGuest() && (listed === 'left' || listed === 'removed')) return { text: t.errors.NOT_MEMBER }
   if (!group) {
-    // Without a connection the user can write, as in other conversations.
+    // The user can write while offline, as in other conversations.
     if (error?.code === 'GROUP_NOT_FOUND') return { text: explanation(error) }
     const isRefused = error?.code === 'NOT_MEMBER' || error?.code === 'GROUP_CLOSED'
     return isRefused ? { text: t.errors.GROUP_CLOSED } : undefined
@@ -157,7 +157,7 @@ function Writing({ chat, open }: ConversationProps) {
   )
 }
 
-/** Escape ends a reply or an edit, and the up arrow in an empty field edits the last message. */
+/** Escape cancels a reply or an edit, and the up arrow in an empty field edits the last message. */
 function onComposerKey(event: KeyboardEvent, { chat, open }: ConversationProps): void {
   const { draft } = open
   const subject = open.subject.peek()
@@ -178,12 +178,12 @@ function onComposerKey(event: KeyboardEvent, { chat, open }: ConversationProps):
 }
 
 function RecordButton({ onClick }: { readonly onClick: () => void }) {
-  // The button replaces the one that sends, so a double click there must not begin a recording.
+  // The button replaces the send button, so a double click there must not begin a recording.
   const begin = ({ detail }: MouseEvent) => detail < 2 && onClick()
   return <IconButton icon={MicrophoneIcon} label={t.files.record} onClick={begin} />
 }
 
-/** The message that the text answers or replaces. */
+/** Shows the message being replied to or edited. */
 function Subject({ open }: ConversationProps) {
   const subject = open.subject.value
   if (!subject) return null

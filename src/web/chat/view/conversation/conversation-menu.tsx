@@ -30,7 +30,7 @@ interface Target {
   readonly isListed: boolean
 }
 
-/** The user's own settings of a conversation. */
+/** Shows the menu with the user's personal settings for a conversation. */
 export function showConversationMenu(event: MouseEvent, chat: Chat, target: Target): void {
   const { peer, isListed } = target
   const profile = !!peer && {
@@ -50,7 +50,7 @@ function settingsOf(chat: Chat, { session, settings }: Target): MenuEntries {
   const { muted, pinned, archived } = settings
   const update = (change: Patch<ConversationSettings>) =>
     chat.client.updateSettings(session, change)
-  /** An open conversation would count as read again at once. */
+  /** Closes the conversation first, or it would immediately be marked as read again. */
   const closeAndUpdate = (change: Patch<ConversationSettings>) => {
     const open = chat.open.peek()
     if (open?.kind === 'conversation' && open.live.session === session) returnToList()

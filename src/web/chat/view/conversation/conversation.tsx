@@ -123,7 +123,7 @@ function ConversationHeader({ chat, open }: ConversationProps) {
 interface HeaderProps {
   readonly avatar: ComponentChildren
   readonly title: ComponentChildren
-  /** A mark that follows the title, and stays visible when the title is shortened. */
+  /** An icon that follows the title, and stays visible when the title is shortened. */
   readonly mark?: ComponentChildren
   /** A label that precedes the status. */
   readonly label?: string | undefined
@@ -139,7 +139,7 @@ export function Header(props: HeaderProps) {
   const { avatar, title, mark, label, status, isTyping, back, children } = props
   const heading = useRef<HTMLHeadingElement>(null)
   useLayoutEffect(() => {
-    // The composer takes the focus where this does not open a keyboard on the screen.
+    // The composer takes focus unless that would open an on-screen keyboard.
     if (!hasKeyboard.matches) heading.current!.focus()
   }, [])
   return (

@@ -19,12 +19,15 @@ function applyFormat(field: HTMLTextAreaElement, format: Format): void {
   const { start, end, text, selection } = toggleFormat(value, selectionStart, selectionEnd, format)
   field.focus()
   field.setSelectionRange(start, end)
-  // Unlike `setRangeText`, this command can be undone. It also causes the event `input`.
+  // Unlike `setRangeText`, this command can be undone. It also fires an `input` event.
   if (text !== '' || start < end) document.execCommand(text ? 'insertText' : 'delete', false, text)
   field.setSelectionRange(...selection)
 }
 
-/** Whether the key has formatted the text. On a Mac, Ctrl with these letters moves the caret. */
+/**
+ * Returns whether the key was handled as a formatting shortcut. On a Mac, Ctrl with these letters
+ * moves the caret.
+ */
 export function takeFormatKey(event: KeyboardEvent): boolean {
   const format = keys[event.key?.toLowerCase()]
   const hasControl = /Mac|iPhone|iPad/.test(navigator.userAgent) ? event.metaKey : event.ctrlKey
@@ -33,10 +36,7 @@ export function takeFormatKey(event: KeyboardEvent): boolean {
   return true
 }
 
-/**
- * The buttons that format text, for the mouse and the finger. With a keyboard, the keys and the
- * signs do the same.
- */
+/** Formatting buttons for mouse and touch. Keyboard users have shortcuts and Markdown syntax. */
 export function FormatButtons({
   field
 }: {

@@ -20,13 +20,13 @@ import { showDates } from './conversation-menu.tsx'
 import type { ConversationProps } from './conversation-props.ts'
 import { useScrolling } from './use-scrolling.ts'
 
-/** The footer explains these. */
+/** The errors that the footer explains. */
 const refusals = new Set(['NOT_MEMBER', 'GROUP_CLOSED', 'GROUP_NOT_FOUND', 'GROUP_DISSOLVED'])
 
 const isOwn = (row: Row): row is MessageRow => row.kind === 'message' && row.item.own
 
 export function MessageList({ chat, open }: ConversationProps) {
-  // Signals of their own: other changes of the conversation do not create the rows again.
+  // Separate signals, so that other changes to the conversation do not rebuild the rows.
   const items = useComputed(() => open.snapshot.value.items)
   const unreadAfter = useComputed(() => open.snapshot.value.unreadAfter)
   const rows = useComputed(() => rowsOf(items.value, unreadAfter.value)).value
@@ -246,7 +246,7 @@ interface ReplyBelowProps {
   readonly isShown: Signal<boolean>
 }
 
-/** Components of their own, because signals that they read do not render the messages again. */
+/** Separate components, so that the signals they read do not re-render the messages. */
 function ReplyBelow({ hasFailed, isShown }: ReplyBelowProps) {
   return (
     <p class="reply-below" aria-live="polite">
@@ -257,7 +257,7 @@ function ReplyBelow({ hasFailed, isShown }: ReplyBelowProps) {
   )
 }
 
-/** The user has jumped over unread messages, and returns to them or gives them up. */
+/** Lets a user who skipped unread messages return to them or mark them as read. */
 function Skipped({ open }: Pick<ConversationProps, 'open'>) {
   const { unread, isStored } = open.snapshot.value
   if (!open.hasSkipped.value || unread === 0 || (isStored && open.lacksUnread)) return null

@@ -1,6 +1,6 @@
 import type { Chat } from '../../model/chat.ts'
 
-/** Why the user cannot write, and the text and the action of each button that changes this. */
+/** Why the user cannot write, with the label and action of each button that can resolve it. */
 export interface Obstacle {
   readonly text: string
   readonly actions?: Record<string, () => unknown>

@@ -7,7 +7,7 @@ interface OutsiderProps extends ConversationProps {
   readonly group: GroupInfo
 }
 
-/** The footer of a dissolved group, or for a user who is not a member. */
+/** The footer shown for a dissolved group, or to a non-member. */
 export function OutsiderNote(props: OutsiderProps) {
   return <ObstacleNote chat={props.chat} {...blockerOf(props)} />
 }

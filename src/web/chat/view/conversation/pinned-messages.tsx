@@ -16,7 +16,7 @@ function pinnedOf({ chat, open }: ConversationProps): MessageItem[] {
   return open.snapshot.value.pinned.filter(({ from }) => !blocked.has(from)).reverse()
 }
 
-/** The newest pinned message, above the others. */
+/** Shows the newest pinned message above the message list. */
 export function PinnedMessages(props: ConversationProps) {
   const pinned = useComputed(() => pinnedOf(props)).value
   const [newest] = pinned

@@ -16,7 +16,7 @@ import { Rows, Scroller } from './message-list.tsx'
 import { ObstacleNote } from './obstacle-note.tsx'
 import { roomStatus } from './room-status.ts'
 
-/** The largest body of a room's message. */
+/** The maximum body size of a room message. */
 const limitBytes = 4_096
 
 export function RoomView({ chat, open }: { readonly chat: Chat; readonly open: OpenRoom }) {

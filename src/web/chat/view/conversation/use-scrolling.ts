@@ -6,7 +6,7 @@ import type { Row } from '../../model/rows.ts'
 import { isAttentive } from '../page-state.ts'
 import type { ConversationProps } from './conversation-props.ts'
 
-/** More messages are loaded when the top or the bottom is this near. */
+/** More messages are loaded when the top or the bottom is this close. */
 const loadDistancePx = 800
 const atEndPx = 40
 /** The sticky date gives way to a separator that is this near the top. */
@@ -15,7 +15,7 @@ const stickyDatePx = 48
 const markIntervalMs = 500
 
 /**
- * Starts where the user has left, or with the first unread message. Loads more messages, and marks
+ * Starts where the user left off, or at the first unread message. Loads more messages, and marks
  * visible ones as read. The scroll position counts from the bottom (`column-reverse` in the style
  * sheet), so the view follows new messages while it is at the end, but only as far as the first
  * unread one remains visible.
@@ -26,13 +26,13 @@ export function useScrolling({ chat, open }: ConversationProps, rows: readonly R
   const scroller = useRef<HTMLElement>(null)
   /** The newest message of the conversation is visible. */
   const atEnd = useSignal(true)
-  /** Until then, the view does not show what the user is going to read. */
+  /** False until the view has scrolled to its initial position. */
   const isPlaced = useSignal(false)
   /** The user has sent a message, and the view has stayed at unread messages above it. */
   const isReplyBelow = useSignal(false)
   const { noteVisible, markSoon } = useMarks(open, scroller, isPlaced, atEnd)
   const onScroll = (): void => {
-    // The browser delivers the event with the next frame, when the view may have ended.
+    // The browser delivers the event with the next frame, when the view may have unmounted.
     if (!scroller.current) return
     const { scrollTop, scrollHeight, clientHeight } = scroller.current
     const { hasNewer, error } = open.snapshot.peek()
@@ -75,7 +75,7 @@ export function useScrolling({ chat, open }: ConversationProps, rows: readonly R
     onScroll()
     isPlaced.value = true
   }, [rows, loaded, isStored])
-  // A short page does not fill the view, and then nothing scrolls.
+  // A short page does not fill the view, so no scroll event would fire.
   useLayoutEffect(onScroll, [loading, hasNewer])
   useLayoutEffect(() => {
     if (showTarget(scroller.current!, open)) onScroll()
@@ -87,7 +87,7 @@ export function useScrolling({ chat, open }: ConversationProps, rows: readonly R
     scroller.current.scrollTo({ top: 0 })
     onScroll()
   }
-  /** Shows a new own message, unless that would skip unread ones. */
+  /** Scrolls to the user's new message, unless that would skip unread ones. */
   const showReply = (): void => {
     const { current } = scroller
     const unread = messageOf(current!, open.firstUnread())
@@ -134,9 +134,9 @@ function useMarks(
 }
 
 /**
- * The tab key enters the list at its first or last control, to which the browser would scroll. The
+ * The Tab key enters the list at its first or last control, to which the browser would scroll. The
  * focus goes to a visible message instead. The end key jumps without the browser's animation, in
- * which the messages would count as seen. Returns a function that ends it.
+ * which the messages would count as seen. Returns a cleanup function.
  */
 function handleKeys(scroller: HTMLElement): () => void {
   const ended = new AbortController()
@@ -164,7 +164,7 @@ function handleKeys(scroller: HTMLElement): () => void {
   return () => ended.abort()
 }
 
-/** Stores the position when the view ends, and returns to it in the next one. */
+/** Saves the scroll position on unmount, and restores it on the next mount. */
 function useKeptPosition(
   { chat: { positions }, open }: ConversationProps,
   scroller: RefObject<HTMLElement | null>,
@@ -188,7 +188,7 @@ function useKeptPosition(
   }, [])
 }
 
-/** Scrolls to the message that a reply, a link or a position names. False if there is none. */
+/** Scrolls to the message that a reply, a link or a position refers to. False if there is none. */
 function showTarget(scroller: Element, { target }: OpenConversation): boolean {
   const { msgid, offsetPx } = target.peek() ?? {}
   target.value = undefined
@@ -217,7 +217,7 @@ function messageOf(scroller: Element, msgid: number | undefined): Element | null
   return msgid === undefined ? null : scroller.querySelector(`[data-msgid="${msgid}"]`)
 }
 
-/** Gives the style sheet the date of the topmost messages, once its separator is out of view. */
+/** Passes to CSS the date of the topmost messages, once its separator is out of view. */
 function showStickyDate(scroller: HTMLElement): void {
   const top = topPx(scroller)
   const nearest = messagesOf(scroller, '.separator.date').findLast(
@@ -226,7 +226,7 @@ function showStickyDate(scroller: HTMLElement): void {
   scroller.parentElement!.dataset.date = nearest && topPx(nearest) < top ? nearest.textContent : ''
 }
 
-/** Scrolls back to an element that is above the view, with its line "New messages". */
+/** Scrolls back to an element that is above the view, with its "New messages" line. */
 function revealAbove(scroller: Element, element: Element | null): void {
   if (!element || topPx(element) >= topPx(scroller)) return
   const before = element.previousElementSibling
@@ -252,7 +252,7 @@ function anchorOf(scroller: HTMLElement) {
   return element && { element, topPx: topPx(element) }
 }
 
-/** The newest message that is visible to its end. */
+/** The newest message whose bottom edge is visible. */
 function newestVisible(scroller: HTMLElement, selector?: string): HTMLElement | undefined {
   const { bottom } = scroller.getBoundingClientRect()
   return messagesOf(scroller, selector).findLast(
@@ -260,7 +260,7 @@ function newestVisible(scroller: HTMLElement, selector?: string): HTMLElement | 
   )
 }
 
-/** The oldest message of which a part is visible. */
+/** The oldest message that is at least partly visible. */
 function oldestVisible(scroller: HTMLElement): HTMLElement | undefined {
   const top = topPx(scroller)
   const messages = messagesOf(scroller)

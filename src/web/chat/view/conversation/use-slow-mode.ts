@@ -3,7 +3,7 @@ import { useEffect, useState } from 'preact/hooks'
 import type { ConversationProps } from './conversation-props.ts'
 
 /**
- * The time until slow mode admits the user's next message, in ms. Undefined if it does not limit
+ * The time until slow mode allows the user's next message, in ms. Undefined if it does not limit
  * the user. While it is above 0, the component renders each second.
  */
 export function useSlowMode({ chat, open }: ConversationProps): number | undefined {
@@ -11,8 +11,8 @@ export function useSlowMode({ chat, open }: ConversationProps): number | undefin
   const isLimited = group?.role === 'member' && open.subject.value?.action !== 'edit'
   const pauseMs = isLimited ? 1_000 * slowModeSeconds[group.slowMode] : 0
   const nowMs = Date.now()
-  // Messages of other devices and of earlier visits have the time of the cluster. If that is in the
-  // future, the clock of this device is wrong, and the cluster decides.
+  // Messages from other devices and earlier visits carry the cluster's timestamp. If that is in the
+  // future, this device's clock is wrong, and the cluster decides.
   const stored = items.findLast(item => item.kind === 'message' && item.own && item.msgid)
   const storedAtMs = stored && stored.atMs <= nowMs ? stored.atMs : 0
   const wroteAtMs = chat.wroteAtMs.value.get(open.live.session)

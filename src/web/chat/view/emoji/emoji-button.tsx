@@ -7,7 +7,7 @@ import type { PickerProps } from './emoji-picker.tsx'
 
 const EmojiPicker = lazy(async () => (await import('./emoji-picker.tsx')).EmojiPicker)
 
-/** Opens the picker above itself. */
+/** A button that opens the emoji picker above it. */
 export function EmojiButton({ store, onPick }: PickerProps) {
   const panel = useRef<HTMLDivElement>(null)
   const [isOpen, setOpen] = useState(false)

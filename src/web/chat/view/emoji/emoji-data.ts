@@ -8,7 +8,7 @@ export interface Emoji {
   readonly annotation: string
   readonly tags?: readonly string[]
   readonly group: number
-  /** The version of Unicode's emoji that has added it. */
+  /** The Unicode Emoji version that introduced it. */
   readonly version: number
   readonly skins?: readonly { emoji: string; tone: unknown; version: number }[]
 }
@@ -27,7 +27,7 @@ export async function loadEmoji(language: Language): Promise<readonly Emoji[]> {
       .filter(({ group, version }) => group !== componentGroup && version <= newest)
       .map(emoji => ({
         ...emoji,
-        // As keyboards write it, so that equal reactions are counted together.
+        // Use the form that keyboards produce, so that identical reactions are counted together.
         emoji: emoji.emoji.replace(/^(\p{Emoji_Presentation})\ufe0f$/u, '$1'),
         skins: emoji.skins?.filter(({ version }) => version <= newest) ?? []
       }))
@@ -36,7 +36,9 @@ export async function loadEmoji(language: Language): Promise<readonly Emoji[]> {
   return loaded.get(language)!
 }
 
-/** Those whose name or keywords contain all typed words; a whole name or word comes first. */
+/**
+ * Finds the emoji whose name or keywords contain all typed words; a whole name or word comes first.
+ */
 export function findEmoji(all: readonly Emoji[], typed: string): Emoji[] {
   const wanted = typed.toLowerCase().trim()
   const words = wanted.split(/\s+/)
@@ -54,9 +56,7 @@ export function findEmoji(all: readonly Emoji[], typed: string): Emoji[] {
     .sort((a, b) => rank(a) - rank(b))
 }
 
-/**
- * A font draws an emoji that it has in colours, and one that it lacks in the colour of the text.
- */
+/** A font draws supported emoji in colour, and unsupported ones in the text colour. */
 function newestVersion(all: readonly Emoji[]): number {
   const context = new OffscreenCanvas(32, 32).getContext('2d', { willReadFrequently: true })
   if (!context) return Number.POSITIVE_INFINITY

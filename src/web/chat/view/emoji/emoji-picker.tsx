@@ -8,7 +8,7 @@ import { hasKeyboard } from '../page-state.ts'
 import { type Emoji, findEmoji, loadEmoji } from './emoji-data.ts'
 import './emoji-picker.css'
 
-/** The number of each group in the data, and its sign. */
+/** The number of each group in the data, and its icon. */
 const groups = {
   frequent: [-1, '🕘'],
   smileys: [0, '😀'],
@@ -37,7 +37,7 @@ const steps: Record<string, number> = {
 }
 
 export interface PickerProps {
-  /** Keeps the last choices like drafts: for one user, and until the sign-out. */
+  /** Stores recent choices like drafts: per user, until sign-out. */
   readonly store: DraftStore
   readonly onPick: (emoji: string) => void
 }
@@ -122,7 +122,7 @@ export function EmojiPicker({ store, onPick }: PickerProps) {
 
 type Choice = Pick<Emoji, 'emoji'> & Partial<Emoji>
 
-/** The frequent ones need no data. */
+/** The frequently used emoji do not need the data file. */
 function emojiOf(
   all: readonly Emoji[] = [],
   typed: string,

@@ -2,17 +2,17 @@ import { signal } from '@preact/signals'
 import dataUrl from 'emoji-picker-element-data/en/iamcal/data.json?url'
 
 const retryMs = 30_000
-/** Not in a time, an address or a name such as `std::vector::size`. */
+/** Does not match inside a time, an address or a name such as `std::vector::size`. */
 const shortcodeRun = /(?<![a-z\d:])(?::[a-z\d_+-]{1,60}:)+(?![a-z\d:])/gi
 
 const known = signal<ReadonlyMap<string, string>>(new Map())
 let triedAtMs = 0
 
-/** The emoji by their names in Slack. Reading them loads them. */
+/** The emoji by their names in Slack. Loaded on first access. */
 export function shortcodes(): ReadonlyMap<string, string> {
   if (known.peek().size === 0 && Date.now() - triedAtMs > retryMs) {
     triedAtMs = Date.now()
-    // Meanwhile the names remain text.
+    // Until they load, shortcodes stay plain text.
     load().catch(() => {})
   }
   return known.value

@@ -15,7 +15,7 @@ export interface FactorStepsProps {
   readonly ticket: string
   readonly texts: FactorTexts
   readonly explain: (error: unknown) => string
-  /** Without it, the user is signed in already and changes the factors. */
+  /** If absent, the user is already signed in and is managing their factors. */
   readonly onSignIn?: (proof: BegunSignIn) => Promise<void>
   readonly onClose: () => void
 }
@@ -24,13 +24,13 @@ interface StepProps {
   readonly calls: SecondFactor
   readonly state: FactorState
   readonly texts: FactorTexts
-  /** Shows the state after the call, or why it has failed. */
+  /** Runs a call, and shows the resulting state or the error. */
   readonly run: (call: () => Promise<FactorState>) => void
 }
 
 const hasPasskeys = (): boolean => !!globalThis.PublicKeyCredential?.parseRequestOptionsFromJSON
 
-/** All that follows the password: in the sign-in, in the settings and in the console. */
+/** The steps after the password, shared by sign-in, settings and the console. */
 export function FactorSteps({
   entry,
   ticket,
@@ -44,8 +44,8 @@ export function FactorSteps({
   const addsApp = useSignal(false)
   const problem = useSignal('')
   const isBusy = useSignal(false)
-  // After a lost answer, the next click continues with this proved state and its sign-in, and uses
-  // no further code.
+  // After a lost response, the next click resumes from this verified state and its sign-in, without
+  // consuming another code.
   const proved = useRef<FactorState | undefined>(undefined)
   const signIn = useRef<BegunSignIn | undefined>(undefined)
   const run = async (call: () => Promise<FactorState>): Promise<void> => {

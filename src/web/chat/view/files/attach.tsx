@@ -3,9 +3,7 @@ import { t } from '../../language/language.ts'
 import { IconButton } from '../icon-button.tsx'
 import { AttachIcon } from '../icons.tsx'
 
-/**
- * The button that chooses files. While it is shown, the page also takes pasted and dropped ones.
- */
+/** The file picker button. While it is shown, the page also accepts pasted and dropped files. */
 export function Attach({ onFiles }: { readonly onFiles: (files: File[]) => void }) {
   const input = useRef<HTMLInputElement>(null)
   const [isDragging, setDragging] = useState(false)
@@ -34,7 +32,7 @@ function listen(
   setDragging: (is: boolean) => void
 ): () => void {
   const end = new AbortController()
-  // A thread beside its conversation takes the files within it, and the conversation all others.
+  // A thread pane receives the files dropped on it, and the conversation receives all others.
   const paneOf = (target: EventTarget | null) =>
     target instanceof Element ? target.closest('section.thread') : null
   const hasFiles = (data: DataTransfer | null): data is DataTransfer =>
@@ -49,7 +47,7 @@ function listen(
   }
   const onPaste = (event: ClipboardEvent): void => {
     const data = event.clipboardData
-    // Office programs add a picture of the copied text.
+    // Office programs also put an image of the copied text on the clipboard.
     const isText = data?.types.includes('text/html') && data.types.includes('text/plain')
     if (isText || !hasFiles(data) || paneOf(event.target) !== paneOf(own)) return
     event.preventDefault()

@@ -10,7 +10,10 @@ import { DownloadIcon, FileIcon, PlayIcon } from './file-icons.tsx'
 import { Viewer } from './viewer.tsx'
 import './attachment.css'
 
-/** A picture without a thumbnail, as from the command line, is loaded unasked up to this size. */
+/**
+ * A picture without a thumbnail, such as one from the command line, is loaded automatically up to
+ * this size.
+ */
 const maxUnaskedBytes = 2 * 1024 * 1024
 
 export function AttachmentContent(props: FileProps & { readonly visuals: readonly Attachment[] }) {

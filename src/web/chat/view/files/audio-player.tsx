@@ -13,7 +13,7 @@ export function AudioPlayer(props: FileProps) {
   const audio = useRef<HTMLAudioElement>(null)
   const [isPlaying, setPlaying] = useState(false)
   const [atMs, setAtMs] = useState(0)
-  // A browser's own recording does not state its duration.
+  // A recording made by a browser has no duration metadata.
   const stated = audio.current?.duration ?? Number.NaN
   const durationMs = Number.isFinite(stated) ? stated * 1_000 : (file.durationMs ?? 0)
   const name = file.voice ? t.files.voice : nameOf(file)

@@ -8,7 +8,7 @@ export interface FileProps {
   readonly file: Attachment
 }
 
-/** An address is valid for minutes: ask for it when it is needed. */
+/** A file URL expires within minutes, so request it only when needed. */
 export async function addressOf(props: FileProps, part: FileRef = props.file): Promise<string> {
   return (await filesOf(props.chat.client).address({ session: props.session }, part)).url
 }

@@ -7,7 +7,7 @@ import { IconButton } from '../icon-button.tsx'
 import { DeleteIcon, SendIcon } from '../icons.tsx'
 import './composing.css'
 
-/** A longer recording ends, and waits above the field. */
+/** At this length a recording stops, and is kept unsent above the composer. */
 const maxRecordingMs = 900_000
 const audioBitsPerSecond = 32_000
 const formats = ['audio/webm;codecs=opus', 'audio/mp4', 'audio/ogg;codecs=opus']

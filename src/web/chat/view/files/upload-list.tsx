@@ -96,7 +96,7 @@ function Item({ upload, uploads, open }: UploadListProps & { readonly upload: Up
   )
 }
 
-/** For a button that disappears. */
+/** Moves focus to the field when the focused button disappears. */
 function focusField({ currentTarget }: MouseEvent): void {
   ;(currentTarget as HTMLButtonElement).form?.querySelector('textarea')?.focus()
 }

@@ -10,7 +10,7 @@ import { Dialog } from '../overlays/overlay.tsx'
 import { addressOf, download, type FileProps } from './file-address.ts'
 import { DownloadIcon, NextIcon } from './file-icons.tsx'
 
-/** The pictures and videos of a message in the whole window. */
+/** A full-window viewer for a message's pictures and videos. */
 export function Viewer({ visuals, ...first }: FileProps & { visuals: readonly Attachment[] }) {
   const [at, setAt] = useState(visuals.indexOf(first.file))
   const props = { ...first, file: visuals[at]! }
@@ -50,7 +50,7 @@ function Stage(props: FileProps) {
   const [failure, setFailure] = useState<string>()
   const [isZoomed, setZoomed] = useState(false)
   const position = useRef(0)
-  /** After an error too: the address may have expired during a long video. */
+  /** Also called after an error, because the URL may have expired during a long video. */
   const load = async (): Promise<void> => {
     try {
       const newest = await addressOf(props)

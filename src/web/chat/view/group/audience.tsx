@@ -8,7 +8,7 @@ interface Props {
   readonly group: Pick<NonNullable<Conversation['group']>, 'name' | 'joining'> | undefined
 }
 
-/** The lock of a group that a user cannot simply join. */
+/** The lock icon for a group that users cannot join freely. */
 export function Lock({ group }: Pick<Props, 'group'>) {
   if ((group?.joining ?? 'open') === 'open') return null
   return (
@@ -18,7 +18,7 @@ export function Lock({ group }: Pick<Props, 'group'>) {
   )
 }
 
-/** The marks of a group in the list, which say who reads it. */
+/** The icons in the list that show who can read a group. */
 export function Audience({ chat, group }: Props) {
   const { hasGuests } = t.team
   return (

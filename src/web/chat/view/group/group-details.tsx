@@ -20,11 +20,11 @@ import { goTo, linkTo } from '../page-state.ts'
 import { useMemberSearch } from '../use-people-search.ts'
 import { AddPeopleDialog, GroupSettingsDialog } from './group-forms.tsx'
 
-/** The list shows this number of members, and as many more on each request. */
+/** The number of members shown initially, and added each time the user asks for more. */
 const shownStep = 50
-/** A longer list has a field to find a member. */
+/** Longer lists get a member search field. */
 const unsearchedMax = 10
-/** The most that the directory returns for one search. */
+/** The maximum number of results that the directory returns for one search. */
 const searchedMax = 100
 const hourMs = 3_600_000
 
@@ -34,7 +34,7 @@ interface PartProps {
   readonly info: GroupInfo
 }
 
-/** The members of a group, and what the user's role allows. */
+/** Shows a group's members, and the actions that the user's role allows. */
 export function GroupDetails({ chat, open }: ConversationProps) {
   const { notices, close } = useOverlay()
   const { group: info, members } = open.snapshot.value
@@ -227,7 +227,7 @@ function actionsFor(member: GroupMember, { chat, group, info }: PartProps): Menu
 }
 
 function InvitationLink({ chat: { notices }, group, info }: PartProps) {
-  // An invitation is no event of the group, so `info` does not follow it.
+  // Invitation changes are not group events, so `info` does not track them.
   const code = useSignal(info.invitation?.code)
   const isChanged = useRef(false)
   const change = (request: () => Promise<string | undefined>) =>
@@ -238,7 +238,7 @@ function InvitationLink({ chat: { notices }, group, info }: PartProps) {
   useEffect(() => {
     void notices.attempt(async () => {
       const { invitation } = await group.info()
-      // This answer can come after that of a change.
+      // This response can arrive after the response to a change.
       if (!isChanged.current) code.value = invitation?.code
     })
   }, [])

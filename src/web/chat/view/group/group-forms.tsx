@@ -73,7 +73,7 @@ interface GroupSettingsProps {
 }
 
 export function GroupSettingsDialog({ group, settings }: GroupSettingsProps) {
-  // Only what the user has changed: another admin may change the rest meanwhile.
+  // Save only what the user has changed: another admin may change the rest meanwhile.
   const save = (values: Record<string, string>) => {
     const changes = Object.entries(values).filter(
       ([name, value]) => value !== settings[name as keyof GroupSettings]

@@ -25,7 +25,7 @@ function entryOf(uid: string): string {
   return profile ? `@${profile.handle}` : uid.replace(/^@/, '@@')
 }
 
-/** The users in the value of the field. Without an `@`, a uid comes before a handle. */
+/** The users in the value of the field. Without an `@`, a uid takes precedence over a handle. */
 export function uidsIn({ people }: Chat, value = ''): Promise<string[]> {
   const { directory, own } = people
   const uidOf = async (entry: string): Promise<string> => {
@@ -43,7 +43,7 @@ export function uidsIn({ people }: Chat, value = ''): Promise<string[]> {
   return Promise.all(namesIn(value).map(uidOf))
 }
 
-/** The field `people`. It suggests the users of the newest conversations, and of the directory. */
+/** The `people` field. It suggests the users of the newest conversations, and of the directory. */
 export function PeopleField({ chat, label, except = [], required = false }: PeopleFieldProps) {
   const id = useId()
   const field = useRef<HTMLInputElement>(null)

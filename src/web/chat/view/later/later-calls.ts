@@ -6,7 +6,7 @@ import { explanation, isOutage, PageError } from '../../model/explanation.ts'
 const ownText = (code: string): string | undefined =>
   (laterTexts().errors as Record<string, string>)[code]
 
-/** Throws the errors of the schedule as a `PageError`, and others as they are. */
+/** Rethrows schedule errors as `PageError`, and others unchanged. */
 export function explainSchedule(error: unknown): never {
   // The request may have arrived, even if the device is offline now.
   if (isOutage(error)) throw new PageError(laterTexts().unconfirmed)

@@ -18,7 +18,7 @@ const minuteMs = 60_000
 const morningHour = 9
 const mentionsMax = 100
 
-/** The value of a field for a date and a time. Swedish writes both in the order of ISO 8601. */
+/** Formats the value of a date-time input. The Swedish locale uses ISO 8601 order. */
 const fieldValueOf = (atMs: number): string =>
   new Date(atMs).toLocaleString('sv-SE').slice(0, 16).replace(' ', 'T')
 
@@ -53,7 +53,7 @@ function TimeDialog({ title, action, kind, atMs: givenMs, onSubmit, children }: 
   )
   const [value, setValue] = useState(givenMs === null ? '' : fieldValueOf(chosenMs))
   const submit = async ({ text = '' }: Record<string, string>): Promise<void> => {
-    // The field has no seconds, and names two instants in the hour in which clocks go back.
+    // The field has no seconds, and is ambiguous in the hour in which clocks go back.
     const atMs = value === fieldValueOf(chosenMs) ? chosenMs : new Date(value).getTime()
     if (!isSchedulable(atMs)) throw new PageError(texts.badTime)
     await onSubmit({ atMs, text })
@@ -103,7 +103,7 @@ function TimeDialog({ title, action, kind, atMs: givenMs, onSubmit, children }: 
 function submitOnEnter(event: KeyboardEvent): void {
   if (event.key !== 'Enter' || event.shiftKey || event.isComposing || !hasKeyboard.matches) return
   event.preventDefault()
-  // The key that has opened the dialog may still be held.
+  // The key that opened the dialog may still be held down.
   if (!event.repeat) (event.currentTarget as HTMLTextAreaElement).form!.requestSubmit()
 }
 
@@ -138,7 +138,7 @@ function TextField({
 interface RemindProps {
   readonly chat: Chat
   readonly title?: string
-  /** Explains what the page has not understood. */
+  /** Explains which part could not be parsed. */
   readonly note?: string
   readonly about?: MessageRef | undefined
   readonly text?: string
@@ -210,7 +210,7 @@ export function SendLaterDialog({ chat, open }: ConversationProps) {
   )
 }
 
-/** A content with another text, and with the mentions of that text. */
+/** Replaces a content's text, and updates its mentions to match. */
 function withText(chat: Chat, { session, content }: Scheduled, text: string): Content {
   if (text === content.text || !session.startsWith('group/')) return { ...content, text }
   const byName = mentionNames([...(content.mentions ?? []), ...chat.people.knownUids()])

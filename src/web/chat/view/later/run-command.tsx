@@ -21,7 +21,7 @@ interface Typed {
 
 /**
  * Handles a draft that begins with a slash. Only a command of a bot in the conversation is sent
- * without a question.
+ * without confirmation.
  * @param send sends or schedules the draft as a message.
  */
 export async function runCommand(
@@ -29,7 +29,7 @@ export async function runCommand(
   send: () => unknown
 ): Promise<void> {
   const text = draft.message.peek()
-  // A reminder is private, so no bot can take its command.
+  // A reminder is private, so no bot can intercept its command.
   if (remindPattern.test(text)) return await remind(chat, draft, text)
   const name = slashCommandIn(text)
   const commands = name && session ? await commandsOf(chat, session).catch(() => undefined) : []

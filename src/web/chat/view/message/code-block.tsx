@@ -9,7 +9,7 @@ import type { Piece } from './highlight-worker.ts'
 interface CodeBlockProps {
   readonly notices: Notices
   readonly text: string
-  /** A folded message shows only the beginning of this. */
+  /** The full text. A collapsed message shows only its beginning. */
   readonly wholeText: string
   readonly language?: string | undefined
 }
@@ -27,7 +27,7 @@ export function CodeBlock({ notices, text, wholeText, language }: CodeBlockProps
       )
     return () => end.abort()
   }, [text, language])
-  // The text of a bot grows while it is shown.
+  // A bot's streamed text grows while it is displayed.
   const known = coloured && language && text.startsWith(coloured.text) ? coloured : undefined
   return (
     <div class="code-block" dir="ltr">

@@ -3,7 +3,10 @@ import { t } from '../../language/language.ts'
 
 type MessageState = MessageItem['state']
 
-/** One ring: the cluster has the message. Two rings: the other user has it. Filled: it was read. */
+/**
+ * One ring: the cluster has the message. Two rings: the other user has received it. Filled: it was
+ * read.
+ */
 export function DeliveryIcon({ state }: { readonly state: MessageState }) {
   const hasTwoRings = state === 'delivered' || state === 'read'
   return (

@@ -8,7 +8,7 @@ export interface Code {
 /** A part of the code, and the classes of highlight.js for it. */
 export type Piece = readonly [text: string, classes: string]
 
-/** Code with more pieces has no colours. */
+/** Code with more pieces is not highlighted. */
 const maxPieces = 5_000
 
 const lowlight = createLowlight(common)

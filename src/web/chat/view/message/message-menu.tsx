@@ -176,7 +176,7 @@ function removalOf(chat: Chat, { live }: OpenConversation, item: MessageItem) {
   const { msgid, key, recalled } = item
   const look = { icon: icons.DeleteIcon, isDangerous: true }
   if (msgid === undefined) return { ...look, label: t.common.delete, run: () => live.discard(key) }
-  // Also in a dissolved group.
+  // This applies even in a dissolved group.
   const { group } = live.snapshot
   if (live.group && group?.state !== 'member') return undefined
   const isAdmin = group !== undefined && group.role !== 'member'

@@ -59,13 +59,13 @@ interface MessageTextProps {
   readonly mentions: readonly string[] | undefined
   readonly mentionsAll?: boolean
   readonly chat: Chat
-  /** A long text is not folded. */
+  /** Whether long text is shown in full rather than collapsed. */
   readonly isWhole?: boolean
 }
 
 const parseBlocks = signal<(...all: Parameters<typeof parseMarkdown>) => Block[]>(parseMarkdown)
 
-/** Until the library is loaded, the signs of lists and tables remain text. */
+/** Until the library is loaded, list and table syntax is shown as plain text. */
 function parserFor(text: string) {
   if (!mayHaveBlocks(text)) return parseMarkdown
   if (parseBlocks.value === parseMarkdown) {
@@ -102,9 +102,9 @@ export function MessageText({ text, mentions = [], mentionsAll, chat, isWhole }:
 
 interface Context {
   readonly chat: Chat
-  /** The uids of the mentioned users. That of `@all` is empty. */
+  /** The uids of the mentioned users. The uid for `@all` is empty. */
   readonly byName: ReadonlyMap<string, string>
-  /** The blocks of code of the whole message, and the number of those rendered so far. */
+  /** The code blocks of the whole message, and the number of those rendered so far. */
   readonly codes: string[]
   codeCount: number
 }
@@ -139,7 +139,7 @@ function blockNode(block: Block, context: Context): ComponentChildren {
     case 'quote':
       return <blockquote>{blockNodes(block.blocks, context)}</blockquote>
     case 'heading':
-      // The sender must not decide the outline of the page.
+      // The sender must not control the page's heading structure.
       return <h2 data-level={block.level}>{spanNodes(block.spans, context)}</h2>
     case 'rule':
       return <hr />
@@ -168,7 +168,7 @@ function tableNode({ rows, aligns }: Extract<Block, { kind: 'table' }>, context:
   )
 }
 
-/** The parser cuts a text at each sign, also within the name of an emoji. */
+/** The parser splits text at every delimiter, even inside an emoji name. */
 function joined(spans: readonly Span[]): Span[] {
   const all: Span[] = []
   for (const span of spans) {
@@ -188,7 +188,8 @@ function spanNodes(spans: readonly Span[], context: Context): ComponentChildren 
       const target = place
         ? { href: addressOf(place) }
         : { href: span.href, target: '_blank', rel: 'noopener noreferrer' }
-      // The host follows a text that the sender has chosen, which could name another site.
+      // Show the host, because the sender chose the link text and could make it look like another
+      // site.
       return (
         <a dir="ltr" {...target}>
           {span.text}

@@ -37,14 +37,14 @@ interface MessageProps {
   readonly chat: Chat
   /** Undefined in a room. */
   readonly open: OpenConversation | undefined
-  /** The newest own message also has its state as a word. */
+  /** The user's newest message also shows its delivery state as text. */
   readonly isNewestOwn: boolean
-  /** The tab key reaches the menu of the newest message, and arrow keys those of the others. */
+  /** The Tab key reaches the menu of the newest message, and arrow keys those of the others. */
   readonly isNewest: boolean
 }
 
 /**
- * Renders a message again only if it has changed: a conversation may show a thousand, and changes
+ * Re-renders a message only if it has changed: a conversation may show a thousand, and changes
  * several times for each new one.
  */
 export function Message(props: MessageProps) {
@@ -145,7 +145,7 @@ export function Sender({ uid, atMs }: { readonly uid: string; readonly atMs?: nu
   )
 }
 
-/** Only the message under the pointer has them. The menu offers the same to keys and fingers. */
+/** Shown only on the hovered message. The menu offers the same actions for keyboard and touch. */
 function QuickActions({ chat, open, item }: ItemProps) {
   if (item.msgid === undefined || !open.isActive.value) return null
   return (
@@ -177,7 +177,9 @@ const ThumbsUp = () => (
   </span>
 )
 
-/** The right mouse button, or a tap. Links and selected text keep the browser's own behaviour. */
+/**
+ * Opens the menu on right-click or tap. Links and selected text keep the browser's own behaviour.
+ */
 function menuGestures(showMenu: (event: MouseEvent) => void) {
   const onGesture = (event: MouseEvent): void => {
     const controls = hasKeyboard.matches ? 'a, button:not(.frame *, .mention)' : 'a, button, input'

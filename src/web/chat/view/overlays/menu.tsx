@@ -9,11 +9,11 @@ export interface MenuItem {
   readonly symbol?: string
   readonly isChecked?: boolean
   readonly isDangerous?: boolean
-  /** The page shows why it has failed. */
+  /** If it fails, the page shows the error. */
   readonly run: () => unknown
 }
 
-/** Entries that are not items are left out, so that a list can have conditions. */
+/** Entries that are not items are left out, so that items can be conditional. */
 export type MenuEntries = readonly (MenuItem | false | undefined)[]
 
 const marginPx = 8
@@ -57,7 +57,7 @@ function Menu({ label, anchor, items }: MenuProps) {
         : { role: 'menuitemcheckbox', 'aria-checked': isChecked })}
       aria-label={symbol && label}
       onClick={() => {
-        // First, because the browser returns the focus, and the action may move it.
+        // Close first, because the browser restores focus and the action may move it.
         modal.ref.current!.close()
         void notices.attempt(run)
       }}
@@ -79,7 +79,7 @@ function Menu({ label, anchor, items }: MenuProps) {
   )
 }
 
-/** Below the anchor, or else above it, and towards the middle of the window. */
+/** Positions the menu below the anchor, or else above it, and towards the middle of the window. */
 function place(menu: HTMLElement, anchor: DOMRect): void {
   const { offsetWidth: width, offsetHeight: height } = menu
   const left = anchor.left > innerWidth * 0.55 ? anchor.right - width : anchor.left

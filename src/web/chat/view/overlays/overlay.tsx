@@ -13,7 +13,7 @@ interface OpenOverlay {
   readonly node: VNode
 }
 
-/** The open dialogs and menus, the front one last. */
+/** The open dialogs and menus, topmost last. */
 const overlays = signal<readonly OpenOverlay[]>([])
 let lastKey = 0
 
@@ -30,7 +30,7 @@ export function useOverlay() {
   return useContext(Overlay)!
 }
 
-/** Overlays end when the address changes, and with the user's session. */
+/** Overlays close when the URL changes or the session ends. */
 export function Overlays({ chat }: { readonly chat: Chat }) {
   const { notices } = chat
   useLayoutEffect(() => {
@@ -60,7 +60,7 @@ export function Overlays({ chat }: { readonly chat: Chat }) {
 
 /**
  * Properties of a modal `dialog` element. The browser keeps the focus inside, closes it with the
- * escape key, and returns the focus.
+ * Escape key, and returns the focus.
  */
 export function useModal() {
   const { close } = useOverlay()
@@ -104,7 +104,7 @@ export function Dialog({ title, children, ...rest }: DialogProps) {
         <IconButton icon={CloseIcon} label={t.common.close} onClick={close} />
       </header>
       <div class="dialog-body">{children}</div>
-      {/* The rest of the page is inert, also for screen readers. */}
+      {/* The rest of the page is inert, including for screen readers. */}
       <Notice notices={notices} />
     </dialog>
   )
@@ -120,10 +120,10 @@ function Notice({ notices }: { readonly notices: Notices }) {
 }
 
 interface FormDialogProps extends DialogProps {
-  /** The text of the button. */
+  /** The button label. */
   readonly action: string
   readonly isDangerous?: boolean
-  /** The dialog closes when it has succeeded, and shows why it has not. */
+  /** The dialog closes on success, and shows the error on failure. */
   readonly onSubmit: (values: Record<string, string>) => unknown
 }
 
@@ -159,7 +159,7 @@ export function FormDialog({ title, action, isDangerous, onSubmit, children }: F
   )
 }
 
-/** Asks before an action that cannot be undone. */
+/** Asks for confirmation before an action that cannot be undone. */
 export function confirmAction(
   { title, text, action }: Record<'title' | 'text' | 'action', string>,
   run: () => unknown

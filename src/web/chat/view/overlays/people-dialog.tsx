@@ -13,7 +13,7 @@ interface Listed {
   readonly isPartial: boolean
 }
 
-/** The people of the directory, by name. Each leads to a conversation. */
+/** The people of the directory, by name. Each opens a conversation. */
 export function PeopleDialog({ chat }: { readonly chat: Chat }) {
   const { notices, close } = useOverlay()
   const [listed, setListed] = useState<Listed>()
@@ -26,7 +26,7 @@ export function PeopleDialog({ chat }: { readonly chat: Chat }) {
       })
       for (const profile of profiles) chat.people.learn(profile)
       const all = [...(listed?.profiles ?? []), ...profiles].filter(({ uid }) => uid !== chat.uid)
-      // A person who changes the name can be on two pages.
+      // A person who is renamed can appear on two pages.
       setListed({
         profiles: [...new Map(all.map(profile => [profile.uid, profile])).values()],
         next,

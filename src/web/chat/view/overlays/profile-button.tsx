@@ -12,9 +12,12 @@ export function showProfile(uid: string): void {
 
 interface ProfileButtonProps {
   readonly uid: string
-  /** The keyboard has another way to the profile, so the tab key skips the button. */
+  /**
+   * Removes the button from the tab order, when the profile is reachable by keyboard in another
+   * way.
+   */
   readonly isSkipped?: boolean
-  /** The name of the user. */
+  /** The user's name. */
   readonly children: ComponentChildren
 }
 

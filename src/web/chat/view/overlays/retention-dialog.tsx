@@ -9,7 +9,7 @@ import { FormDialog } from './overlay.tsx'
 
 const lifetimesMs = [0, 60_000, 3_600_000, 86_400_000, 604_800_000, 7_776_000_000]
 
-/** After which time new messages of a conversation disappear for all members. */
+/** Sets how long a conversation's new messages last before they disappear for all members. */
 export function RetentionDialog({
   chat,
   session

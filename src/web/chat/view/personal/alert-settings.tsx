@@ -9,11 +9,11 @@ import type { Chat } from '../../model/chat.ts'
 import { SwitchField } from '../overlays/fields.tsx'
 import './personal.css'
 
-/** @param index 0 for Monday, which 1 January 2024 was. */
+/** @param index 0 for Monday, because 1 January 2024 was a Monday. */
 const dayName = (index: number): string =>
   new Date(2024, 0, 1 + index).toLocaleDateString(language.value, { weekday: 'short' })
 
-/** The sound belongs to this browser, and the quiet hours to the user. */
+/** The sound is a per-browser setting, and quiet hours are per user. */
 export function AlertSettings({ chat }: { readonly chat: Chat }) {
   const texts = personalTexts()
   const [isSilent, setSilent] = useState(localValues.get(silentKey) === true)

@@ -15,7 +15,7 @@ import './personal.css'
 const blockerOf = ({ live, broadcast }: ConversationProps['open']) =>
   live.root && !broadcast.value ? 'inThread' : 'forbidden'
 
-/** What the draft does besides its text. */
+/** Notes about the side effects of sending the draft. */
 export function DraftNotes({ chat, open }: ConversationProps) {
   const texts = personalTexts()
   const { live, broadcast, draft } = open
@@ -48,7 +48,10 @@ export function DraftNotes({ chat, open }: ConversationProps) {
   )
 }
 
-/** Names whom the last message has not notified, and offers to add those outside the group. */
+/**
+ * Lists the mentioned people whom the last message did not notify, and offers to add those outside
+ * the group.
+ */
 function UnreachedNote({ chat, open }: ConversationProps) {
   const texts = personalTexts()
   const unreached = open.unreached.value
@@ -101,8 +104,8 @@ function wayToNotify(open: OpenConversation, unreached: Unreached) {
 }
 
 /**
- * A message from before a join is no mention of the new member, who may not even read it. So it is
- * sent again, and mentions only the added people.
+ * A message sent before a member joined does not mention them, and they may not even be able to
+ * read it. So it is sent again, and mentions only the added people.
  */
 async function addAndNotify(
   { client }: Chat,
@@ -121,11 +124,11 @@ async function addAndNotify(
   }
   const { files: attached } = item?.content ?? {}
   const files = attached && (await new Files(client).copy(live.session, attached, live.session))
-  // The item of the message shows a later failure.
+  // A later failure is shown on the message itself.
   live.send({ text, files, mentions: [...outsiders] }).catch(() => {})
 }
 
-/** Shows the pause of slow mode, or the time until the user may send again. */
+/** Shows the slow mode interval, or the time until the user may send again. */
 export function SlowModeNote({
   pause,
   waitMs
@@ -144,7 +147,7 @@ export function SlowModeNote({
   )
 }
 
-/** The draft of a place in which the user cannot write now. */
+/** Shows the draft of a conversation in which the user cannot currently write. */
 export function KeptDraft({ chat, open }: ConversationProps) {
   const { draft, key } = open
   const files = chat.uploads.attachedTo(key)

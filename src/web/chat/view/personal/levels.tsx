@@ -38,7 +38,7 @@ function useUserLevel({ client, notices }: Chat) {
   return [level, setLevel] as const
 }
 
-/** The level of one conversation. */
+/** The notification level of one conversation. */
 export function LevelDialog({ chat, session }: { readonly chat: Chat; readonly session: string }) {
   const texts = personalTexts()
   const { group, settings } = chat.conversations.of(session) ?? {}
@@ -66,7 +66,7 @@ export function LevelDialog({ chat, session }: { readonly chat: Chat; readonly s
   )
 }
 
-/** The level of the conversations that have none of their own. */
+/** The default notification level for conversations. */
 export function UserLevel({ chat }: { readonly chat: Chat }) {
   const texts = personalTexts()
   const [level, setLevel] = useUserLevel(chat)

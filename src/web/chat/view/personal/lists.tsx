@@ -28,7 +28,7 @@ interface ListProps {
 interface Listed {
   readonly session: string
   readonly msgid: number
-  /** Otherwise the row reads it. */
+  /** If absent, the row loads the message. */
   readonly message?: Message | undefined
   readonly followed?: FollowedThread
 }
@@ -72,7 +72,7 @@ async function readRows(
   return rows
 }
 
-/** The last result stays while the next one is read. */
+/** Keeps the previous result while the next one loads. */
 export function useRead<T>(read: () => Promise<T>, inputs: readonly unknown[]) {
   const [result, setResult] = useState<{ value?: T; failure?: string }>()
   useEffect(() => {
@@ -145,7 +145,7 @@ export function ListView({ chat, kind }: ListProps) {
 interface RowProps {
   readonly chat: Chat
   readonly row: Listed
-  /** The user has opened it last. */
+  /** Whether this is the most recently opened item. */
   readonly isOpen?: boolean
   onOpen?(): void
 }

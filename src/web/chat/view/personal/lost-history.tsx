@@ -13,7 +13,10 @@ import './lost-history.css'
 const momentText = (atMs: number): string =>
   new Date(atMs).toLocaleString(locale.value, { dateStyle: 'medium', timeStyle: 'short' })
 
-/** Says that the server was restored. With lost messages, it returns until they are deleted. */
+/**
+ * Tells the user that the server was restored. If messages were lost, it keeps reappearing until
+ * they are deleted.
+ */
 export function RestoreNotice({ chat, lost }: { readonly chat: Chat; readonly lost: LostHistory }) {
   const texts = personalTexts().lost
   const [isHidden, setHidden] = useState(false)

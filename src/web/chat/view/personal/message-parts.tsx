@@ -34,7 +34,9 @@ export function ThreadLine({ chat, open, item }: ItemProps) {
   )
 }
 
-/** The sender states the preview, so it names its host and must belong to a link of the text. */
+/**
+ * The sender supplies the preview, so the card shows its host and must match a link in the text.
+ */
 export function PreviewCard({ text, preview }: Content) {
   const href = addressAt(preview!.url, 0)?.href
   if (!href || placeOfLink(href) || !previewableLinks(text).some(link => link.href === href))

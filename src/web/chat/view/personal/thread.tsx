@@ -12,7 +12,7 @@ import { BackIcon, CloseIcon } from '../icons.tsx'
 import { goTo, hasKeyboard, isWide } from '../page-state.ts'
 import './personal.css'
 
-/** A thread is beside its conversation. In a narrow window, it takes its place. */
+/** Shows a thread beside its conversation, or instead of it in a narrow window. */
 export function ThreadView({ chat, open }: ConversationProps) {
   const { session, root } = open.live
   const texts = personalTexts()
@@ -29,7 +29,7 @@ export function ThreadView({ chat, open }: ConversationProps) {
     goTo(place)
     if (hasKeyboard.matches) document.querySelector<HTMLElement>('main .composer textarea')?.focus()
   }
-  // The composer uses the key first, to close its list or to cancel a reply.
+  // The composer handles the key first, to close its list or to cancel a reply.
   const onKeyDown = ({ key, defaultPrevented }: KeyboardEvent): void => {
     const isBusy = defaultPrevented || document.querySelector(':popover-open')
     if (key === 'Escape' && isBeside && !isBusy) close()

@@ -10,7 +10,7 @@ import { usePeopleSearch } from '../use-people-search.ts'
 interface FilterProps {
   readonly chat: Chat
   readonly filters: SearchRange
-  /** The text in the field of the sender. */
+  /** The text in the sender field. */
   readonly typed: string
   onType(text: string): void
   onChange(change: SearchRange): void
@@ -18,7 +18,7 @@ interface FilterProps {
 
 const suggestionsMax = 6
 
-/** Limits a search to a sender, a conversation, some days, and files. */
+/** Filters a search by sender, conversation, date range and attachments. */
 export function SearchFilters({ chat, filters, typed, onType, onChange }: FilterProps) {
   const conversations = Object.values(chat.finder.folders.value).flat()
   const wanted = filters.from ? '' : typed.trim()

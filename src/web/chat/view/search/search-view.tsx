@@ -14,13 +14,13 @@ import { goTo } from '../page-state.ts'
 import { SearchFilters } from './search-filters.tsx'
 import './search-view.css'
 
-/** The cluster finds words in this part of a text. */
+/** The cluster searches only this many characters of a text. */
 const searchedLength = 16_384
 
 interface SearchProps {
   readonly chat: Chat
   readonly words: string
-  /** The filters at the beginning. */
+  /** The initial filters. */
   readonly range?: SearchRange
 }
 
@@ -34,7 +34,7 @@ export function SearchView({ chat, words, range = {} }: SearchProps) {
   // Results from all senders would contradict the field.
   const find = () =>
     void (lacksSender ? search.find('') : search.find(field.current?.value ?? words, filters))
-  // Before the first paint, so that it cannot replace a search of the user.
+  // Runs before the first paint, so that it cannot overwrite a search that the user started.
   useLayoutEffect(find, [filters, lacksSender])
   const [opened, setOpened] = useState<Message>()
   useEffect(() => field.current!.focus(), [])
@@ -103,7 +103,7 @@ export function SearchView({ chat, words, range = {} }: SearchProps) {
 
 interface ResultProps extends SearchProps {
   readonly message: Message
-  /** The user has opened it last. */
+  /** Whether this is the most recently opened result. */
   readonly isOpen: boolean
   onOpen(): void
 }

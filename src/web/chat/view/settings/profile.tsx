@@ -7,14 +7,14 @@ import { SwitchField, TextField } from '../overlays/fields.tsx'
 import type { SectionProps } from './section-props.ts'
 import './profile.css'
 
-/** Sharp on screens with three pixels per point. */
+/** Large enough to look sharp on 3x screens. */
 const picturePixels = 192
-/** The limit of the entry point. */
+/** The entry point's size limit for pictures. */
 const pictureBytes = 32 * 1024
 
 interface PartProps {
   readonly own: OwnProfile
-  /** Shows the outcome. */
+  /** Applies an update and shows the outcome. */
   readonly update: (change: () => ProfileChange | Promise<ProfileChange>) => unknown
 }
 
@@ -101,7 +101,7 @@ function PictureField({ own, update }: PartProps) {
   )
 }
 
-/** The square in the middle of a picture, as JPEG. It has no metadata, such as the location. */
+/** Crops a picture to its central square, as a JPEG. It has no metadata, such as the location. */
 async function smallPicture(file: Blob): Promise<Uint8Array> {
   const bitmap = await createImageBitmap(file).catch(() => {
     throw new PageError(t.directory.badPicture)

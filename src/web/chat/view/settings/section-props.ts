@@ -1,7 +1,7 @@
 import type { Account } from '../../model/account.ts'
 import type { Chat } from '../../model/chat.ts'
 
-/** What each section of the settings dialog gets. */
+/** The props for each section of the settings dialog. */
 export interface SectionProps {
   readonly account: Account
   readonly chat: Chat

@@ -10,7 +10,7 @@ export function showSettings(props: SectionProps, first?: string): void {
   showOverlay(<Settings {...props} first={first} />)
 }
 
-/** Part of the first load, unlike its sections, so that a sign-out needs no network. */
+/** Part of the initial bundle, unlike its sections, so that a sign-out needs no network. */
 function Settings({ first, ...props }: SectionProps & { readonly first: string | undefined }) {
   const { notices, close } = useOverlay()
   const chosen = useSignal(first)

@@ -175,7 +175,7 @@ function Badges({
   )
 }
 
-/** A thread with unsent work, or a conversation that has nothing else. */
+/** A thread with unsent work, or a conversation that has only a draft. */
 export function DraftItem({ chat, placeKey }: { readonly chat: Chat; readonly placeKey: string }) {
   const place = placeOfSession(chat.uid, placeKey)
   const session = sessionOfKey(placeKey)

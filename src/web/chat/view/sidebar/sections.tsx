@@ -28,11 +28,11 @@ export function useSections(chat: Chat): boolean {
 }
 
 interface SectionsProps extends SectionProps {
-  /** The items of rooms and drafts. They come last, so that they move no conversation. */
+  /** The items of rooms and drafts. They come last, so that they do not shift the conversations. */
   readonly others: readonly ComponentChildren[]
 }
 
-/** One line for each conversation. A folded section shows only the open one and unread ones. */
+/** One line for each conversation. A collapsed section shows only the open one and unread ones. */
 export function Sections({ account, chat, others }: SectionsProps) {
   const open = chat.open.value
   const toggle = (name: SectionName): void => {

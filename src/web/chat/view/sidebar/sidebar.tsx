@@ -182,7 +182,7 @@ function moveFocus(event: KeyboardEvent): void {
 
 function openFound({ finder }: Chat, place: Destination): void {
   finder.text = ''
-  // At once, because a new composer leaves the focus in a field that has text.
+  // Do this immediately, because a new composer does not take focus from a non-empty field.
   document.querySelector<HTMLInputElement>('.finder input')!.value = ''
   goTo(place)
   // The place may be open already.
@@ -198,7 +198,7 @@ function focusComposer(): void {
   document.querySelector<HTMLElement>('.composer textarea')?.focus()
 }
 
-/** The name then needs the room of the link *Switch user*, which moves to the menu. */
+/** A team name takes the space of the *Switch user* link, which moves to the menu. */
 const hasTeamName = (chat: Chat): boolean => chat.people.teamName.value !== ''
 
 const switchUser = () => ({
@@ -295,7 +295,7 @@ function Conversations({ account, chat }: SectionProps) {
   const name = finder.name.value
   const olderUnread = finder.olderUnread.value
   const isMainList = name === '' && finder.folder.value === 'chats'
-  // As one text, so that typing does not render the list again.
+  // Joined into one string, so that typing does not re-render the list.
   const keys = useComputed(() => chat.draftSessions().join('\n')).value
   const drafted = isMainList && keys !== '' ? keys.split('\n') : []
   const others = [
@@ -308,7 +308,7 @@ function Conversations({ account, chat }: SectionProps) {
   const groupItems = openGroups.map(group => (
     <OpenGroupItem key={group.name} chat={chat} group={group} />
   ))
-  // The return key opens the first line.
+  // The Enter key opens the first line.
   const leading = Number(chosen?.kind === 'group' && chosen.name === openGroups[0]?.name)
   return (
     <nav aria-label={t.list.title} onKeyDown={moveFocus}>

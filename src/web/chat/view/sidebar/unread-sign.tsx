@@ -9,7 +9,7 @@ import { addressOf, goTo } from '../page-state.ts'
 const listOf = (): HTMLElement => document.querySelector('.sidebar nav')!
 
 /**
- * The lines of the list, by their link addresses. The list lacks some conversations, such as
+ * The lines of the list, keyed by their link addresses. The list lacks some conversations, such as
  * archived ones.
  */
 function linesOf(): Map<string | null, HTMLElement> {
@@ -24,7 +24,9 @@ function sideOf(element: HTMLElement | undefined): 'above' | 'below' | undefined
   return middle < top ? 'above' : middle > bottom ? 'below' : undefined
 }
 
-/** Names the unread direct messages and mentions that are outside the visible part of the list. */
+/**
+ * Indicates the unread direct messages and mentions that are outside the visible part of the list.
+ */
 export function UnreadSign({ chat }: { readonly chat: Chat }) {
   const { finder } = chat
   const isMainList = finder.name.value === '' && finder.folder.value === 'chats'
@@ -43,7 +45,7 @@ export function UnreadSign({ chat }: { readonly chat: Chat }) {
   }
   useLayoutEffect(() => {
     const list = listOf()
-    // An observer of sizes also reports the first one.
+    // A ResizeObserver also reports the initial size.
     const resizes = new ResizeObserver(measure)
     const changes = new MutationObserver(measure)
     resizes.observe(list)

@@ -9,7 +9,7 @@ export interface Arrival {
 /** Set until the sign-in form has used it. */
 export const arrival = signal(readArrival())
 
-/** The name that a new user has entered. The profile gets it after the sign-in. */
+/** The name that a new user has entered. It is saved to the profile after sign-in. */
 export const chosenName = signal<{ readonly uid: string; readonly name: string } | undefined>(
   undefined
 )
@@ -27,7 +27,7 @@ export function endArrival(address = location.pathname): void {
 /** With `?next=PATH`, another page of this site has sent the visitor here to sign in. */
 export function nextPage(): string | undefined {
   const path = new URLSearchParams(location.search).get('next') ?? ''
-  // Without a scheme or a host: the address may come from anyone.
+  // Reject schemes and hosts, because the URL is untrusted.
   return /^\w[\w-]*\//.test(path) ? path : undefined
 }
 

@@ -2,7 +2,9 @@ import { localValues } from '../../model/browser-storage.ts'
 
 const storageKey = 'ringset device key'
 
-/** By this secret, entry points know the browser, even after a sign-out. It signs no one in. */
+/**
+ * A secret by which entry points recognize this browser, even after sign-out. It grants no access.
+ */
 export function deviceKey(): string {
   const stored = localValues.get(storageKey)
   if (typeof stored === 'string') return stored

@@ -8,7 +8,7 @@ import { arrival, chosenName } from './arrival.ts'
 import { acceptLink, leaveIfInvalid, NewPassword, newPasswordOf } from './new-password.tsx'
 import { type MethodProps, SignInForm } from './sign-in-form.tsx'
 
-/** The form of a link from `ringset user invite` or `reset`. */
+/** The form for a link from `ringset user invite` or `reset`. */
 export function InvitationForm({ account, offer, form }: MethodProps) {
   const code = arrival.peek()?.value ?? ''
   const invited = useSignal<InvitedAccount | undefined>(undefined)

@@ -10,7 +10,7 @@ interface NewPasswordProps {
   readonly autofocus?: boolean
 }
 
-/** It is entered twice: after a typing error, only an administrator could help. */
+/** The password is entered twice, because only an administrator could fix a typo. */
 export function NewPassword({ minLength, autofocus = false }: NewPasswordProps) {
   const id = useId()
   const input = { type: 'password', autocomplete: 'new-password', required: true } as const
@@ -44,13 +44,13 @@ export function newPasswordOf(values: FormData): string {
   return `${values.get('password')}`
 }
 
-/** For a user who is signed in, and so cannot have mistyped the name. */
+/** Explains a wrong password to a signed-in user, who cannot have mistyped the name. */
 export function explainWrongPassword(error: unknown): never {
   const isRefused = error instanceof RingsetError && error.code === 'SIGN_IN_REFUSED'
   throw isRefused ? new PageError(t.accounts.wrongPassword) : error
 }
 
-/** After a link that is not valid, the user may have a password. */
+/** If the link is invalid, the user may already have a password. */
 export function leaveIfInvalid(error: unknown): never {
   const usedUp = ['INVITATION_INVALID', 'SECOND_FACTOR_REQUIRED']
   if (error instanceof RingsetError && usedUp.includes(error.code)) endArrival()
@@ -58,7 +58,7 @@ export function leaveIfInvalid(error: unknown): never {
 }
 
 /**
- * Uses a personal link, and signs in. If the link is used up, an earlier attempt whose answer was
+ * Uses a personal link, and signs in. If the link is used up, an earlier attempt whose response was
  * lost may have saved this password.
  */
 export async function acceptLink(

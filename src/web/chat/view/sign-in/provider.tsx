@@ -6,11 +6,11 @@ import { PageError } from '../../model/explanation.ts'
 import { arrival, endArrival } from './arrival.ts'
 import { type MethodProps, SignInForm } from './sign-in-form.tsx'
 
-/** What this tab keeps while the user is at the provider. */
+/** The state that this tab keeps during the redirect to the identity provider. */
 interface Departure {
   readonly secret: string
   readonly staysSignedIn: boolean
-  /** Such as the invitation to a group. */
+  /** The address to return to, such as a group invitation. */
   readonly address: string
 }
 

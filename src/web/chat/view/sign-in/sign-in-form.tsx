@@ -7,7 +7,7 @@ import { Rings } from '../icons.tsx'
 import { nextPage } from './arrival.ts'
 import { deviceKey } from './device-key.ts'
 
-/** What the form of each sign-in method gets. */
+/** The props for each sign-in method's form. */
 export interface MethodProps {
   readonly account: Account
   readonly offer: SignInOffer
@@ -18,11 +18,11 @@ export interface FormState {
   readonly problem: Signal<string>
   readonly isBusy: Signal<boolean>
   readonly staysSignedIn: Signal<boolean>
-  /** Not empty while the second factor is due. */
+  /** Non-empty while the second factor is pending. */
   readonly ticket: Signal<string>
   /** Undefined if the browser should store nothing. */
   deviceKey(): string | undefined
-  /** Shows why `action` has failed. @returns whether it has succeeded */
+  /** Runs `action` and shows any error. @returns whether it has succeeded */
   attempt(action: () => Promise<unknown>): Promise<boolean>
   signIn(proof: Proof): Promise<void>
 }
@@ -59,7 +59,7 @@ export function useFormState(account: Account, firstProblem: string): FormState 
 
 interface SignInFormProps {
   readonly form: FormState
-  /** The text of the button. Without it, there is none. */
+  /** The button label. If absent, no button is shown. */
   readonly action?: string | undefined
   readonly hint?: string | undefined
   /** Without it, the button is disabled. */

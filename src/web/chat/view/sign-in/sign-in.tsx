@@ -13,7 +13,7 @@ import { SignInForm, useFormState } from './sign-in-form.tsx'
 interface SignInProps {
   readonly account: Account
   readonly isSignedOut?: boolean
-  /** The name to propose. */
+  /** The name to prefill. */
   readonly name?: string
 }
 
@@ -84,7 +84,7 @@ function proofOf(form: FormData, offer: SignInOffer | undefined): Proof {
   if (credential === undefined) {
     const name = text('user')
     if (!name) throw new RingsetError('BAD_UID')
-    // The name selects the store, and that of a built-in account has no case.
+    // The name selects the store, and built-in account names are case-insensitive.
     const user = offer?.passwordMinLength
       ? withAsciiDomain(name.normalize('NFKC').toLowerCase())
       : name
@@ -98,7 +98,7 @@ function proofOf(form: FormData, offer: SignInOffer | undefined): Proof {
 interface SignInFieldsProps {
   readonly method: SignInOffer['method'] | undefined
   readonly name: string
-  /** False: the browser should not keep what the user enters. */
+  /** If false, the browser should not keep what the user enters. */
   readonly isStored: boolean
 }
 

@@ -6,7 +6,7 @@ import { GuestIcon, PeopleIcon, PlusIcon, SearchIcon, SettingsIcon } from '../ic
 import { lazy, lazyDialog } from '../lazy.tsx'
 import { showOverlay } from '../overlays/overlay.tsx'
 
-/** One file, because the first load has the name of each. */
+/** A single chunk, because the initial bundle contains the name of every chunk. */
 export const teamScreens = () => import('./team.tsx')
 
 const AdministratorSteps = lazy(
@@ -21,7 +21,7 @@ const NewGroupDialog = lazyDialog(
   async () => (await import('../group/group-forms.tsx')).NewGroupDialog
 )
 
-/** A longer list of conversations leaves the steps to the menu. */
+/** With more conversations than this, the steps appear only in the menu. */
 const fewConversations = 5
 
 export const newGroupStep = (chat: Chat) => ({
@@ -52,7 +52,7 @@ export function teamSteps(chat: Chat) {
   return [invite, mayManageGuests && guestsStep(chat), rename]
 }
 
-/** What a new user sees below the conversations. */
+/** The onboarding steps that a new user sees below the conversations. */
 export function FirstSteps({ chat }: { readonly chat: Chat }) {
   const { loaded, items } = chat.conversations
   const own = chat.people.own.value

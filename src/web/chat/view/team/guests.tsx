@@ -125,7 +125,7 @@ function InviteForm({ chat, onChange }: Changing) {
   )
 }
 
-/** @param guest whose access is changed. */
+/** @param guest the guest whose access is being changed. */
 function AccessFields({ chat, guest }: Props & { readonly guest?: Guest }) {
   const texts = guestTexts()
   const groups = chat.conversations.items.value
@@ -172,7 +172,7 @@ function AccessFields({ chat, guest }: Props & { readonly guest?: Guest }) {
   )
 }
 
-/** Says whether a new guest reads the past of a group. While that is unknown, it warns too. */
+/** Shows whether a new guest can read a group's history. It also warns while that is unknown. */
 function HistoryNote({ chat, name }: Props & { readonly name: string }) {
   const history = useRead(() => chat.client.group(name).info(), [name])?.value?.history
   return <p>{guestTexts().history[history ?? 'unknown'](isolated(chat.groups.titleOf(name)))}</p>

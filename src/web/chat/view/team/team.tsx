@@ -45,7 +45,7 @@ export function setUpTeam(chat: Chat): Promise<void> {
   return nameTeam(chat, teamTexts().teamOf([...firstName].slice(0, 24).join('')), true)
 }
 
-/** Counts the invitations and team links of this page, so that the steps look for them again. */
+/** Counts the invitations and team links of this page, so that the steps are refreshed. */
 const invitations = signal(0)
 
 interface StepsProps extends Props {
@@ -53,7 +53,7 @@ interface StepsProps extends Props {
   readonly steps: readonly { readonly label: string; run(): unknown }[]
 }
 
-/** The first steps of an administrator. Their ticks follow from the state of the cluster. */
+/** The first steps of an administrator. Their check marks are derived from the cluster's state. */
 export function AdministratorSteps({ chat, steps }: StepsProps) {
   const hasInvited = useSignal<boolean | undefined>(undefined)
   const isConnected = chat.connection.status.value.state === 'connected'
@@ -182,7 +182,7 @@ export function GroupsDialog({ chat }: Props) {
   )
 }
 
-/** Leads to the groups that the directory does not list. */
+/** Lets the user join groups that the directory does not list. */
 function JoinByName({ chat }: Props) {
   const { close } = useOverlay()
   const show = (): void => {
@@ -279,7 +279,7 @@ export function OutcomeItem({ label, note, link }: Outcome) {
   )
 }
 
-/** The properties of a form that runs `work`, once at a time. */
+/** Props for a form that runs `work`, one submission at a time. */
 export function useSubmit(work: (values: FormData, form: HTMLFormElement) => Promise<void>) {
   const { notices } = useOverlay()
   const isBusy = useSignal(false)
@@ -426,7 +426,7 @@ function TeamLinks({ team }: { readonly team: Team }) {
   )
 }
 
-/** The form of a team link. */
+/** The form for a team link. */
 export function JoinForm({ account, offer, form }: MethodProps) {
   const code = arrival.peek()?.value ?? ''
   const texts = teamTexts()

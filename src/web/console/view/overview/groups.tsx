@@ -213,7 +213,7 @@ function FaultButtons({
       </ActionButton>
     )
   }
-  // One fault in a demo cluster harms no one. A second one may stop a set.
+  // One fault in a demo cluster is harmless. A second one may stop a set.
   const isHarmless =
     greeting.value?.signIn === 'demo' &&
     now.verdict.level === 'safe' &&

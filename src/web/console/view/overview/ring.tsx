@@ -68,7 +68,7 @@ function sectorsOf(sets: readonly RaftGroup[], slotCount: number): Sector[] {
   })
 }
 
-/** Node → how long after the first node it has got the newest table. */
+/** Node → how long after the first node it received the newest table. */
 export function spreadOf({ nodes }: Overview): { epoch: number; afterMs: Map<string, number> } {
   const epoch = Math.max(...nodes.map(node => node.epoch))
   const reached = nodes.filter(node => node.epoch === epoch && node.adoptedAtMs > 0)
@@ -139,7 +139,7 @@ function Slots({ ring, sectors }: { readonly ring: Ring; readonly sectors: reado
       )
       first += count
     }
-    // Most moves take less time than there is between two updates of the page.
+    // Most moves finish between two page updates.
     const arrived = owners.flatMap((set, slot) =>
       (formerOwners.current[slot] ?? set) === set ? [] : [[slot, set] as const]
     )
@@ -232,7 +232,7 @@ function Replicas(props: {
   const { epoch, afterMs } = spreadOf(now)
   const transformOf = (i: number) => ({ transform: place(i - (members.length - 1) / 2) })
   const leader = members.findIndex(member => member.node === group.leader && !isOut(member, now))
-  // The mark stays at the former leader during an election, and then slides to the new one.
+  // The marker stays at the former leader during an election, and then slides to the new one.
   const marked = useRef(0)
   if (leader >= 0) marked.current = leader
   return (
