@@ -10,12 +10,12 @@ import { buildProgram } from '../cmd/packaging/build-program.ts'
 import { type BrokenBuild, brokenBuilds } from './broken-build/builds.ts'
 
 /**
- * Drills against real processes of builds that each break one rule, and demands that an expected
- * check fails within the seeds, and that the same drill passes with whole nodes: `npm run
- * test:broken-builds [-- NAME …]`, where a name is that of a build or of a drill. With `--healthy
- * RUNS`, only whole nodes run, and each run must have the verdict `pass`. With `--jobs N`, N broken
- * builds are tested at a time. RINGSET_BROKEN_SEEDS is the budget, RINGSET_BROKEN_SECONDS the
- * length of the drills that come with the program. See docs/internals/testing.md.
+ * Runs drills against real processes from builds that each break one rule. An expected check must
+ * fail for one of the seeds, and the same drill must pass with healthy nodes. Usage: `npm run
+ * test:broken-builds [-- NAME …]`, where NAME is a build or a drill. With `--healthy RUNS`, only
+ * healthy nodes run, and each run must have the verdict `pass`. With `--jobs N`, N broken builds
+ * are tested at a time. RINGSET_BROKEN_SEEDS is the number of seeds to try, RINGSET_BROKEN_SECONDS
+ * the length of the built-in drills. See docs/internals/testing.md.
  */
 const { values, positionals: names } = parseArgs({
   options: {
@@ -33,7 +33,7 @@ const patienceMs = 600_000
 const root = fileURLToPath(new URL('..', import.meta.url))
 const built = join(root, '.ringset-broken')
 const folder = join(root, 'test/broken-build')
-/** Raised by Ctrl-C: the drill clears up what it started, then this what it built. */
+/** Aborted by Ctrl-C. The drill then cleans up its processes, and this script deletes its build. */
 const stop = new AbortController()
 
 /** The end of an import specifier → the file in `folder` that replaces the module. */
@@ -59,16 +59,16 @@ function wholeNumber(option: 'healthy' | 'jobs', least: number): number {
 }
 
 interface Drill {
-  /** Undefined: it could not be carried out. */
+  /** Undefined if the drill could not run. */
   readonly report: ChaosReport | undefined
-  /** The end of its error output. */
+  /** The tail of its stderr. */
   readonly said: string
   readonly seconds: number
   /** Its report folder, which is kept only if `--healthy` expected it to pass, and it did not. */
   readonly directory: string
 }
 
-/** @param name of a broken build; empty: the same program with every rule intact. */
+/** @param name the name of a broken build, or empty for the healthy one. */
 async function drill(scenario: string, seed: number, name: string): Promise<Drill> {
   const startedMs = performance.now()
   const directory = mkdtempSync(join(tmpdir(), 'ringset-broken-'))
@@ -90,7 +90,7 @@ async function drill(scenario: string, seed: number, name: string): Promise<Dril
     child.stderr.setEncoding('utf8').on('data', (text: string) => {
       said = `${said}${text}`.slice(-2_000)
     })
-    // What it was aborted for; it is waited for all the same.
+    // Ignore the abort error. We still wait for the process to exit.
     child.on('error', () => {})
     await new Promise(resolve => child.once('close', resolve))
     stop.signal.throwIfAborted()
@@ -106,7 +106,7 @@ async function drill(scenario: string, seed: number, name: string): Promise<Dril
   }
 }
 
-/** A drill that was written for this has the necessary length and rate. */
+/** A purpose-built scenario already has the necessary duration and rate. */
 function scenarioWords(scenario: string): string[] {
   const own = join(folder, scenario)
   if (existsSync(own)) return [own, '--rate', `${findScenario(own).workload.messagesPerSecond}`]
@@ -114,7 +114,7 @@ function scenarioWords(scenario: string): string[] {
   return [scenario, '--duration', `${Math.max(seconds, leastSeconds)}`]
 }
 
-/** A build that was not in force proves nothing. */
+/** A run proves nothing unless the defect was active. */
 function mustHaveRun(logs: string, name: string): void {
   const texts = readdirSync(logs).map(file => readFileSync(join(logs, file), 'utf8'))
   for (const hook of ['keeper', 'replica', 'transfer']) {
@@ -126,8 +126,8 @@ function mustHaveRun(logs: string, name: string): void {
 }
 
 /**
- * Names of checks, or the error that kept the drill from its end: nodes that would rather stop than
- * lie end it with NODE_FAILED.
+ * The names of the failed checks, or the error that aborted the drill. Nodes that detect the defect
+ * and stop cause NODE_FAILED.
  */
 function failedChecks({ report, said }: Drill): string[] {
   if (report !== undefined) {
@@ -174,7 +174,7 @@ async function survivors(builds: readonly BrokenBuild[]): Promise<BrokenBuild[]>
     for (const build of waiting) if (await judge(build, 1)) left.delete(build)
   }
   const workers = jobs > 1 ? Array.from({ length: jobs }, worker) : []
-  // After an error, the other drills still clean up.
+  // After an error, wait for the other drills to clean up.
   await Promise.allSettled(workers)
   await Promise.all(workers)
   for (const build of left) if (await judge(build, budget)) left.delete(build)
@@ -198,8 +198,8 @@ async function runBroken(
 }
 
 /**
- * With every rule intact each check that is to notice must hold, and not be `unknown` either: one
- * that could not be judged would notice nothing. Other checks may fail on a busy machine.
+ * On a healthy build, every check that should detect a defect must pass. `unknown` is not enough,
+ * because an undecided check would detect nothing. Other checks may fail on a busy machine.
  */
 async function passes(scenario: string, builds: readonly BrokenBuild[]): Promise<boolean> {
   const done = await drill(scenario, 1, '')

@@ -11,7 +11,7 @@ import { closedLoop, type Operation } from '@ringset/verify/bench/load.ts'
 
 const body = Buffer.alloc(128, 'x')
 const peersPerWorker = 16
-/** Time for the just-in-time compilers of all processes. */
+/** JIT warm-up time for all processes. */
 const warmUp = { inFlight: 64, warmupSeconds: 0, seconds: 6 }
 
 export interface RouterBenchOptions extends BenchOptions {

@@ -1,4 +1,4 @@
-/* The benchmarks of single mechanisms, for maintainers: `npm run bench -- NAME`. */
+/* Benchmarks of individual mechanisms, for maintainers: `npm run bench -- NAME`. */
 
 import { fileURLToPath } from 'node:url'
 import { groupLimits } from '@ringset/core/protocol/packets/group-layouts.ts'

@@ -29,7 +29,7 @@ export interface BrokenBuild {
   readonly scenario: string
   /** Checks of the report that must detect it. NODE_FAILED: the nodes detect it and stop. */
   readonly noticedBy: readonly string[]
-  /** Further checks, each of which must fail too. */
+  /** Additional checks, each of which must fail too. */
   readonly alsoFails?: readonly string[]
   /** Called once per process. */
   tamper(): Tampering
@@ -115,12 +115,12 @@ function drainsOn(): Tampering {
   }
 }
 
-/** A leader accepts a request to hand over, and does nothing. */
+/** A leader accepts a request to transfer leadership, and does nothing. */
 function keepsLeadership(): Tampering {
   return { replica: replica => withMethods(replica, { handOverLeadership: () => undefined }) }
 }
 
-/** The leaders of the arbiters hand over without a reason. */
+/** Arbiter leaders transfer leadership for no reason. */
 function restlessLeaders(): Tampering {
   return {
     replica: (replica, { group }) => {

@@ -46,7 +46,7 @@ export function delaysAcknowledgements(isActive = () => true): Tampering {
   }
 }
 
-/** Messages that a client sends at once, as after an outage, lose their order and are reversed. */
+/** Messages that a client sends in a burst, such as after an outage, are reversed. */
 export function reversesBacklog(): Tampering {
   const backlogs = new Map<number, (() => void)[]>()
   return {

@@ -89,7 +89,7 @@ export function endlessLease(): Tampering {
   return {}
 }
 
-/** Routers answer reads of moving slots late, and each third replica adopts its tables late. */
+/** Routers answer reads of moving slots late, and every third replica adopts its tables late. */
 export function movesSlowly(): Tampering {
   const { onPacket } = Router.prototype
   Router.prototype.onPacket = function (from, received: Packet) {

@@ -28,7 +28,7 @@ async function post(url: string, body: object, key = ''): Promise<string> {
   return answer.ok ? 'OK' : ((await answer.json()) as { code: string }).code
 }
 
-/** A bot in a new group of its name, with `ann` as the owner. */
+/** A bot in a new group of the same name, with `ann` as the owner. */
 async function botIn(group: string) {
   const { uid, key } = await api.createBot({ uid: group })
   await api.createGroup({ group, owner: 'ann', members: [uid] })

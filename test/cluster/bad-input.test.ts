@@ -34,7 +34,7 @@ describe('bad input', () => {
   let pids: Map<string, number>
   const raws: RawPeer[] = []
 
-  /** Two normal users, one in each set, who chat during all tests. */
+  /** Two normal users, one in each set, who chat throughout the tests. */
   beforeAll(async () => {
     cluster = await TestCluster.startSmall({ limits })
     pids = cluster.pids()

@@ -49,7 +49,7 @@ async function json(...words: string[]) {
   return JSON.parse(out)
 }
 
-/** Resolves when the command reports that the cluster is ready, or when it ends. */
+/** Resolves when the command reports that the cluster is ready, or when it exits. */
 async function upInForeground(dataDirectory = data, ...options: string[]) {
   const up = start(['up', '--data', dataDirectory, ...options])
   const ready = new Promise<void>(resolve => {
@@ -228,7 +228,7 @@ describe('a cluster', () => {
     writeFileSync(file, JSON.stringify({ ...config, nodes: smallNodes(config) }))
     const up = await upInForeground(later, '-c', file)
     try {
-      // The command does not see the time between the two clusters.
+      // Suspend the command, so that it does not notice the gap between the two clusters.
       up.child.kill('SIGSTOP')
       await ringset('down', '--data', later)
       const second = await ringset('up', '--detach', '--json', '--data', later)

@@ -18,7 +18,7 @@ interface Answer {
 
 async function startOne(entry: ClusterConfigInput['entry']) {
   const { test, port } = await startSingleConsole(entry)
-  /** Unlike `fetch`, it sends any header and path. */
+  /** Unlike `fetch`, it can send any header and path. */
   const send = (path: string, headers: Record<string, string> = {}, body?: object) =>
     new Promise<Answer>((resolve, reject) => {
       const method = body === undefined ? 'GET' : 'POST'
@@ -49,7 +49,7 @@ beforeAll(async () => {
 })
 afterAll(() => Promise.all([demo?.test.close(), guarded?.test.close()]))
 
-/** The console answers from a sample that can be some hundred milliseconds old. */
+/** The console answers from a sample that can be a few hundred milliseconds old. */
 const shown = (name: string) =>
   expect.poll(async () => JSON.parse((await guarded.call('vic', name)).text))
 const auditOf = async (): Promise<Task[]> =>

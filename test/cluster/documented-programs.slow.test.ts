@@ -10,7 +10,7 @@ import { blocks, readText } from '../tidy/files.ts'
 interface Program {
   /** The heading above the program in docs/build/client.md. */
   readonly heading: string
-  /** What the text assumes. */
+  /** Setup code that the documentation assumes. */
   readonly before?: string
   readonly after?: string
 }

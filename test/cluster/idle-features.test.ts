@@ -11,7 +11,7 @@ import { runNode } from '@ringset/server/node/run-node.ts'
 import { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import { expect, it, onTestFinished } from 'vitest'
 
-/** Collects the places in features that cause timers, until the test ends. */
+/** Collects the call sites in features that create timers, until the test ends. */
 function watchTimers(): Set<string> {
   const places = new Set<string>()
   const hook = createHook({
@@ -48,7 +48,7 @@ it('a feature that is off or unused sets no timer, and the methods of an absent 
     linkPreviews: off
   })
   const timers = watchTimers()
-  // Statistics have no switch.
+  // Statistics cannot be disabled.
   const features = nodeFeatures.filter(({ name }) => name !== 'statistics')
   const dataDirectory = mkdtempSync(join(tmpdir(), 'ringset-idle-'))
   const node = await runNode({ config, features, nodeId: 'n1', dataDirectory })

@@ -59,7 +59,7 @@ it('a node rotates its log', async () => {
   await eventually('the log is rotated', 20_000, async () => {
     await drain()
     await undrain()
-    // The first rotation may have moved only the lines of the start.
+    // The first rotation may have moved only the startup lines.
     const hasMoved = readFileSync(`${file}.1`, 'utf8').includes('transfer_drains')
     return hasMoved && readFileSync(file, 'utf8').includes('log_rotated')
   })

@@ -109,7 +109,7 @@ beforeAll(async () => {
     })
     bearers.set(`\`${scope}\``, secret)
   }
-  // A token from a key has no role, also with the uid of an administrator.
+  // A token from a key has no role, even with the uid of an administrator.
   const { token } = await post('api', 'issue-token', { uid: 'ada' }, bearers.get('`tokens`'))
   bearers.set('user', token)
   bearers.set('bot', (await cluster.cluster.control.api.createBot({ uid: 'probe' })).key)
@@ -129,7 +129,7 @@ beforeAll(async () => {
 })
 afterAll(() => cluster?.close())
 
-/** Operation → principals, by the table in docs/operate/security.md. */
+/** Operation → principals, according to the table in docs/operate/security.md. */
 function documented(port: string): Record<string, string> {
   const page = readFileSync(new URL('../../docs/operate/security.md', import.meta.url), 'utf8')
   const rows = page.split('\n').filter(line => line.startsWith(`| ${port} | `))

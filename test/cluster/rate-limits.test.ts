@@ -28,7 +28,10 @@ const times = <T>(count: number, task: (n: number) => Promise<T>) =>
 const names = (count: number, prefix: string) =>
   Array.from({ length: count }, (_, n) => `${prefix}-${n}`)
 
-/** What a user can do at each port. The methods reject with the code of a refusal. */
+/**
+ * The operations that a user can perform at each port. The methods reject with the code of a
+ * refusal.
+ */
 interface User {
   readonly uid: string
   send(text: string, fields?: Record<string, number[]>): Promise<unknown>
@@ -70,7 +73,7 @@ const ports = {
 
 /**
  * Heavy use that is legitimate. A limit may delay it, but no port may refuse it. Each pattern
- * arrives at once, which is harder than at the rate of a person.
+ * arrives in a single burst, which is more demanding than a human pace.
  */
 const patterns: Record<string, (user: User) => Promise<unknown>> = {
   'five pasted texts of 60 KB': user => times(5, () => user.send('a'.repeat(60_000))),
@@ -155,7 +158,7 @@ async function findings(): Promise<unknown[]> {
 it('the doctor names the limit, the caller and the setting', async () => {
   const token = node.test.token('flooder')
   const request = { to: 'reader', text: 'a'.repeat(600_000) }
-  // The bodies that wait end with the node.
+  // The pending request bodies are dropped when the node stops.
   for (let i = 0; i < 6; i++) node.post('api', token, 'send-message', request).catch(() => {})
   await expect.poll(findings).toContainEqual({
     check: 'rate-limits',

@@ -1,4 +1,4 @@
-/* A tenant and its isolation begin while groups, admins, requests and webhooks exist. */
+/* Creates and isolates a tenant when groups, admins, requests and webhooks already exist. */
 
 import { Bots } from '@ringset/sdk/client/bots/bots.ts'
 import { afterAll, beforeAll, expect, it, vi } from 'vitest'

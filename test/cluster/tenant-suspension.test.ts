@@ -1,4 +1,7 @@
-/* What an operator can impose on a tenant. The confidentiality test tries all other operations. */
+/*
+ * The restrictions that an operator can impose on a tenant. The confidentiality test tries all
+ * other operations.
+ */
 
 import { Bots } from '@ringset/sdk/client/bots/bots.ts'
 import { afterAll, beforeAll, expect, it } from 'vitest'

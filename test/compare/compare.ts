@@ -2,8 +2,8 @@
  * `npm run compare` runs ringset, ejabberd with PostgreSQL, and NATS JetStream under the same load,
  * and prints the result as Markdown. docs/operate/performance.md explains the method.
  *
- * The speed of a machine drifts, so the contenders take turns, and each round begins with another
- * one. Only one runs at a time, always with new processes and empty data.
+ * The speed of a machine drifts, so the contenders take turns, and each round begins with a
+ * different one. Only one runs at a time, always with new processes and empty data.
  */
 import { statfsSync } from 'node:fs'
 import { tmpdir } from 'node:os'

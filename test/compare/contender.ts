@@ -4,7 +4,7 @@ import type { Sandbox } from './sandbox.ts'
 export interface Contender {
   /** The title of its row, with its version. */
   readonly name: string
-  /** Completes "an acknowledged message is". */
+  /** Completes the sentence "an acknowledged message is …". */
   readonly guarantee: string
   /** How long it must run before it does all its usual work. */
   readonly warmUpSeconds: number
@@ -14,7 +14,7 @@ export interface Contender {
 
 /** The running servers of a contender. */
 export interface Service {
-  /** The CPU time of these processes and their children is the contender's. */
+  /** The CPU time of these processes and their children is attributed to the contender. */
   readonly pids: readonly number[]
   /** Opens the connection of a user. Users are numbered from 0. */
   connect(user: number, onMessage: (text: string) => void): Promise<Send>

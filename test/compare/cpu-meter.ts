@@ -9,7 +9,7 @@ export interface CpuUsage {
   readonly otherPercent: number
 }
 
-/** Starts to measure. The returned function gives the usage since then. */
+/** Starts measuring, and returns a function that reports the usage since then. */
 export function startCpuMeter(pids: readonly number[]): () => CpuUsage {
   const before = readTicks(pids)
   const startMs = performance.now()

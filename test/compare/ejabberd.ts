@@ -49,7 +49,7 @@ export function ejabberd(): Contender {
 /** PostgreSQL with its default settings, which sync each commit. */
 async function startPostgres(program: string, port: number, sandbox: Sandbox) {
   const cwd = sandbox.folder()
-  // It refuses to run as root.
+  // PostgreSQL refuses to run as root.
   const nobody = process.getuid!() === 0 ? { uid: 65_534, gid: 65_534 } : undefined
   if (nobody) chownSync(cwd, nobody.uid, nobody.gid)
   const init = ['-D', cwd, '-U', 'ejabberd', '-A', 'trust', '-E', 'UTF8', '--locale=C']
@@ -99,7 +99,8 @@ async function start(
   const names = Array.from({ length: users }, (_, user) => `<<"${userName(user)}">>.\n`)
   writeFileSync(join(cwd, 'users'), names.join(''))
   const readyText = 'the users are registered'
-  // The first query opens the connection pool. Messages that come meanwhile would not be archived.
+  // The first query opens the connection pool. Messages that arrive before then would not be
+  // archived.
   const register = `{selected, _, _} = ejabberd_sql:sql_query(<<"${domain}">>, [<<"SELECT 1">>]),
     {ok, Users} = file:consult("users"),
     [ok = ejabberd_auth:try_register(User, <<"${domain}">>, <<"${password}">>) || User <- Users],
@@ -109,7 +110,7 @@ async function start(
   return {
     pids: [pid, databasePid],
     connect: (user, onMessage) => connectXmpp(sandbox, port, user, onMessage),
-    // It has no refusal that a client could retry. An error ends the run.
+    // ejabberd has no retryable errors. An error ends the run.
     refusals: async () => 0,
     // The archives of the sender and of the addressee have one row each.
     stored: async () => (await database.query('SELECT count(*) FROM archive')).rows[0].count / 2

@@ -8,7 +8,7 @@ export class Ledger {
   readonly #addressees: number[] = []
   readonly #awaited = new Map<number, () => void>()
   readonly #onError: (error: Error) => void
-  /** Further deliveries of messages that had arrived already. */
+  /** Duplicate deliveries. */
   duplicates = 0
 
   constructor(onError: (error: Error) => void) {

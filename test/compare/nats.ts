@@ -12,8 +12,8 @@ import { type Contender, type Service, userName } from './contender.ts'
 import type { Sandbox } from './sandbox.ts'
 
 /**
- * `republish`: the stream pushes what it has stored, and remembers no delivery.
- * `consumers`: each user has a durable consumer, and acknowledges each message.
+ * `republish`: the stream pushes what it has stored, and does not track deliveries. `consumers`:
+ * each user has a durable consumer, and acknowledges each message.
  */
 type Delivery = 'republish' | 'consumers'
 

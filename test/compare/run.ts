@@ -11,11 +11,11 @@ export interface Load {
   readonly users: number
   /** Messages per second in the steady phase. */
   readonly rate: number
-  /** Unfinished messages in the saturated phase. */
+  /** Messages in flight in the saturated phase. */
   readonly inFlight: number
   /** The measured part of each phase. */
   readonly seconds: number
-  /** Seconds of each phase before it is measured. Default: what the contender needs. */
+  /** Warm-up time for each phase, in seconds. Default: what the contender needs. */
   readonly warmUp?: number
   /** Seconds after the end of a phase in which all its messages must arrive. */
   readonly timeout: number

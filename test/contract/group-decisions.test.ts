@@ -16,7 +16,7 @@ const variants: Record<string, GroupChange['settings']> = {
   archived: { joining: 'open', adding: 'members', status: 'archived' }
 }
 
-/** Each actor attempts these in this order. */
+/** Each actor attempts these changes in order. */
 const attempts: [GroupChange['action'], Partial<GroupChange>?][] = [
   ['add', { uids: [newcomer] }],
   ['add', { uids: [removed] }],
@@ -42,7 +42,7 @@ function decisions(uid: string, settings: GroupChange['settings'], largeGroupAbo
   const sent = uid === '' ? [] : [world.send(uid)]
   return [
     ...sent.map(result => `send=${typeof result === 'number' ? 'stored' : result}`),
-    // A back end is no member.
+    // A back end is not a member.
     ...attempts
       .filter(([action]) => uid !== '' || (action !== 'join' && action !== 'leave'))
       .map(([action, fields]) => `${action}=${world.change(uid, action, fields)}`)

@@ -5,8 +5,8 @@ import { type ConnectionOptions, connect as connectTls } from 'node:tls'
 
 type Bytes = Buffer | string
 /**
- * Bytes to send, or an action, which may return bytes to send. After the whole of a step in
- * `signsIn`, the listener may keep a silent connection.
+ * Bytes to send, or an action, which may return bytes to send. Once a step in `signsIn` has been
+ * sent in full, the listener may keep a silent connection.
  */
 export type Step = Bytes | ((client: HostileClient) => unknown) | { readonly signsIn: Step }
 export type Request = readonly Step[]
@@ -21,14 +21,14 @@ export class HostileClient {
   tlsBytesLeft = Number.POSITIVE_INFINITY
   onTlsCut = (): void => {}
 
-  /** @param localAddress of the client, on loopback. */
+  /** @param localAddress the client's loopback address. */
   constructor(port: number, localAddress = '127.0.0.1') {
     const from = localAddress === '127.0.0.1' ? {} : { localAddress }
     this.tcp = connect({ ...from, port, host: '127.0.0.1', noDelay: true, allowHalfOpen: true })
     this.socket = this.tcp.on('error', () => {})
   }
 
-  /** Waits for an event of the socket, or its end. */
+  /** Waits for a socket event, or for the socket to close. */
   event(name: string): Promise<void> {
     return new Promise(resolve => {
       if (this.socket.destroyed) resolve()
@@ -37,7 +37,7 @@ export class HostileClient {
   }
 
   startTls(more: ConnectionOptions = {}): Promise<void> {
-    // Node crashes at the reset of a socket whose handle a TLS client has taken over.
+    // Node crashes when resetting a socket whose handle a TLS client has taken over.
     const { tcp } = this
     const socket = new Duplex({
       read: () => tcp.resume(),
@@ -57,13 +57,13 @@ export class HostileClient {
     return this.event('secureConnect')
   }
 
-  /** Sends the bytes again and again until the connection is closed. */
+  /** Sends the bytes repeatedly until the connection is closed. */
   repeat(bytes: Bytes): void {
     const timer = setInterval(() => this.socket.write(bytes), 50).unref()
     this.socket.once('close', () => clearInterval(timer))
   }
 
-  /** @param share of the bytes of the step that is sent, at least one byte. */
+  /** @param share the fraction of the step's bytes to send, at least one byte. */
   async perform(step: Step, share = 1): Promise<void> {
     if (typeof step === 'object' && 'signsIn' in step) {
       this.mayStay = share === 1 || typeof step.signsIn === 'function'
@@ -75,7 +75,7 @@ export class HostileClient {
     this.socket.write(bytes.subarray(0, Math.max(1, Math.floor(bytes.length * share))))
   }
 
-  /** A listener in this process has then handled what was sent. */
+  /** Waits until a listener in this process has handled what was sent. */
   async settle(turns = 5): Promise<void> {
     for (let turn = 0; turn < turns; turn++) await nextTurn()
   }

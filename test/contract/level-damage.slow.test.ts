@@ -104,7 +104,7 @@ describe('a lost or old directory', () => {
     }
     await database.close()
     const old = folder.copy(known)
-    // Batches go on, and the database of before comes back beside the meta file of now.
+    // Write more batches, then restore the old database next to the current meta file.
     const later = await openAt(known)
     await work(later, 5)
     await later.close()
@@ -187,7 +187,7 @@ describe('a lost or old directory', () => {
   }, 60_000)
 })
 
-/** Of each group, all of them quarantined: whether it still counts as a member. */
+/** Whether each group still counts as a member. All of them are quarantined. */
 async function memberships(directory: string): Promise<(boolean | undefined)[]> {
   const database = await openAt(directory)
   const found: (boolean | undefined)[] = []
@@ -204,7 +204,7 @@ function manifestIn(level: string): string {
   return join(level, readdirSync(level).find(name => name.startsWith('MANIFEST'))!)
 }
 
-/** Opens in a process of its own, for LevelDB trusts its tables and may abort on a damaged one. */
+/** Opens the directory in a separate process, because LevelDB may abort on a corrupt table. */
 function check(
   directory: string,
   end: number

@@ -39,7 +39,8 @@ export function newestLog(directory: string): string {
 }
 
 /**
- * In place: a running database has its tables mapped into memory, and dies when one is shortened.
+ * Modifies the file in place: a running database memory-maps its tables, and crashes if one is
+ * truncated.
  */
 export function flipBit(file: string, offset: number): void {
   const byte = readFileSync(file).subarray(offset, offset + 1)
@@ -56,8 +57,8 @@ export function zeroPage(file: string, offset: number): void {
 }
 
 /**
- * Flips a bit in the value of each row that holds `text`, in a database that is closed, behind the
- * back of LevelDB's own checksums.
+ * Flips a bit in each row value that contains `text`, bypassing LevelDB's own checksums. The
+ * database must be closed.
  */
 export async function damageRows(directory: string, text: string): Promise<void> {
   const level = createLevel(join(directory, 'level'))
@@ -71,19 +72,15 @@ export async function damageRows(directory: string, text: string): Promise<void>
   await level.close()
 }
 
-/**
- * Makes the block of LevelDB that holds the row with `text` one that LevelDB cannot read, in a
- * database that is closed.
- */
+/** Corrupts the LevelDB block that holds the row with `text`. The database must be closed. */
 export async function damageBlock(directory: string, text: string): Promise<void> {
-  // What is only in LevelDB's own log goes to a table when it is opened.
+  // Opening the database flushes LevelDB's write-ahead log to a table.
   const level = createLevel(join(directory, 'level'))
   await level.open()
   await level.close()
   const table = levelFiles(directory, '.ldb').findLast(file => readFileSync(file).includes(text))!
   const bytes = readFileSync(table)
-  // The log comes before the rows. What LevelDB knows of a row stands before its value, and says
-  // how long that is.
+  // The log comes before the rows. LevelDB's row header precedes the value and encodes its length.
   const at = bytes.lastIndexOf(text)
   writeFileSync(table, bytes.fill(0xff, at - 11, at + 200))
 }
@@ -91,8 +88,8 @@ export async function damageBlock(directory: string, text: string): Promise<void
 export type Outcome = 'whole' | 'quarantined'
 
 /**
- * Opens and demands the truth: the whole of it, or a quarantine that lasts until it is ended, in
- * every group.
+ * Opens the store, and asserts that every group is either intact or quarantined until it is
+ * released.
  */
 export async function judge(directory: string, end: number): Promise<Outcome> {
   const quarantined: string[] = []
@@ -123,7 +120,7 @@ export async function judge(directory: string, end: number): Promise<Outcome> {
   return 'quarantined'
 }
 
-/** Opens again, demands the same quarantines, and ends them as a leader would. */
+/** Reopens the store, asserts the same quarantines, and lifts them as a leader would. */
 async function heal(directory: string, quarantined: readonly string[]): Promise<void> {
   const database = await openAt(directory)
   for (const name of workloadGroups) {

@@ -19,7 +19,7 @@ const damages: Record<string, (file: string) => void> = {
   extended: file => appendFileSync(file, Buffer.alloc(333, 0x5a))
 }
 
-/** The damages that a file survives without a loss; all others end in quarantine. */
+/** The kinds of damage that each file survives without data loss. All others cause a quarantine. */
 const files: { name: string; pattern: RegExp; at: number; whole: readonly string[] }[] = [
   { name: 'CURRENT', pattern: /^CURRENT$/, at: 0, whole: [] },
   { name: 'the manifest', pattern: /^MANIFEST-/, at: 0, whole: ['extended'] },
@@ -88,7 +88,7 @@ describe('a file of the database folder that is', () => {
     expect(await judge(directory, end)).toBe('quarantined')
     expect(aside()).toEqual(first)
 
-    // By now it is healed, so that the present database is the better copy.
+    // The store has been repaired by now, so the current database is the better copy.
     const healed = readdirSync(level)
     rmSync(join(level, 'CURRENT'))
     await (await openAt(directory)).close()

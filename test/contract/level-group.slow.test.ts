@@ -8,9 +8,7 @@ import { TestFolder } from './level-harness.ts'
 const folder = new TestFolder()
 afterAll(() => folder.remove())
 
-/**
- * Does something to the folder of a node that is down; `old` is a copy of the folder from earlier.
- */
+/** Damages a stopped node's data directory. `old` is an earlier copy of it. */
 type Damage = (directory: string, old: string) => void
 
 const at =
@@ -87,10 +85,10 @@ describe('a group of which one replica is damaged', () => {
       const old = folder.sub()
       await group.copy(victim, old)
       await write(5)
-      // Each tells the others once a second how far it is.
+      // Each replica reports its log position to the others once per second.
       await group.pass(1_500)
-      // Acknowledged by the victim and one other only, which then goes: the victim may not speak
-      // for it.
+      // Only the victim and one other replica acknowledge the entry. That replica then stops, and
+      // the victim must not vouch for the entry.
       await group.stop(third)
       await write(20)
       await group.stop(victim)

@@ -10,7 +10,7 @@ import { openAt, TestFolder } from './level-harness.ts'
 import { rows } from './store-contract.ts'
 import { liesOf, runAsync, workloadEntry, workloadHardState } from './store-workload.ts'
 
-/** Cases under way together: they spend most of their time on fsync. */
+/** The number of concurrent cases. They spend most of their time in fsync. */
 const atOnce = 4
 const damagedPercents = sample([...Array(100).keys()], 10)
 

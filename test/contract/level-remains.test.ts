@@ -17,7 +17,7 @@ describe('a replica that has met a damaged row', () => {
   afterEach(() => group.stop(...group.nodes.keys()))
 
   /**
-   * Its log does not reach back to the first entry, and one row of it cannot be read.
+   * Creates a store with a compacted log and one unreadable row.
    * @returns what was written, by index.
    */
   async function damaged(victim: number): Promise<Map<number, string>> {
@@ -33,7 +33,7 @@ describe('a replica that has met a damaged row', () => {
       written.set(await group.write(text), text)
     }
     await group.pass(1_500)
-    // Its rows are still to be written.
+    // This entry's rows have not been written yet.
     written.set(await group.write('the last one'), 'the last one')
     await group.stop(1, 2, 3)
     await damageRows(group.directory(victim), bad)
@@ -44,7 +44,7 @@ describe('a replica that has met a damaged row', () => {
     return [...written].find(([, text]) => text === bad)![0]
   }
 
-  /** The row is read, and the process stops and starts again. */
+  /** Reads the damaged row, then restarts the process. */
   async function meet(victim: number, index: number): Promise<void> {
     await group.start(victim)
     expect(() => group.node(victim).replica.getRow(`entry/${index}`)).toThrow(/read back/)
@@ -169,7 +169,7 @@ describe('the survivor of a set that is given up', () => {
       read = true
     })
     await group.until(() => read)
-    // By its key also a row behind the damage in its block may be found.
+    // A point lookup may still find a row that follows the damage in the same block.
     expect(keys.length).toBeGreaterThan(200)
     expect(keys).not.toContain(`entry/${indexes[150]}`)
     expect(keys).toContain(`entry/${indexes.at(-1)}`)
@@ -190,7 +190,7 @@ describe('a database with a damaged block', () => {
     await group.start(1)
     await group.stop(1)
     expect(existsSync(join(directory, 'level.damaged'))).toBe(false)
-    // A process that ended without closing the database leaves this file.
+    // A process that exited without closing the database leaves this file.
     writeFileSync(join(directory, 'level.in-use'), '')
     await group.start(1)
     expect(group.node(1).replica.status().quarantined).toBe(true)

@@ -11,7 +11,7 @@ afterEach(async () => {
   for (const close of closers.splice(0)) await close()
 })
 
-/** Process `a` with endpoint `x`, and a hand-made one with `y` that it dials. */
+/** Process `a` with endpoint `x`, and a fake peer with endpoint `y` that it dials. */
 async function dialing(limits: object, onHello?: (a: NetworkUnderTest) => void) {
   const a = await startNetwork({ nodeId: 'a', endpoints: ['x'], limits })
   const silent = new SilentNode('y', undefined, () => onHello?.(a))
@@ -25,7 +25,7 @@ async function dialing(limits: object, onHello?: (a: NetworkUnderTest) => void) 
   return { a, silent }
 }
 
-/** The endpoints of each announcement, in order, of those that came after the handshake. */
+/** The endpoints of each announcement after the handshake, in order. */
 function announced(frames: readonly Frame[]): string[][] {
   return frames.flatMap(({ packet: got }) =>
     got.kind === 'WELCOME' ? [got.payload.endpoints.map(({ id }) => id)] : []

@@ -10,7 +10,7 @@ import type { RawPeer } from '../support/raw-peer.ts'
 import { until } from '../support/until.ts'
 
 const chunkBytes = 128 * 1024
-/** Two pieces of a queue may be on their way when something urgent comes. */
+/** Two chunks of a queue may already be in flight when an urgent packet is sent. */
 const onTheWayBytes = 4 * chunkBytes
 const queueBytes = 8 * 1024 * 1024
 const urgentQueueBytes = 64 * 1024
@@ -29,10 +29,7 @@ afterEach(async () => {
   await Promise.all(started.splice(0).map(under => under.network.close()))
 })
 
-/**
- * `a`, which has router x, and a node with router y on a connection to it that reads nothing at
- * present.
- */
+/** Sets up `a` with router x, connected to a node with router y that is not reading. */
 async function withSlowPeer(): Promise<{ a: NetworkUnderTest; raw: RawPeer }> {
   const limits = { queueBytes, urgentQueueBytes, linkTimeoutMs: 100_000 }
   const a = await start({ nodeId: 'a', endpoints: ['x'], limits })
@@ -50,14 +47,14 @@ const chunk = (sequence: number) =>
 const heartbeat = (sequence: number) =>
   packet('RAFT', { data: Buffer.alloc(30) }, { sequence, bootId: 5, priority: priorities.urgent })
 
-/** Sends chunks until the queue is full; how many it took. */
+/** Sends chunks until the queue is full, and returns how many were accepted. */
 function fill({ network }: NetworkUnderTest): number {
   let count = 0
   while (network.send('x', 'y', chunk(count + 1))) count++
   return count
 }
 
-/** How much of a kind has come, in order. */
+/** The sequence numbers received for a packet kind, in order. */
 function sequencesOf(raw: RawPeer, priority: number): number[] {
   return raw.frames
     .filter(({ packet: got }) => got.kind === 'RAFT' && got.priority === priority)
@@ -83,7 +80,7 @@ describe('a peer that reads slowly', () => {
       return got.priority === priorities.urgent && got.sequence === 20
     })
     const before = raw.frames.slice(0, last).filter(({ packet: got }) => got.kind === 'RAFT')
-    // All that the kernel had taken when the queue was full was ahead of them; the queue was not.
+    // They overtook the queue, but not the data that the kernel had already accepted.
     const aheadBytes = (before.length - 19) * chunkBytes
     expect(aheadBytes).toBeLessThan(sentBytes - queueBytes + onTheWayBytes)
   })

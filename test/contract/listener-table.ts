@@ -45,7 +45,7 @@ export interface Listener {
   readonly requests: Readonly<Record<string, Request>>
 }
 
-/** Files that look as if they opened a port, and why the contract does not apply. */
+/** Files that appear to open a port, and why the contract does not apply. */
 export const exemptSources: Readonly<Record<string, string>> = {
   'src/net/address.ts': 'opens the ports of others',
   'src/net/clients/http-protocol.ts': 'has no port; it parses the connections of others',
@@ -381,7 +381,7 @@ function relayForClients(scheme: 'tcp' | 'wss'): Listener {
 const relaySignIn = await mutualTls('relay', 'relay')
 const relayed = { relay: 'hostile', address: '::1', gateway: '', gatewayAddress: '' }
 
-/** Of a gateway, and of a relay for other relays. */
+/** The port on which a gateway or a relay accepts relays. */
 const portForRelays: Listener = {
   name: 'port for relays',
   source: 'src/net/relay/relay-port.ts',

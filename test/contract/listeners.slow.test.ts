@@ -10,7 +10,7 @@ import { exemptSources, listeners, tlsHandshakes } from './listener-table.ts'
 
 /** How a client stops in the middle of a request. */
 const endings: readonly ((client: HostileClient) => Promise<unknown>)[] = [
-  // The listener reads the bytes, and its answer fails.
+  // The listener reads the bytes, and its response fails.
   async client => client.reset(),
   client => client.settle().then(() => client.reset()),
   client => client.settle().then(() => client.socket.destroy()),
@@ -23,8 +23,8 @@ const endings: readonly ((client: HostileClient) => Promise<unknown>)[] = [
 ]
 
 /**
- * The last step sends its first byte, half, or all. TLS handshakes are slow, and the same requests
- * are cut without TLS.
+ * The last step sends its first byte, half of its bytes, or all of them. TLS handshakes are slow,
+ * and the same requests are cut without TLS.
  */
 const sharesOf = (steps: Request) =>
   steps.some(step => tlsHandshakes.has(step)) ? [1] : [0, 0.5, 1]
@@ -50,7 +50,7 @@ async function abandon(
   await end(client)
 }
 
-/** Each beginning of each request, once. */
+/** Every distinct prefix of every request. */
 function beginningsOf(requests: readonly Request[]): Request[] {
   const beginnings: Request[] = [[]]
   for (const steps of requests) {
@@ -71,7 +71,7 @@ it.each(listeners)(
     const folder = mkdtempSync(join(tmpdir(), 'ringset-listener-'))
     const { port, close } = await start(folder)
     const clients: HostileClient[] = []
-    // Each of these would end a node.
+    // Each of these would crash a node.
     const uncaught: unknown[] = []
     const record = (error: unknown) => uncaught.push(error)
     process.on('uncaughtException', record).on('unhandledRejection', record)
@@ -141,7 +141,7 @@ it.each([
     ':method': 'POST',
     ':path': '/ringset.api.v1.ServerApi/GetKey',
     'content-type': 'application/grpc',
-    // Compression makes one byte of each repeated run.
+    // Compression reduces each repeated run to one byte.
     padding: Array(repetitions).fill('a'.repeat(2_000))
   }
   const isAnswered = () =>

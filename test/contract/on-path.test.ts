@@ -25,7 +25,7 @@ async function attackerOf(port: number): Promise<[PathAttacker, string]> {
   return [attacker, await attacker.listen()]
 }
 
-/** Without pings, so that the next piece on the path is the next request. */
+/** Disable pings, so that the next chunk on the path is the next request. */
 const limits = { pingMs: 600_000, linkTimeoutMs: 600_000 }
 
 async function link(purpose: 'node' | 'logic-client'): Promise<Path> {

@@ -20,7 +20,9 @@ afterAll(() => folder.remove())
 const writeBufferBytes = 64 * 1024
 const noKey = Buffer.of(0xff, 0xff)
 
-/** A LevelDB that is written as by `DiskWriter`. Its reader is updated only on request. */
+/**
+ * A LevelDB that is written the way `DiskWriter` writes it. Its reader is updated only on request.
+ */
 class Rig {
   readonly counts = new Map<string, number>()
   readonly damages: RingsetError[] = []
@@ -82,7 +84,7 @@ class Rig {
   }
 }
 
-/** Keys that are beginnings of each other, have the lowest and highest bytes, or are long. */
+/** Keys that are prefixes of each other, have the lowest and highest bytes, or are long. */
 function keyOf(random: Prng): Buffer {
   const length = random.below(7)
   const bytes = Array.from({ length }, () => [0, 0x2f, 0x80, 0xfe, 0xff][random.below(5)]!)
@@ -202,7 +204,7 @@ it('a manifest is followed across its blocks, and never across a gap', async () 
   const live = new Set<number>()
   await late.read()
   for (let i = 0; i < 12; i++) {
-    // An edit has the last key of its table.
+    // A manifest edit contains its table's last key.
     await rig.write([[Buffer.alloc(7_000, 0x30 + i), Buffer.of(i)]])
     await rig.flush()
     for (const { deleted, added } of await reader.read()) {

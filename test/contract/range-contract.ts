@@ -6,7 +6,7 @@ import { members } from './store-workload.ts'
 
 const everything = { after: '', before: '\u{10ffff}' }
 
-/** What a store must give that is asked for a range of rows. */
+/** The contract for a store's range reads. */
 export function describeRanges(name: string, open: () => Promise<StoreHarness>): void {
   describe(`ranges of rows in ${name}`, () => {
     let harness: StoreHarness

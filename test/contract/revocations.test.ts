@@ -8,7 +8,7 @@ import { grantKinds } from '../support/revocations/grants.ts'
 const words = (text: string): string[] => text.split(/\s+/)
 const records = (text: string): string[] => words(text).map(name => `record ${name}`)
 
-/** Whether each field of the routing table decides about access. */
+/** Whether each field of the routing table affects access. */
 const tableFields: Record<keyof RoutingTable, boolean> = {
   apiKeys: true,
   settings: true,
@@ -39,7 +39,7 @@ const tableFields: Record<keyof RoutingTable, boolean> = {
   stableVersions: false
 }
 
-/** The rows and collections that need no grant in the generated test, by the reason. */
+/** The rows and collections that need no grant in the generated test, grouped by reason. */
 const withoutGrant = {
   'They count only together with an account, a sign-in, a key or a setting, and end with that.':
     records(

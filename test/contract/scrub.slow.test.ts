@@ -59,7 +59,8 @@ describe('the scrub', () => {
       for (const share of sample([0.5, 0, 0.97], 1)) {
         const directory = folder.copy(original)
         const gauges = new Gauges()
-        // The deletion of obsolete rows, which begins at the opening, may read the damage first.
+        // The deletion of obsolete rows, which begins when the store opens, may read the damage
+        // first.
         const reported: RingsetError[] = []
         const onFatal = (error: RingsetError) => reported.push(error)
         const database = await openAt(directory, { ...fast, metrics: gauges, onFatal })

@@ -3,7 +3,7 @@ import type { RingsetError } from '@ringset/core/base/errors.ts'
 import { openAt } from './level-harness.ts'
 import { liesOf, runAsync, Workload, workloadGroups } from './store-workload.ts'
 
-/** What the exit status says about a directory. */
+/** The meaning of each exit status. */
 const verdicts = { whole: 0, lies: 1, quarantined: 2, damaged: 3 } as const
 
 /** `check DIRECTORY LAST`: opens it, reads everything, writes once. */
@@ -32,8 +32,7 @@ async function check(directory: string, last: number): Promise<number> {
 }
 
 /**
- * `write DIRECTORY`: goes on writing for ever and says after each step what each group has
- * acknowledged.
+ * `write DIRECTORY`: writes forever, and prints what each group has acknowledged after every step.
  */
 async function write(directory: string): Promise<never> {
   const workload = await Workload.on(await openAt(directory, { writeBufferBytes: 256 * 1024 }), 200)

@@ -8,15 +8,15 @@ import type {
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { members } from './store-workload.ts'
 
-/** One process's storage, opened; closed and opened again at will. */
+/** One process's storage, which tests can close and reopen. */
 export interface StoreHarness {
-  /** A store of the process as it is open now. */
+  /** Returns a group's store from the currently open storage. */
   group(name: string): Promise<ReplicaStore>
   /** Starts an operation and waits for its callback, driving the disk if it has to be driven. */
   run<T>(start: (done: (value: T) => void) => void): Promise<T>
   /** Shuts down gracefully and opens again. */
   reopen(): Promise<void>
-  /** Dies and opens again: what was synced and answered is there, anything later may be. */
+  /** Crashes and reopens. Synced and acknowledged writes survive, and later ones may. */
   crash(): Promise<void>
   dispose(): Promise<void>
 }
@@ -47,7 +47,7 @@ export async function writeAll(
   await harness.run<void>(done => store.write(write, () => done()))
 }
 
-/** Log, rows, compaction and completion of a store. */
+/** The contract for a store's log, rows, compaction and completion callbacks. */
 export function describeStore(name: string, open: () => Promise<StoreHarness>): void {
   describe(`${name} as a ReplicaStore`, () => {
     let harness: StoreHarness

@@ -7,7 +7,7 @@ export type ModelOperation =
   | { do: 'apply'; count: number; key: number; delete: boolean }
   | { do: 'compact'; keep: number }
 
-/** The simplest store there could be: a list of all entries ever kept and a map. */
+/** The simplest possible store: a list of all entries, and a map. */
 export class ModelStore {
   #log: LogEntry[] = []
   #rows = new Map<string, Buffer>()
@@ -15,7 +15,7 @@ export class ModelStore {
   #applied = 0
   #compacted = 0
 
-  /** Turns an operation into a write that is legal now, and follows it. */
+  /** Turns an operation into a currently valid write, and applies it to the model. */
   next(operation: ModelOperation): ReplicaWrite | undefined {
     if (operation.do === 'append') return this.#append(operation)
     if (operation.do === 'truncate') {

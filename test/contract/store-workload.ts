@@ -11,7 +11,7 @@ export const workloadGroups = ['arbiter', 'set-1'] as const
 const rowCount = 7
 const termSteps = 40
 
-/** The term grows every so many entries. */
+/** The term increases at a fixed interval of entries. */
 export function workloadEntry(group: string, index: number): LogEntry {
   const data = Buffer.from(`${group} ${index} ${'.'.repeat((index * 37) % 200)}`)
   return { index, term: 1 + Math.floor(index / termSteps), kind: 0, data }
@@ -28,14 +28,14 @@ function workloadRow(row: number, applied: number): string | undefined {
 }
 
 /**
- * Appends to every group, synced, and applies a little behind, unsynced: what a replica does. Goes
- * on where the stores are.
+ * Acts like a replica: appends to every group with sync, and applies slightly later without sync.
+ * Resumes from the stores' current state.
  */
 export class Workload {
   readonly #stores: { readonly name: string; readonly store: ReplicaStore; applied: number }[] = []
   readonly #keep: number
 
-  /** @param keep entries that compaction leaves. */
+  /** @param keep the number of entries that compaction keeps. */
   private constructor(keep: number) {
     this.#keep = keep
   }
@@ -87,8 +87,8 @@ function sameEntry(a: LogEntry, b: LogEntry): boolean {
 }
 
 /**
- * Whatever is there must be true: rows stand for the applied index, entries are those that were
- * written. Says what is not.
+ * Describes any inconsistencies: rows must match the applied index, and entries must match what was
+ * written.
  */
 export function liesOf(name: string, store: ReplicaStore): string[] {
   const { applied, hardState } = store.recovered

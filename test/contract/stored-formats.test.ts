@@ -39,7 +39,7 @@ import { twoSetTable } from '../support/router-table.ts'
 import { expectRecorded } from './recorded.ts'
 
 /*
- * Logs and rows outlive the release that wrote them. These scripts fix their bytes: see "A change
+ * Logs and rows outlive the release that wrote them. These scripts pin their bytes: see "A change
  * of a format" in docs/internals/extending.md. Add steps at the end. Give neighbouring fields
  * different values, so that a swap changes the bytes.
  */
@@ -60,7 +60,7 @@ const routing = { localMembers: 3, targetSets: ['s2'] }
 const cursor = { ...ann, ...routing, homeSlot: home.slot, session, position: 1 }
 const connection = { ...ann, route: route({ connId: 6, connSeq: 7 }) }
 const login = { ...connection, issuedAtMs: 2 ** 47, devicesMax: 4 }
-/** A session whose home is another set, and one whose home arrives. */
+/** Sessions with a home in another set, and with a home that moves here. */
 const copy = { slot: 62, localMembers: 2, session: 'p2p/cat/dan' }
 const arriving = { slot: 63, move: 8 }
 const moved = { slot: arriving.slot, session: 'p2p/eve/fay' }
@@ -496,7 +496,7 @@ const packedRoster = encodeMessage({
   header: { ...plainHeader, kind: messageKinds.roster },
   body: Buffer.from('ff000301191803657665000000b0b798ffbc31000101ffffffffffffff0f00', 'hex')
 })
-/** Of a base with the same member. */
+/** The first piece of a base with the same member. */
 const firstPiece = Buffer.concat([
   base.subarray(0, -2),
   Buffer.from('011fff000001191803657665000000b0b798ffbc31000101ffffffffffffff0f0000', 'hex')
@@ -963,6 +963,6 @@ describe('the bytes of all commands and rows are fixed', () => {
 it('the layout of a command cannot have added fields', () => {
   const layout = struct({ slot: uint(), untilMs: added(uint(), 0) })
   expect(() => command({ number: 99, layout, apply: () => ({}) })).toThrow(/added fields/)
-  // The form of an entry of the arbiters.
+  // The format of an arbiter log entry.
   expect(() => list(variant({ later: layout }))).toThrow(/added fields/)
 })

@@ -45,7 +45,7 @@ export const corpus: Readonly<Record<string, PortCorpus>> = {
   'cluster.relays[].monitorPort': { tls: 'never', exchanges: monitorExchanges }
 }
 
-/** Begins the uids of bystanders, and no other. */
+/** The uid prefix reserved for bystanders. */
 export const bystanderPrefix = 'a_'
 export const loadBalancer = '127.0.0.9'
 const proxyHeaders = [
@@ -81,7 +81,9 @@ const entries: readonly Entry[] = Object.entries(corpus).flatMap(([port, { excha
   Object.entries(exchanges).map(([name, exchange]) => ({ port, name, exchange }))
 )
 
-/** The ports that the generated nginx leads to, and what replaces the first `/` of their paths. */
+/**
+ * The ports that the generated nginx proxies to, and what replaces the first `/` of their paths.
+ */
 export const proxiedPorts: Readonly<Record<string, string>> = {
   'nodes[].roles[entry].httpPort': '/',
   'nodes[].roles[api].httpPort': '/api/',
@@ -113,7 +115,7 @@ function handshakeOf({ port, exchange }: Entry, { isEncrypted }: CorpusContext):
   return isUsed ? [{ tls: exchange.tls ?? {} }] : []
 }
 
-/** Each exchange that has an answer, without mutations, by a user and an address of their own. */
+/** Every exchange that expects a response, unmutated, each with its own user and address. */
 export function bystanderCases(
   random: Prng,
   context: CorpusContext,
@@ -139,7 +141,7 @@ export function randomCase(random: Prng, context: CorpusContext): FuzzCase {
   const entries = entriesOf(context)
   const entry = mutator.pick(entries)
   const { port, name: exchange } = entry
-  // Some routes end the sign-ins of their user, and each user and address has rate limits.
+  // Some routes revoke their user's sign-ins, and each user and address has rate limits.
   const uid = `a${(36 + mutator.below(35 * 36)).toString(36)}`
   const scene = { ...context.facts, mutator, uid }
   const messages = [...entry.exchange.messages(scene)]
@@ -163,7 +165,7 @@ export function randomCase(random: Prng, context: CorpusContext): FuzzCase {
   if (handshake.length > 0 && mutator.mutates(0.5)) {
     actions.splice(1 + mutator.below(actions.length), 0, { sendRaw: latin1(mutator.noise(30)) })
   }
-  // 127.0.0.1 counts as a proxy, and is not paced.
+  // 127.0.0.1 counts as a proxy, and is not rate-limited.
   let from = mutator.chance(0.3)
     ? '127.0.0.1'
     : `127.1.${mutator.below(4)}.${1 + mutator.below(250)}`

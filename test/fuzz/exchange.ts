@@ -4,11 +4,11 @@ import type { TlsStart } from './fuzz-case.ts'
 import type { Mutator } from './mutator.ts'
 import type { Operation } from './openapi-requests.ts'
 
-/** What the corpus learns from the running processes. */
+/** The facts that the corpus needs from the running processes. */
 export interface Facts {
   readonly entryOperations: readonly Operation[]
   readonly apiOperations: readonly Operation[]
-  /** As long as the real secret, like each of `placeholders`. */
+  /** Has the same length as the real secret, like each of `placeholders`. */
   readonly keyPlaceholder: string
   readonly consolePlaceholder: string
   /** The address of the gateway for a client of a relay. */
@@ -17,20 +17,20 @@ export interface Facts {
 
 export interface Scene extends Facts {
   readonly mutator: Mutator
-  /** Has three characters. */
+  /** Always three characters long. */
   readonly uid: string
 }
 
-/** Bytes to send, or a pattern for the answer that a correct client awaits at this point. */
+/** Bytes to send, or a pattern for the response that a correct client awaits at this point. */
 export type Message = Buffer | RegExp
 
-/** One way to use a port. */
+/** One valid way to use a port. */
 export interface Exchange {
   /** For a port with mutual TLS, or one that needs ALPN. */
   readonly tls?: TlsStart
   messages(scene: Scene): readonly Message[]
   /**
-   * Matches the answer if nothing is mutated. It proves that the exchange passes the sign-in, and
+   * Matches the response if nothing is mutated. It proves that the exchange passes the sign-in, and
    * the bystander uses it. Each port needs one exchange that has it.
    */
   readonly answer?: RegExp
@@ -48,6 +48,6 @@ export const tokenExpiryMs = 2 ** 42
 
 export const placeholders = {
   token: placeholder('token', createToken('secret', 'uid', tokenExpiryMs).length),
-  /** Of a connection by long polling that has just been opened. */
+  /** The secret of a newly opened long-polling connection. */
   polling: placeholder('polling', secretBytes)
 } as const

@@ -227,7 +227,7 @@ export const mqttExchanges: Exchanges = {
   }
 }
 
-/** Streams of HTTP/2, and sometimes frames that cancel or disturb them. */
+/** HTTP/2 streams, and sometimes frames that cancel or disturb them. */
 function http2(mutator: Mutator, streams: [Record<string, string>, Message[]][]): Message[] {
   const frames = streams.flatMap(([fields, bodies], index) => {
     const id = 2 * index + 1
@@ -309,7 +309,7 @@ export const grpcExchanges: Exchanges = {
   'methods of a user': apiCalls(() => placeholders.token, ServerApi.methods)
 }
 
-/** Fields of Protocol Buffers with small numbers, so that they fit many messages. */
+/** Protobuf fields with low field numbers, so that they match many messages. */
 function anyFields(mutator: Mutator): Buffer {
   const fields = mutator.some(3, () => {
     const number = 1 + mutator.below(4)
@@ -346,7 +346,7 @@ function link(holder?: Holder): Exchange {
       const { mutator } = scene
       const at = () => ({ from: mutator.or(0, [1, 255]), to: mutator.below(6), epoch: 0 })
       const hello = frame(scene, 'HELLO', { nodeId: `orders-${scene.uid}` })
-      // A back end may ban users, so it acts on another one.
+      // A back end may ban users, so it acts on a different user.
       const other = { ...scene, uid: 'amy' }
       const sent = mutator.some(8, () => frame(other, mutator.pick(allKinds), {}, at()))
       return holder === 'backend' ? [hello, frameOfKind('WELCOME'), ...sent] : [hello, ...sent]

@@ -2,7 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import type { ConnectionOptions } from 'node:tls'
 import { HostileClient } from '../contract/hostile-client.ts'
 
-/** The certificate that a client shows at a port with mutual TLS. */
+/** The certificate that a client presents at a port with mutual TLS. */
 export type Holder = 'admin' | 'backend' | 'node' | 'relay'
 
 export interface TlsStart {
@@ -10,10 +10,10 @@ export interface TlsStart {
   readonly holder?: Holder
 }
 
-/** Bytes are Latin-1 text, so that a kept file is readable. */
+/** Bytes are Latin-1 text, so that a saved file is readable. */
 export type Action =
   | { readonly send: string }
-  /** Below TLS. */
+  /** Sent on the raw socket, beneath TLS. */
   | { readonly sendRaw: string }
   | { readonly tls: TlsStart }
   /** Waits for any data, or until all data matches a pattern, but no longer than `waitMs`. */
@@ -21,7 +21,10 @@ export type Action =
 
 export const endings = ['reset', 'close', 'half-close', 'stall'] as const
 
-/** All that one connection does. It has no port number and no secret, so any run can replay it. */
+/**
+ * The complete script of one connection. It has no port number and no secret, so any run can replay
+ * it.
+ */
 export interface FuzzCase {
   /** The field of the configuration that opens the port. */
   readonly port: string
@@ -31,7 +34,7 @@ export interface FuzzCase {
   /** Address of the client. */
   readonly from: string
   readonly actions: readonly Action[]
-  /** The ending comes after this many bytes of TLS records, also within the handshake. */
+  /** The connection ends after this many bytes of TLS records, even during the handshake. */
   readonly tlsBytes?: number
   /** The client reads only while it waits for a pattern, so the buffers of the node fill. */
   readonly isDeaf?: boolean
@@ -55,7 +58,7 @@ export interface Performed {
 
 const keptCharacters = 65_536
 
-/** Runs a case up to its ending. It does not reject for anything that the node does. */
+/** Runs a case to completion. It does not reject for anything that the node does. */
 export async function perform(fuzzCase: FuzzCase, access: Access): Promise<Performed> {
   const { actions, ending, isDeaf } = fuzzCase
   const texts = await filledTexts(fuzzCase, access)

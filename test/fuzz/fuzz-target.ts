@@ -39,7 +39,7 @@ const edges = ['edge', 'edge-1', 'edge-2', 'edge-3', 'edge-4']
 /** The name of the gateway for the clients of relays. It has no port that differs between runs. */
 const gatewayAddressOf = (isEncrypted: boolean) => `${isEncrypted ? 'tls' : 'tcp'}://a.invalid:1`
 
-/** A GET of long polling has its request in this form. */
+/** A long-polling GET encodes its request in this form. */
 const inHex = (text: string) => Buffer.from(text, 'latin1').toString('hex')
 
 /** One node with all roles and all ports, and one relay. */
@@ -145,7 +145,10 @@ export class FuzzTarget implements Access, CorpusContext {
     }
   }
 
-  /** The ports on which the processes listen. One without a corpus has only its number. */
+  /**
+   * The ports on which the processes listen. A port without a corpus is identified only by its
+   * number.
+   */
   listeningPorts(): string[] {
     const sockets = this.processes.flatMap(watched => watched.sockets())
     return sockets.filter(({ isListening }) => isListening).map(({ port }) => this.nameOf(port))
@@ -199,7 +202,7 @@ export class FuzzTarget implements Access, CorpusContext {
     return filled
   }
 
-  /** A client of the SDK that `close` ends. */
+  /** An SDK client that is closed by `close`. */
   client(uid: string) {
     const ca = readFileSync(certificateFiles('first').certificate, 'utf8')
     const port = this.portOf('nodes[].roles[transfer].tcpPort')

@@ -9,10 +9,10 @@ import { type FuzzCase, perform } from './fuzz-case.ts'
 import type { FuzzTarget } from './fuzz-target.ts'
 import type { Memory, WatchedProcess } from './watched-process.ts'
 
-/** Of the end of a log, in a finding. */
+/** How much of a log's tail to include in a finding. */
 const logCharacters = 4_000
 const parallelCases = 24
-/** Limit of the connections that have stalled or are half-closed. The oldest one is reset. */
+/** Maximum number of connections that have stalled or are half-closed. The oldest one is reset. */
 const lingeringMax = 200
 const servedWithinMs = 30_000
 /** The shortest timeout of a handshake. A client that is closed sooner was refused. */
@@ -20,11 +20,14 @@ const refusedWithinMs = defaultPeerLimits.handshakeTimeoutMs
 const bystanderAttempts = 3
 /** A measurement reads all sockets of the machine, or pauses a process. */
 const measureEveryMs = 2_000
-/** It exceeds the longest time for which a node keeps the state of a client that has gone. */
+/** Longer than a node keeps the state of a client that has gone. */
 const returnWithinMs = 75_000
-/** Compiled code, caches and the stored data of the cases may stay. */
+/** Compiled code, caches and the stored data of the cases may remain in memory. */
 const growthBytesMax = 64 * 2 ** 20
-/** Lazy parts, such as the thread of parsers, have streams. A leak has one for each case. */
+/**
+ * Lazily started components, such as the parser thread, open some streams. A leak would add one per
+ * case.
+ */
 const streamsGrowthMax = 12
 
 /** A busy machine causes these errors, and so does the pause for the measurement of memory. */
@@ -86,7 +89,7 @@ export class Fuzzer {
     if (ended) throw new Error(`the ${ended.name} has ended:\n${ended.log.slice(-logCharacters)}`)
   }
 
-  /** A connected user can send, and each port serves a new connection. */
+  /** Checks that a connected user can send, and that each port serves a new connection. */
   async checkServed(): Promise<void> {
     const cases = bystanderCases(new Prng(1), this.#target, servedWithinMs)
     const served = cases.map(([fuzzCase, answer]) =>
@@ -110,7 +113,10 @@ export class Fuzzer {
     throw new Error(['a bystander was not served:', ...failures, ...logs].join('\n'))
   }
 
-  /** Ends all connections of the cases. Then descriptors and memory must return. */
+  /**
+   * Closes all connections of the cases, and checks that descriptors and memory return to their
+   * baseline.
+   */
   async checkReturned(): Promise<void> {
     this.close()
     for (const [watched, before] of this.#baselines) {
@@ -133,7 +139,7 @@ export class Fuzzer {
     }
   }
 
-  /** Any input must get a coded refusal. The level `error` in a log means a bug. */
+  /** Invalid input must be rejected with an error code. The level `error` in a log means a bug. */
   checkLogs(): void {
     const lines = this.#target.processes.flatMap(({ log }) => log.split('\n'))
     const errors = lines.filter(line => line.includes('"level":"error"') && !ofMachine.test(line))
@@ -157,8 +163,8 @@ export class Fuzzer {
 }
 
 /**
- * Runs an exchange of a bystander. On a busy machine, a correct client also meets the timeouts of a
- * node, and connects again. A refusal fails at once.
+ * Runs an exchange of a bystander. On a busy machine, a correct client can also hit a node's
+ * timeouts, and then reconnects. A refusal fails at once.
  */
 async function failuresOf(name: string, attempt: () => Promise<unknown>): Promise<string[]> {
   const failures: string[] = []
@@ -176,7 +182,7 @@ async function failuresOf(name: string, attempt: () => Promise<unknown>): Promis
   return failures
 }
 
-/** What a process has more than before; empty if nothing. */
+/** The resources that a process holds beyond its baseline; empty if there are none. */
 async function excessOf(
   target: FuzzTarget,
   watched: WatchedProcess,

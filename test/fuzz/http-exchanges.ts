@@ -28,7 +28,7 @@ const otherHeaders = [
   ...['sec-websocket-extensions: permessage-deflate; a=', 'trailer: a', 'te: trailers']
 ]
 
-/** One request of HTTP/1.1. */
+/** One HTTP/1.1 request. */
 export function request(
   mutator: Mutator,
   method: string,
@@ -115,7 +115,7 @@ function get(path: string, headers: (scene: Scene) => readonly string[] = () => 
   return { messages: scene => [request(scene.mutator, 'GET', path, headers(scene))], answer: ok }
 }
 
-/** The type requires each read of the console. */
+/** The type ensures that every console read is listed. */
 const consoleReads = Object.keys({
   hello: 0,
   overview: 0,

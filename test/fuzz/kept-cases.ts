@@ -7,13 +7,13 @@ import { Fuzzer } from './fuzzer.ts'
 
 /** The content of a file with failing inputs. */
 export interface KeptCases extends Setting {
-  /** What the cases caused. */
+  /** The failure that the cases caused. */
   readonly finding: string
   readonly cases: readonly FuzzCase[]
 }
 
 const regressionsFolder = fileURLToPath(new URL('regressions', import.meta.url))
-/** Many faults depend on a race, so a replay runs each case this often. */
+/** Many faults depend on a race, so a replay runs each case this many times. */
 const replays = 10
 /** Only the last cases before a crash are searched for its cause. */
 const suspectsMax = 150
@@ -39,7 +39,7 @@ export function keep(name: string, kept: KeptCases): string {
   return file
 }
 
-/** The one case that also ends a new process; undefined if none does so alone. */
+/** The one case that also crashes a new process; undefined if none does so alone. */
 export async function causeOfCrash(
   programFile: string,
   { cases, ...setting }: KeptCases
@@ -48,7 +48,7 @@ export async function causeOfCrash(
   const fuzzer = new Fuzzer(target)
   try {
     for (const suspect of cases.slice(-suspectsMax).reverse()) {
-      // The harmless case gives the process time to end.
+      // The harmless case gives the process time to exit.
       const pause = { ...suspect, actions: [{ waitMs: 150 }], ending: 'reset' } as const
       try {
         await fuzzer.attack(repeated([suspect]))

@@ -60,7 +60,10 @@ export class Mutator {
     return this.chance(0.5) ? odd : text.slice(0, at) + odd + text.slice(at + this.below(3))
   }
 
-  /** A copy with other leaves. @param isTyped keeps the types, for an encoder that needs them. */
+  /**
+   * A copy with mutated leaf values. @param isTyped keeps the types, for an encoder that needs
+   * them.
+   */
   value<T>(value: T, isTyped: boolean): T {
     if (!isTyped && this.mutates(0.3)) {
       const nested = JSON.parse(`${'['.repeat(200)}${']'.repeat(200)}`)

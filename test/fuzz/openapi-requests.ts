@@ -35,7 +35,7 @@ export interface Operation {
   target(mutator: Mutator, uid: string): string
   /** A JSON value; undefined if the route has no such body. */
   body(mutator: Mutator, uid: string): unknown
-  /** The same for a successful response. */
+  /** Like `body`, for a successful response. */
   response(mutator: Mutator, uid: string): unknown
 }
 
@@ -115,7 +115,7 @@ export function operationsOf({ paths, components }: OpenApi): Operation[] {
   )
 }
 
-/** The routes of version 3.0 that lead to the same method. */
+/** The routes of version 3.0 that map to the same method. */
 function aliasesOf(operation: Operation, described: Described): Operation[] {
   const { 'x-aliases': aliases = [], 'x-former-names': names = {} } = described
   return aliases.map(alias => {

@@ -5,7 +5,7 @@ import { eventually } from '../support/eventually.ts'
 export interface Memory {
   /** Reachable streams of any kind. */
   readonly streams: number
-  /** Of the heap and of buffers, after a garbage collection. */
+  /** The size of the heap and buffers after a garbage collection. */
   readonly sizeBytes: number
   /** The open connections that it has accepted: the local port, and the address of the client. */
   readonly accepted: readonly { readonly port: number; readonly from?: string }[]
@@ -14,7 +14,7 @@ export interface Memory {
 /** The states of a socket that accepts data from any address, in the tables of /proc. */
 const listeningStates = { tcp: '0A', tcp6: '0A', udp: '07', udp6: '07' }
 const timeWaitState = '06'
-/** The number of these files follows the stored data. */
+/** The number of these files depends on the stored data. */
 const databaseFile = /\/(\d+\.(ldb|log|sst)|MANIFEST-\d+)( \(deleted\))?$/
 
 /** A process with `memory-probe.mjs`, as Linux sees it. */
@@ -58,7 +58,7 @@ export class WatchedProcess {
     })
   }
 
-  /** Its sockets of TCP and UDP that the kernel still lists. A reset one is not among them. */
+  /** Its TCP and UDP sockets that the kernel still lists. A reset one is not among them. */
   sockets(): { name: string; port: number; remotePort: number; isListening: boolean }[] {
     const own = new Set(this.descriptors())
     const portOf = (address = '') => Number.parseInt(address.split(':')[1]!, 16)

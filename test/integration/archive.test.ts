@@ -40,17 +40,17 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true })
 })
 
-/** Sends until the messages so far have left the routers. */
+/** Keeps sending until all earlier messages have been removed from the routers. */
 async function archiveAll(session: string, at = site): Promise<void> {
   const ann = await at.client('ann')
   const { msgid } = await ann.send(session, 'filler')
   for (let i = 0; i < 6; i++) await ann.send(session, 'filler')
-  // Only a message on the routers has pins.
+  // Pins work only on messages that are still on the routers.
   await poll(() => ann.unpin(session, msgid).catch(error => error.code)).toBe('MESSAGE_NOT_FOUND')
   await at.sinksAreUpToDate()
 }
 
-/** What a leader gets before the first message of a session would expire. */
+/** Returns the archive proof that a leader gets before a session's first message expires. */
 async function provenOf(session: string): Promise<unknown> {
   const view = compileTable(await site.cluster.newestTable())
   const host = { log: silentLog, view: () => view, run: queueMicrotask, onReplaced() {} }

@@ -9,7 +9,7 @@ import { programPath } from '../support/programs.ts'
 import { ServerProcess } from '../support/receivers.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 
-/** Passes each request to the next of the gateways, and knows nothing of their clients. */
+/** Forwards requests to the gateways round-robin, without session affinity. */
 class Nginx extends ServerProcess {
   readonly #gatewayPorts: readonly number[]
   #process: ChildProcess | undefined
@@ -57,7 +57,7 @@ class Nginx extends ServerProcess {
     return fetch(`http://127.0.0.1:${this.port}`)
   }
 
-  /** SIGKILL would leave the workers. */
+  /** SIGKILL would leave the workers running. */
   override kill(): Promise<void> {
     return super.kill('SIGTERM')
   }

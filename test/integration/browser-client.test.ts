@@ -218,7 +218,7 @@ describe('the client in Chromium', () => {
     await second.evaluate('client.forget()')
     await holds(first, `client.status.error?.code === 'SIGNED_OUT'`)
     expect(await first.evaluate('client.status.state')).toBe('closed')
-    // The ended client must not keep a new one of the same page from connecting.
+    // The closed client must not keep a new one of the same page from connecting.
     await start(first)
     await first.evaluate('started')
   })

@@ -12,7 +12,7 @@ let cluster: TestCluster
 let browser: Browser
 let url: string
 let ann: Person
-/** Has a phone. */
+/** Uses a phone. */
 let bob: Person
 const problems: string[] = []
 
@@ -73,7 +73,7 @@ beforeAll(async () => {
   browser = await launchBrowser('--use-fake-device-for-media-stream')
   cluster = await TestCluster.startSmall()
   url = (await cluster.status()).entries[0]!.url
-  // A test cannot hold back what the service worker answers.
+  // A test cannot delay responses from the service worker.
   ann = await visit(browser, url, problems, { serviceWorkers: 'block' })
   bob = await visit(browser, url, problems, { serviceWorkers: 'block', isPhone: true })
 })
@@ -129,7 +129,8 @@ describe('the chat page as an app', () => {
   })
 
   it('keeps a dialog that is opened before the browser reports a new address', async () => {
-    // A busy browser handles keys before the event `hashchange`. One script gives the same order.
+    // A busy browser handles keys before the event `hashchange`. Running both in one script
+    // reproduces that order.
     await ann.page.evaluate(`new Promise(done => {
       addEventListener('hashchange', () => done(), { once: true })
       for (const press of [{ key: 'ArrowDown', altKey: true }, { key: '/', ctrlKey: true }]) {

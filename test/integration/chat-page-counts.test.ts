@@ -25,7 +25,7 @@ interface Post {
 class Place {
   readonly session: string
   readonly posts: Post[] = []
-  /** By root. */
+  /** Keyed by root. */
   readonly threadReadTo = new Map<number, number>()
   readTo = 0
   level: NotifyLevel | 'default' = 'default'
@@ -87,7 +87,7 @@ class Device {
 let cluster: TestCluster
 let ann: string
 let others: BasicClient[]
-/** It has no listener, so it shows only what the cluster answers. */
+/** It has no listener, so it shows only what the cluster returns. */
 let reader: BasicClient
 let places: Place[]
 let ofUser: NotifyLevel = 'all'
@@ -144,7 +144,8 @@ async function actAsOther(): Promise<void> {
   const place = pick(places)
   const target = below(4) === 0 ? amendable(place) : undefined
   if (!target) await post(place, isGroup(place.session) ? pick(others) : others[1])
-  // After the recall of its first mention, a thread may have no reply that a mark could pass.
+  // After the recall of its first mention, a thread may have no reply that a read cursor could
+  // pass.
   else if (below(2) === 0 || (target.root && target.isMention)) {
     const mentions = target.isMention ? [] : [ann]
     await target.from.edit(place.session, target.msgid, { text: 'b', mentions })
@@ -220,7 +221,7 @@ async function compare(): Promise<true> {
   return true
 }
 
-/** An action of Ann needs all messages in the copies of her set. */
+/** Before Ann acts, her set's copies must have all messages. */
 async function settle(step: number): Promise<void> {
   const message = `seed ${seed}, step ${step}`
   for (const { session, posts } of places) {

@@ -28,7 +28,7 @@ describe('four people on the chat page', () => {
   let ann: Person
   let bob: Person
   let cleo: Person
-  /** Has a phone. */
+  /** Uses a phone. */
   let dan: Person
   const all = (action: (person: Person) => Promise<unknown>) =>
     Promise.all([ann, bob, cleo, dan].map(action))
@@ -135,7 +135,7 @@ describe('four people on the chat page', () => {
     const copied = () => ann.page.evaluate('navigator.clipboard.readText()')
     await expect.poll(copied).toBe('I bring the tent')
 
-    // The history has the same result as the live changes.
+    // Loading the history gives the same result as the live updates.
     await cleo.page.reload()
     await all(async person => {
       await person.sees('Forwarded from bob')

@@ -16,7 +16,7 @@ import { allowLoopback, PushEndpoint } from '../support/push-endpoint.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 
 const timeout = 20_000
-/** With this variable, the test saves pictures of the pages in that folder. */
+/** If this variable is set, the test saves screenshots in that directory. */
 const pictures = process.env.RINGSET_PICTURES
 
 let cluster: TestCluster

@@ -8,7 +8,7 @@ import { TestCluster } from '../support/test-cluster.ts'
 let cluster: TestCluster
 let browser: Browser
 let ann: Person
-/** Has a phone, and is in no group. */
+/** Uses a phone, and is in no group. */
 let eve: Person
 const problems: string[] = []
 

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest'
 import { launchBrowser, openSettings } from '../support/browser.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 
-/** With this variable, the test saves pictures of the pages in that folder. */
+/** If this variable is set, the test saves screenshots in that directory. */
 const pictures = process.env.RINGSET_PICTURES
 
 let cluster: TestCluster

@@ -35,7 +35,7 @@ async function oneNode(entry: ClusterConfigInput['entry']): Promise<ClusterConfi
   return { cluster: { name: 'team' }, entry, sets: [{ id: 's1' }], nodes }
 }
 
-/** A browser of its own. `tokens` has the last answer of the entry point with tokens. */
+/** A separate browser. `tokens` holds the entry point's last token response. */
 async function newDevice(userAgent = 'Chrome/140 Linux') {
   const page = await (await browser.newContext({ userAgent })).newPage()
   onTestFinished(() => page.context().close())
@@ -66,7 +66,7 @@ const isSignedOut = (page: Page) =>
     .getByText(/sign in again/)
     .waitFor()
 
-/** An administrator needs one. Browsers refuse passkeys for an IP address. */
+/** An administrator needs a second factor. Browsers refuse passkeys for an IP address. */
 async function useSecondFactors(cli: CommandLine): Promise<void> {
   const linkOf = async (...words: string[]) => {
     const { link, expires } = await cli.json('user', ...words)

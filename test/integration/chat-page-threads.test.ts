@@ -12,9 +12,9 @@ import { TestCluster } from '../support/test-cluster.ts'
 let cluster: TestCluster
 let browser: Browser
 let ann: Person
-/** Has a phone. */
+/** Uses a phone. */
 let bob: Person
-/** Another device of Ann. */
+/** Ann's second device. */
 let laptop: BasicClient
 let fetches = 0
 const site = createServer((_, response) => {

@@ -250,7 +250,7 @@ describe('the chat page', () => {
       element.scrollTo({ top: 0 })
     })
     await bubbles(annPage).getByText('unread 100').waitFor()
-    // The view has jumped over messages, which stay unread until the user gives them up.
+    // The view has jumped over messages, which stay unread until the user marks them as read.
     const markSkipped = () => annPage.getByRole('button', { name: 'Mark as read' }).click()
     expect(await left.textContent()).toMatch(/^2[78]\d new/)
     await markSkipped()

@@ -13,9 +13,12 @@ import { isLongRun } from '../support/sample.ts'
 const firstSeed = Number(process.env.RINGSET_FUZZ_SEED ?? (isLongRun ? randomInt(2 ** 31) : 1))
 const rounds = Number(process.env.RINGSET_FUZZ_ROUNDS ?? (isLongRun ? 50 : 3))
 
-/** A client hangs if none of its calls succeeds for this time. A case takes a few seconds. */
+/**
+ * A client is considered hung if none of its calls succeeds for this time. A case takes a few
+ * seconds.
+ */
 const hangMs = 120_000
-/** How long a server refuses in the mode `limit`, by the clock of its client. */
+/** How long a server refuses in the mode `limit`, by its client's clock. */
 const limitMs = 2_000
 /** A client that is refused more often in that time does not back off. */
 const refusalsMax = 60

@@ -61,7 +61,7 @@ afterAll(async () => {
   await world?.close()
 })
 
-/** The caller with the permission for the early data, which it has got before it lost access. */
+/** The caller, with permission to see the data that it received before losing access. */
 function withEarlyAccess(caller: Caller): Caller {
   const hasLostAccess =
     caller.relation === 'lockedOut' || caller.isDemoted || caller === world.people.removedGuest
@@ -119,7 +119,7 @@ function placesOf(caller: Caller): Place[] {
   return isBrief ? [...new Set([...fewPlaces, ...guestPlaces])] : places
 }
 
-/** The ports of one family take turns. A long run uses all of them for each request. */
+/** The ports of one family are used in rotation. A long run uses all of them for each request. */
 async function attack(
   caller: Caller,
   chosen: readonly Operation[],
@@ -132,7 +132,7 @@ async function attack(
         if (isJoin(operation, request) !== joins) continue
         // A guest could not return to the group.
         if (caller.relation === 'guest' && isLeave(operation, request, scene)) continue
-        // The event of a join can arrive before its answer.
+        // The event of a join can arrive before its response.
         if (joins && mayJoin(scene)) caller.joined.add(scene.place)
         for (const port of isLongRun ? all : [all[++turn % all.length]!]) {
           const outcome = await deviceOf(caller).call(port, operation, request)
@@ -246,7 +246,7 @@ it('an attempt to join shows no more than the group permits', { timeout }, async
   expect(labelsOf(world.owner)).toContain(`text of ${world.people.stranger.name}`)
 })
 
-/** The request with a name that does not exist in place of each name of the victim's world. */
+/** The same request, with each of the victim's names replaced by a nonexistent one. */
 function withUnusedNames(value: unknown): unknown {
   if (typeof value === 'string') {
     return value.replace(/vera|finn|helper|lobby|closed|approval|open/g, '$&x')
@@ -263,7 +263,7 @@ it('a guest gets the same outcome for a name that exists and for one that does n
   const withVictim = p2pSession(caller.uid, victim)
   const differences = new Set<string>()
   for (const operation of operations) {
-    // The refusal of such a packet may arrive before or after the answer to the next one.
+    // The refusal of such a packet may arrive before or after the response to the next one.
     if (operation.family === 'packet' && unansweredKinds.includes(operation.kind)) continue
     const scenes = scenesOf(caller, operation, world.fewPlaces, false)
       .filter(({ uid, place, session }) => uid === caller.uid && session === place.session)
@@ -318,7 +318,10 @@ it('no operation works for a suspended tenant', { timeout }, async () => {
   expect([...served, ...takeLeaks()]).toEqual([])
 })
 
-/** They end the access or the data that other operations need, so they come last, in this order. */
+/**
+ * These operations revoke access or delete data that other operations need, so they come last, in
+ * this order.
+ */
 const destructive =
   /Remove|RevokeGroup|Recall|Leave|Delete|Dissolve|SignOut|Reset|Ban|Deactivate|Erase|Promote/
 

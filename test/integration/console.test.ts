@@ -17,8 +17,8 @@ const errors: string[] = []
 const stepMs = 60_000
 
 beforeAll(async () => {
-  // Load must not replace the leader between the page's report and its kill. A crash needs no
-  // timeout.
+  // Load must not replace the leader between the page's report and its kill. A crash is detected
+  // without a timeout.
   const raft = { electionMinMs: 2_000, balanceAfterMs: 0 }
   const timing = { raft, presence: { transferLeaseMs: 8_000 } }
   const [started, launched] = await Promise.all([startConsoleCluster(64, timing), launchBrowser()])

@@ -32,7 +32,7 @@ beforeAll(async () => {
 })
 afterAll(() => cluster?.close())
 
-/** The options of `dart analyze`. The SDK of conda-forge lacks the file `version`. */
+/** The options of `dart analyze`. The conda-forge SDK has no `version` file. */
 async function sdkOptions(): Promise<string[]> {
   const sdk = dirname(dirname(realpathSync(programPath('Dart'))))
   if (existsSync(join(sdk, 'version')) || !existsSync(join(sdk, 'conda-meta'))) return []

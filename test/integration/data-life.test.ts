@@ -5,7 +5,7 @@ import { isLongRun } from '../support/sample.ts'
 /** `RINGSET_SEEDS=2,3,4` runs other sequences. */
 const seeds = (process.env.RINGSET_SEEDS ?? '1').split(',').map(Number)
 
-/** The tests of the archive, of files and of sinks have the others, each by itself. */
+/** The archive, file and sink tests cover the other events individually. */
 const usualEvents = ['takeOver', 'addSet', 'removeSet', 'kill'] as const
 
 it.for(seeds)(

@@ -83,7 +83,7 @@ describe('Prometheus and a cluster of three machines', () => {
     const { panels } = JSON.parse(read('dashboard.json')) as {
       panels: { targets?: { expr: string }[] }[]
     }
-    // The test of three machines has node_exporter.
+    // The three-machine test covers node_exporter.
     const unused = /ringset_(backup|certificate_expires|entry)|\(node_/
     const logic = cluster.logicClient()
     onTestFinished(() => logic.close())

@@ -57,7 +57,7 @@ describe.for(deployments)('the proxy of %s', deployment => {
   let nginx: DeployedNginx
   let https: number
   let ways: Record<string, Attempt>
-  /** Each client has a new address, and so all of its budgets. */
+  /** Each client has a new address, and therefore fresh rate limits. */
   function newClient(): PublicClient {
     lastAddress++
     const client = new PublicClient(https, `127.2.${lastAddress >> 7}.${1 + (lastAddress & 127)}`)
@@ -154,7 +154,7 @@ describe.for(deployments)('the proxy of %s', deployment => {
     expect(nginx.log.slice(logged)).not.toMatch(/too large|limiting|delaying/)
   })
 
-  // The short run's limit of the rate would refuse them first.
+  // The short run's rate limit would refuse them first.
   it.runIf(isLongRun && !deployment.includes('behind'))('holds at most 200 uploads', async () => {
     const client = Object.assign(newClient(), { windowBytes: 0 })
     const headers = { 'content-length': 9, 'content-type': 'application/octet-stream' }

@@ -106,7 +106,7 @@ it('the npm package and each of its parts list their contents, with the notices'
 
   const font = '@fontsource-variable/hanken-grotesk'
   const page = await checkedContents(join(dist, 'page'))
-  // Only a worker has highlight.js, and the emoji are files of data.
+  // highlight.js is only in a worker, and the emoji are data files.
   const ofPage = ['preact', 'markdown-it', 'highlight.js', 'emoji-picker-element-data', font]
   expect(page).toEqual(expect.arrayContaining(ofPage))
   const webConsole = await checkedContents(join(dist, 'console'))

@@ -11,7 +11,9 @@ import { Squid } from '../support/company-servers.ts'
 import { Office } from '../support/office.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 
-/** The connections to a port of this machine, also those that were closed in the last minute. */
+/**
+ * The connections to a port of this machine, including those that were closed in the last minute.
+ */
 function connectionsTo(port: number): Set<string> {
   const end = `:${port.toString(16).toUpperCase().padStart(4, '0')}`
   const rows = readFileSync('/proc/net/tcp', 'utf8').trim().split('\n')
@@ -31,7 +33,7 @@ it.for(['nginx', 'Squid'] as const)('an office polls through %s on few connectio
     await expect.poll(() => office.latenciesMs.length).toBe(sent * members)
   }
   const opened = [...connectionsTo(office.gatewayPort)].filter(ends => !before.has(ends))
-  // Each of the two workers of nginx may need two for each member.
+  // Each of nginx's two workers may need two connections per member.
   expect(opened.length).toBeLessThanOrEqual(4 * members)
   if (kind !== 'nginx') return
 
@@ -41,7 +43,7 @@ it.for(['nginx', 'Squid'] as const)('an office polls through %s on few connectio
   await page.goto(office.url)
   const protocol = `performance.getEntriesByType('navigation')[0].nextHopProtocol`
   expect(await page.evaluate(protocol)).toBe('h2')
-  // Each connection takes a socket of HTTP/1.1, as that of another tab would.
+  // Each connection occupies an HTTP/1.1 socket, as another tab's would.
   await page.addScriptTag({ content: await clientScript() })
   const addresses = [`${office.url.replace('http', 'ws')}/gateway/s1-t1`]
   const users = Array.from({ length: 12 }, (_, i) => `tab-${i}`).map(uid => {
@@ -73,7 +75,7 @@ describe('a cluster under a name that only the proxy resolves', () => {
     ] as const
     const second = { ...shared, id: 't2', wsPort: otherWs }
     cluster = await TestCluster.start({
-      // The sign-in `demo` refuses the requests of a proxy.
+      // Demo sign-in refuses proxied requests.
       entry: { signIn: 'none' },
       sets: [{ id: 's1' }],
       nodes: [

@@ -22,7 +22,7 @@ it('the page reaches a standby through two relays when the active gateway is kil
   }
   const httpPort = port()
   const [linkPort, wsPort] = await freePorts(2)
-  // Another host than that of the gateways, which the Content-Security-Policy must name.
+  // Use a different host from the gateways, so that the Content-Security-Policy must list it.
   const edge = { id: 'edge', host: 'localhost', wsPort, plaintext: true, via: ['hub'] }
   const relays = [{ id: 'hub', linkPort }, edge].map(one => ({ ...one, listenHost: '127.0.0.1' }))
   const core = [

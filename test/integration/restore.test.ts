@@ -22,7 +22,7 @@ function temporaryFolder(): string {
   return folder
 }
 
-/** Ends a cluster, and starts the restored one at the same addresses. */
+/** Stops a cluster, and starts the restored one at the same addresses. */
 async function replace(original: TestCluster, backupDirectory: string): Promise<TestCluster> {
   await original.killAll()
   const { configFile } = dataFolder(original.directory)

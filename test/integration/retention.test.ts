@@ -67,7 +67,7 @@ it('history continues into the archive, nothing leaves before it is there, and m
   await live.open()
 
   await cli.json('config', 'set', 'retention.maxAgeMs', '1000', '--yes')
-  // Only a message on the routers has pins.
+  // Pins work only on messages that are still on the routers.
   await poll(() => ann.unpin(to, recalled.msgid).catch(error => error.code)).toBe(
     'MESSAGE_NOT_FOUND'
   )
@@ -236,7 +236,7 @@ it('amendments of archived messages count at once, even while the archive does n
   expect((await historyOf(eve, session)).lines[0]![1]).toBe('greetings')
   await postgres.query('DELETE FROM ringset.messages WHERE msgid = $1', [foreign.msgid])
   await expectAmended()
-  // The home leaves its set, and builds a new copy when it returns.
+  // The home slot moves out of its set, which builds a new copy when the slot returns.
   const uid = parseSession(session).routingKey
   const { slot } = await cluster.cluster.control.any(({ calls }) => calls.route({ uid }))
   for (const setId of uid === eve.uid ? ['s2', 's1'] : ['s1', 's2'])

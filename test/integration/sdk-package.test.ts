@@ -60,7 +60,7 @@ sendByEach(token, ways).then(async used => {
 })
 `
 
-/** What a developer writes, with the strictest settings. */
+/** Typical application code, compiled with the strictest settings. */
 const typed = `
 import { connect, type Message, RingsetError } from 'ringset-sdk/client'
 

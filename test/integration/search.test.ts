@@ -61,7 +61,7 @@ it('search, export and erasure cover the messages that are only in the archive',
     'DELETION_UNCONFIRMED'
   )
   await cli.json('config', 'set', 'retention.maxAgeMs', '1000', '--yes')
-  // Only a message on the routers has pins.
+  // Pins work only on messages that are still on the routers.
   await poll(() => ann.unpin(to, recalled.msgid).catch(error => error.code)).toBe(
     'MESSAGE_NOT_FOUND'
   )

@@ -16,7 +16,7 @@ echo 'key of the store' >deploy/secrets/s3-key
 
 /**
  * The shell blocks of the page in order. Its YAML block replaces the line `signIn`. ACME and
- * SeaweedFS take long, so only test/long/production.test.ts uses them.
+ * SeaweedFS are slow to start, so only test/long/production.test.ts uses them.
  */
 function scriptOf(page: string): string {
   const steps = [...page.matchAll(/^```(sh|yaml)\n([\s\S]*?)^```$/gm)]
@@ -29,7 +29,7 @@ function scriptOf(page: string): string {
   return `mkdir -m 777 /mnt/files\n${script.replace(/--acme \S+ --seaweedfs/, options)}`
 }
 
-/** The busy CPUs of a test could be an obstacle, so it uses force. */
+/** Force the drain, because high CPU usage during a test could block it. */
 const drain = `
 ringset deploy init --hosts a.example.com,b.example.com,c.example.com --cores 2 \\
   --public-url https://chat.example.com --certificate fullchain.pem --key privkey.pem

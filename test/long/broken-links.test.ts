@@ -9,7 +9,8 @@ import { programPath } from '../support/programs.ts'
 import { readText } from '../tidy/files.ts'
 
 /**
- * The kind of each fault with the numbers of its machines, and its seconds: see broken-links.sh.
+ * The kind of each fault with its machine numbers, and its duration in seconds: see
+ * broken-links.sh.
  */
 const faults = (
   process.env.RINGSET_LINK_FAULTS ??

@@ -5,9 +5,9 @@ import { textOf } from '@ringset/server/config/text-of.ts'
 import { expect, it, onTestFinished } from 'vitest'
 import { root } from '../tidy/files.ts'
 
-/** Runs the command. Debian 12 has no NATS that it accepts, so these tests leave NATS out. */
+/** Runs the command. Debian 12 has no supported NATS version, so these tests leave NATS out. */
 function compare(words: string) {
-  // The command refuses a folder in memory, which /tmp may be.
+  // The command refuses a memory-backed directory, which /tmp may be.
   const folder = mkdtempSync('/var/tmp/ringset-')
   chmodSync(folder, 0o755)
   const command = `--import tsx test/compare/compare.ts --any-node --rounds 1 --users 20 ${words}`

@@ -4,8 +4,9 @@ import { searchIndirectCosts } from '../support/costs/indirect.ts'
 import { type Finding, searchCosts, worstOf } from '../support/costs/search.ts'
 
 /**
- * What one user may cause in a second, by any request that is sent as often as its charges allow.
- * If an operation exceeds one of these, make it cheaper, or count its work where it is done.
+ * The work that one user may cause per second, with any request sent as fast as its rate limit
+ * allows. If an operation exceeds one of these, make it cheaper, or count its work where it is
+ * done.
  */
 const ceilings = {
   allocatedBytes: 96 * 1024 * 1024,
@@ -40,8 +41,8 @@ it.each(Object.entries(callers))(
 
 const mib = 1024 * 1024
 /**
- * The bytes that the node may allocate in each second of an attack, by its audience, and for one
- * read of another user. If a cause exceeds one, add a price to later-work.ts.
+ * The bytes that the node may allocate per second of an attack, by its audience, and for one read
+ * of another user. If a cause exceeds one, add a price to later-work.ts.
  */
 const indirectCeilings = {
   'no reader': 12 * mib,

@@ -29,8 +29,8 @@ describe('flipped bits on the disk of a running node', () => {
   }
 
   /**
-   * LevelDB ends the process when a compaction parses a damaged block before the scrub or a read
-   * finds it. The node is then started again, as by a supervisor.
+   * LevelDB aborts the process when a compaction parses a damaged block before the scrub or a read
+   * finds it. The test then restarts the node, as a supervisor would.
    */
   async function healed(node: string): Promise<void> {
     const count = (event: string): number =>

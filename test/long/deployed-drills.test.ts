@@ -25,7 +25,7 @@ it(
     for (const name of ['observe', 'leader-kill', 'minority-partition', 'set-down']) {
       expect(output('after.txt')).toMatch(new RegExp(`^${name} +yes`, 'm'))
       const { checks, notTested } = reportOf(name)
-      // All machines and the drill share the CPUs of one computer.
+      // All machines and the drill share one host's CPUs.
       expect(
         checks.filter(({ ok, timeLimit }) => ok === false && !timeLimit),
         name

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { afterEach, describe, expect, it } from 'vitest'
 import { Drill } from '../support/drill.ts'
 
-/** The test damages one of its nodes during the drill. */
+/** The test damages one of this scenario's nodes during the drill. */
 const spoiled = `name: spoiled
 seconds: 4
 workload: { users: 8, messagesPerSecond: 20 }

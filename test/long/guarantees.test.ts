@@ -39,10 +39,10 @@ it('a server changes its layout of processes without loss', { timeout }, async (
   expect(output('check.txt')).toMatch(/^pass: /m)
 })
 
-/** These make a cluster or a folder of their own. */
+/** These commands create their own cluster or directory. */
 const independent =
   /^(bench|chaos (sim|check|suite|soak|compare)|deploy (init|pki init|relay run)|node run)\b/
-/** Instead of examples that name another cluster, or that would take minutes. */
+/** Replacements for examples that name another cluster, or that would take minutes. */
 const replacements: Readonly<Record<string, string>> = {
   up: 'up --data deploy',
   'node logs': 'node logs m1',

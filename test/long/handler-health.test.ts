@@ -63,7 +63,8 @@ function start(program: string, ...words: string[]) {
 }
 
 /**
- * Python's own HTTP server. It answers HEAD with 501, and works for as many seconds as it is told.
+ * Python's own HTTP server. It answers HEAD with 501, and stays busy for a requested number of
+ * seconds.
  */
 const service = `
 import http.server, json, sys, time

@@ -64,8 +64,8 @@ describe('a person', () => {
 })
 
 /**
- * The deadlines of the cluster do not decide: a JVM that the drill kills and starts again
- * competes with the nodes for the CPUs. Those of the program count for safety.
+ * Cluster deadlines do not affect the verdict: a JVM that the drill kills and starts again competes
+ * with the nodes for the CPUs. The program's deadlines count towards the safety verdict.
  */
 async function usersCheck(name: string, command: readonly string[]) {
   const drill = new Drill(name, '--safety-only', '--client', command.join(' '))

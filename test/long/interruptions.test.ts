@@ -35,7 +35,7 @@ describe.skipIf(process.platform !== 'linux')(`a drill that is interrupted (${se
     drill.interrupt()
     const exit = await drill.ended
     expect(exit, drill.progress).not.toBe(0)
-    // Before the program is loaded, the signal ends the process without a message.
+    // Before the program is loaded, the signal kills the process without a message.
     const said = drill.progress + drill.output
     if (drill.progress !== '') expect(said).toMatch(/CANCELLED|"interrupted"/)
     expect(readdirSync(drill.temporary)).toEqual([])

@@ -7,6 +7,6 @@ afterAll(() => folder.remove())
 
 it('a snapshot is built, streamed and installed in small pieces', async () => {
   const { busyMs } = await measureSnapshotStall(folder.sub(), 30_000)
-  // Some 10 ms for all three replicas together; as one piece it would be ten times as much.
+  // About 10 ms for all three replicas. An unchunked snapshot would take ten times as long.
   expect(busyMs).toBeLessThan(60)
 }, 60_000)

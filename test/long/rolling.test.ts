@@ -17,8 +17,8 @@ const lanes = 4
 const messagesPerSecond = 200
 const users = 30
 /**
- * In a quiet cluster, no message waits for a second. Processes that start on a busy machine may
- * lose a push, which the next heartbeat repairs after 10 s. A longer gap is an error.
+ * In a quiet cluster, no message waits as long as a second. Processes that start on a busy machine
+ * may lose a push, which the next heartbeat repairs after 10 s. A longer gap is an error.
  */
 const gapMs = 15_000
 const rollMs = 150_000

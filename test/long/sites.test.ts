@@ -10,7 +10,7 @@ import { runOnMachines } from '../support/machines.ts'
 import { programPath } from '../support/programs.ts'
 import { readText } from '../tidy/files.ts'
 
-/** The cluster is installed at the first. */
+/** The cluster is installed with the first of these. */
 const roundTripsMs = (process.env.RINGSET_ROUND_TRIPS ?? '150,30,2').split(',').map(Number)
 const runSeconds = 300 + 300 * roundTripsMs.length
 /** As in sites.sh. */

@@ -21,7 +21,7 @@ describe('slots with active users', () => {
   let ringset: CommandLine
   let history: HistoryRecorder
   let workload: Workload
-  /** Slots of s1 with one user each, in the form for the command line. */
+  /** Slots of s1 with one user each, formatted for the command line. */
   let movers: number[]
   let list: string
 
@@ -76,7 +76,7 @@ describe('slots with active users', () => {
     return new Set(movers.map(slot => owners[slot]))
   }
 
-  /** Moves all of them, although moves are aborted, and kills a leader after some have arrived. */
+  /** Moves all the slots, retrying aborted moves, and kills a leader after some have arrived. */
   async function moveAll(to: string, victim: string): Promise<string> {
     const startMs = performance.now()
     const before = workload.sent

@@ -12,7 +12,7 @@ import { TestCluster, threeNodes, withEntryPoint } from '../support/test-cluster
 
 const dayCount = 60
 const [failoverDay, setAddDay] = [20, 40]
-/** A node that starts has the real time at first, so no month of the test includes the real day. */
+/** A node uses the real time at startup, so the test avoids any month that includes today. */
 const firstDay = dayOf(Date.now()) + 32
 const patiently = { timeout: 60_000, interval: 100 }
 
@@ -61,7 +61,7 @@ const usersOn = (day: number): string[] =>
     (_, i) => (i + day) % (day % 7 < 5 ? 4 : 2) !== 0
   )
 
-/** Each user of the day connects, and sends one message. Ends when the statistics are saved. */
+/** Each user of the day connects, and sends one message. Resolves when the statistics are saved. */
 async function liveThrough(day: number): Promise<void> {
   await setClock(day, 8)
   const clients = usersOn(day).map(uid => {
@@ -83,7 +83,7 @@ async function liveThrough(day: number): Promise<void> {
   }
   const all = clients.length
   await expect.poll(saved, patiently).toMatchObject({ messages: all, peakConnections: all })
-  // The sets are added up at the end of each five minutes.
+  // The per-set statistics are aggregated every five minutes.
   await setClock(day, 8 + (minutes + 5) / 60)
   await Promise.all(clients.map(client => client.close()))
   // The last report of a gateway would otherwise count for the next day, which begins at once.

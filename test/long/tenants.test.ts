@@ -21,7 +21,7 @@ describe('a tenant for users who exist', { timeout: 280_000 }, () => {
   let cluster: TestCluster
   let ringset: CommandLine
   const clients = new Map<string, BasicClient>()
-  /** Uid → the texts that it must get, and those that it has got. */
+  /** Uid → the texts that it must receive, and those that it has received. */
   const expected = new Map(uids.map(uid => [uid, [] as string[]]))
   const received = new Map(uids.map(uid => [uid, [] as string[]]))
   let traffic: Promise<unknown>

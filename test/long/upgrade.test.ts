@@ -33,7 +33,7 @@ describe.runIf(previous)('an upgrade with accounts, files and an archive', { tim
   let webhook: WebhookReceiver
   let oldSdk: typeof sdk
   let entry: string[]
-  /** Of the previous release. They stay connected. */
+  /** Clients from the previous release, which stay connected. */
   const clients: BasicClient[] = []
   const signIns: BegunSignIn[] = []
   const sent: { session: string; msgid: number; from: string; text: string }[] = []
@@ -92,7 +92,9 @@ describe.runIf(previous)('an upgrade with accounts, files and an archive', { tim
     rmSync(folder, { recursive: true })
   })
 
-  /** Sends one message. Each tenth has a file with its text, and reads the archive. */
+  /**
+   * Sends one message. Every tenth call also attaches a file with the text, and reads the archive.
+   */
   async function act(i: number, turn: number): Promise<void> {
     const client = clients[i]!
     const session = turn % 3 === 0 ? team : sdk.p2pSession(uids[i]!, uids.at(i - 1)!)

@@ -12,15 +12,15 @@ import { readWorkCounts } from '../support/work-counts.ts'
  */
 const { counts: recorded, tolerance } = readWorkCounts()
 
-/** The heartbeats of the users come in waves, and a shorter run may have one more or less. */
+/** The heartbeats of the users come in waves, and a shorter run may have one wave more or fewer. */
 const options = ['--contacts=10', '--warm-up=5', '--seconds=30']
 /**
  * The function calls of a run at saturation that do not depend on the number of its messages, such
- * as those of heartbeats. That number follows the speed of the machine, so they are subtracted. The
- * value is from a linear fit of runs with 40,000 to 80,000 messages.
+ * as those of heartbeats. That number depends on the speed of the machine, so they are subtracted.
+ * The value is from a linear fit of runs with 40,000 to 80,000 messages.
  */
 const periodicCallsAtSaturation = 19_500_000
-/** Other versions of V8 and of Node's own functions have other counts. */
+/** Other versions of V8 and of Node's own functions give different counts. */
 const recordedNode = 'v20.'
 
 describe.runIf(process.version.startsWith(recordedNode))('the work for each message', () => {
@@ -42,7 +42,7 @@ describe.runIf(process.version.startsWith(recordedNode))('the work for each mess
       console.log(layout, load, perMessage)
       for (const [name, count] of Object.entries(counts)) {
         expect.soft(perMessage[name], name).toBeLessThanOrEqual(count * tolerance)
-        // Otherwise the counting is broken, or the table would allow a large rise.
+        // Otherwise the counting is broken, or the table would allow a large regression.
         expect.soft(perMessage[name], name).toBeGreaterThan(count / 2)
       }
     },

@@ -73,7 +73,7 @@ async function confer(group: string): Promise<void> {
   }
 }
 
-/** The removed page learns nothing, and closes nothing. */
+/** The removed user's page is not notified, and does not close its connections. */
 async function removeCy(group: string): Promise<void> {
   await cy.page.route('**/calls/*', route => route.abort())
   await test.logicClient().group(group).remove(['cy'])

@@ -22,7 +22,7 @@ const sessionTimeoutSeconds = 25
 const untilLimit = { timeout: 70_000, interval: 100 }
 const users = ['two', 'three', 'busy', 'away', 'brief', 'erased', 'crash', 'acme-1']
 let janus: Awaited<ReturnType<typeof startJanus>>
-/** It has no session timeout, so it must get no conference. */
+/** This server has no session timeout, so it must not be assigned a conference. */
 let unfit: typeof janus
 let test: TestCluster
 let cli: CommandLine
@@ -151,11 +151,11 @@ describe('in one process', () => {
       'call.leg.ended 1 stopped',
       'call.started'
     ])
-    // The log of a node also has its entries of the audit log.
+    // A node's log also contains its audit entries.
     const audit = test.logs(['n1'], 1e6)
     expect(audit).toContain(`Dial ${legs.map(leg => `+491…${leg.number.slice(-2)}`).join(', ')}`)
     for (const { number } of legs) expect(audit).not.toContain(number)
-    // The node forgets the answers that it has given.
+    // The node forgets the responses that it has given.
     await test.killAll()
     await test.startAll()
     expect(await retry()).toEqual(dialed)

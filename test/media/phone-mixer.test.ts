@@ -61,7 +61,7 @@ it('three telephones hear only the others, and Janus hangs up when it is not pol
   }
   await expect.poll(heard).toEqual(tones.map(own => tones.filter(tone => tone !== own)))
   for (const leg of legs) expect(await leg.isMixed()).toBe(true)
-  // The questions to the mixer do not keep the links alive.
+  // Querying the mixer does not keep the links alive.
   for (const leg of legs) await expect.poll(leg.isMixed).toBe(false)
   for (const leg of legs) await expect.poll(leg.requests).toEqual([invite, 'BYE'])
   expect(await legs[0]!.poll()).toEqual({ end: 'lost' })

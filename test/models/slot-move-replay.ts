@@ -17,7 +17,7 @@ const slotCount = 16
 const tenant = { id: 'acme', prefix: 'acme-' }
 const nobody = 9
 const setIds = ['s01', 's02', 's03']
-/** By their numbers in the model: Spin numbers an `mtype` from its end. */
+/** Indexed by their numbers in the model. Spin numbers `mtype` values in reverse. */
 const states = [undefined, 'gone', 'imported', 'importing', 'sealed', 'owned', 'none']
 const steps: readonly (SlotStep | undefined)[] = [
   undefined,
@@ -48,7 +48,7 @@ export class SlotMoveReplay {
 
   readonly #slots: readonly number[]
 
-  /** @param count the macro SLOTS. */
+  /** @param count the value of the SLOTS macro. */
   constructor(count = 1) {
     this.#slots = Array.from({ length: count }, (_, slot) => slot)
     const runs = runsOf(Array(slotCount).fill(setIds[0]), Array(slotCount).fill(1))
@@ -101,7 +101,7 @@ export class SlotMoveReplay {
     return this.#keepTable({ ...('table' in changed ? changed.table : changed), epoch })
   }
 
-  /** The code decides for all slots at once. @param decision begins with the index of one. */
+  /** The code decides for all slots at once. @param decision begins with a slot index. */
   #decide(setId: string, log: string, table: string, decision: string): string {
     const view = compileTable(this.#tables.get(table)!)
     const rows = this.#logs.get(log)!

@@ -24,7 +24,7 @@ export interface Search {
 /**
  * Searches all states of a model. Rejects if the search has reached a limit, or has found anything
  * other than a failed assertion.
- * @param onLine gets what the model prints, for each transition of the depth-first search.
+ * @param onLine receives what the model prints, for each transition of the depth-first search.
  */
 export async function search(
   model: string,
@@ -37,11 +37,11 @@ export async function search(
     const flags = ['-w', '-DSAFETY', '-DNOREDUCE', '-DMEMLIM=2000', ...(onLine ? ['-DPRINTF'] : [])]
     await run(programPath('gcc'), [...flags, '-o', 'pan', 'pan.c'], { cwd })
     const verifier = spawn(join(cwd, 'pan'), ['-m100000', '-w22', '-n'], { cwd })
-    // A test that fails or runs into its timeout must not leave the search running.
+    // A test that fails or times out must not leave the search running.
     onTestFinished(() => void verifier.kill())
     let summary = ''
     let rest = ''
-    // A search prints millions of lines, so there is no promise for each one.
+    // A search prints millions of lines, so avoid creating a promise per line.
     for await (const chunk of verifier.stdout.setEncoding('latin1')) {
       const lines = `${rest}${chunk}`.split('\n')
       rest = lines.pop()!

@@ -17,7 +17,7 @@ const membership = { voters, outgoing: [], learners: [] }
 /** After this many ticks a replica has sent all claims that are due, and has stored its records. */
 const roundTicks = 50
 
-/** All entries have one term. */
+/** All entries have the same term. */
 const markAt = (position: number) => {
   const term = Math.min(position, 1)
   return { term, lastTerm: term, lastIndex: position }
@@ -83,7 +83,7 @@ class Machine {
 /**
  * Replays one path of vouching.pml against three instances of `Vouching`. Verdicts and standings
  * must agree after each step.
- * @param seen gets each verdict and each change of a standing that a step has caused.
+ * @param seen receives each verdict and each change of a standing that a step has caused.
  */
 export function replayVouching(lines: readonly string[], seen: Set<string>): void {
   const machines = voters.map(id => new Machine(id))
@@ -105,7 +105,7 @@ export function replayVouching(lines: readonly string[], seen: Set<string>): voi
   }
 }
 
-/** The verdict; undefined if the code makes no claim to this peer. */
+/** Returns the verdict, or undefined if the code sends no claim to this peer. */
 function claim(claimant: Machine, peer: Machine, to: number): string | undefined {
   const isClaim = (sent: RaftMessage): sent is Claim =>
     sent.type === 'claim' && sent.to === to && sent.token !== 0

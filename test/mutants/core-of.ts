@@ -2,7 +2,7 @@ import { RaftState } from '../../src/core/raft/state.ts'
 import type { Tampering } from '../../src/verify/sim/tampering.ts'
 import type { Defects } from './mutant.ts'
 
-/** Turns a change of the Raft core into a hook that the simulation knows. */
+/** Wraps a Raft core mutation in a simulation hook. */
 export function reachingCore({ core: change, ...tampering }: Defects): Tampering {
   if (change === undefined) return tampering
   return {

@@ -92,7 +92,7 @@ export const pushMutants: readonly Mutant[] = [
     name: 'wrong-sender',
     breaks: 'A push names the other member of the conversation as the sender.',
     noticedBy: ['phantoms', 'reassigned'],
-    // If the messages of two members cross, the check of the sending order fails first.
+    // If the messages of two members cross, the check of the send order fails first.
     world: { ...calm, users: 2, sendEveryMs: 3_000 },
     tamper: () =>
       toClients(sent =>
@@ -142,7 +142,7 @@ export const pushMutants: readonly Mutant[] = [
   }
 ]
 
-/** A gateway whose packets to clients pass through `change`; undefined: the packet is dropped. */
+/** A gateway whose packets to clients pass through `change`; undefined if the packet is dropped. */
 export function toClients(change: (sent: Packet) => Packet | undefined): Tampering {
   return {
     links: links =>

@@ -1,7 +1,7 @@
 import type { RaftState } from '../../src/core/raft/state.ts'
 import { type Mutant, withMethods } from './mutant.ts'
 
-/** Leaders fail often, and connections are incomplete. */
+/** Leaders fail often, and the network is partially partitioned. */
 const leaderFailures = {
   faults: [
     { kind: 'isolate', everyMs: 400 },

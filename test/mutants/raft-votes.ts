@@ -1,7 +1,7 @@
 import type { RaftState } from '../../src/core/raft/state.ts'
 import { type Defects, type Mutant, withMethods } from './mutant.ts'
 
-/** The replicas of a set repeatedly die and restart at once. */
+/** The replicas of a set repeatedly crash and restart at once. */
 const storms = {
   faults: [{ kind: 'storm', everyMs: 1_500 }],
   users: 4,

@@ -3,8 +3,8 @@ import { judge } from './judge.ts'
 import { mutants } from './registry.ts'
 
 /**
- * Breaks each rule on purpose and demands that a check of that rule notices within the budget, and
- * that the same seed finds nothing when the rule holds: `npm run test:mutants [-- NAME …]`.
+ * Breaks each rule on purpose, and verifies that a check of that rule detects it within the seed
+ * budget, and that the same seed passes without the defect: `npm run test:mutants [-- NAME …]`.
  * RINGSET_MUTANT_SEEDS is the budget.
  */
 const budget = Number(process.env.RINGSET_MUTANT_SEEDS ?? 60)

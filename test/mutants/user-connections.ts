@@ -143,7 +143,7 @@ export const connectionMutants: readonly Mutant[] = [
   }
 ]
 
-/** @param change gets the connection to close and returns another one; undefined: none. */
+/** @param change receives the connection to close and returns another one; undefined if none. */
 function evictions(reason: string, change: (connId: number) => number | undefined): Tampering {
   return {
     packet: sent => {

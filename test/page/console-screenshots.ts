@@ -1,7 +1,7 @@
 /**
- * Pictures of the console on a real cluster, after `npm run build`:
- * `node --import tsx test/page/console-screenshots.ts [FOLDER]`.
- * Without a folder it writes docs/console.webp; with one, all pages in both themes and widths.
+ * Takes screenshots of the console on a real cluster, after `npm run build`: `node --import tsx
+ * test/page/console-screenshots.ts [FOLDER]`. Without a folder it writes docs/console.webp; with
+ * one, all pages in both themes and widths.
  */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'

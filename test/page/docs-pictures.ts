@@ -1,6 +1,6 @@
 /**
- * Makes the pictures of the README and of `docs/use/` from a real cluster: `npm run docs:pictures`.
- * It needs Chromium and a font with emoji.
+ * Generates the screenshots for the README and `docs/use/` from a real cluster: `npm run
+ * docs:pictures`. It needs Chromium and a font with emoji.
  */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -35,7 +35,7 @@ const lake = `<svg viewBox="0 0 960 480">
   <path fill="#222b45" d="M256 386h100l-16 14h-70z"/>
 </svg>`
 
-/** Draws HTML. Playwright itself writes no WebP. */
+/** Renders HTML to WebP, which Playwright cannot write by itself. */
 async function render(browser: Browser, html: string, size: typeof lakeSize): Promise<Buffer> {
   const page = await browser.newPage({ viewport: size })
   await page.setContent(`<body style="margin: 0">${html}`)

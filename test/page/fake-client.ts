@@ -22,7 +22,7 @@ export { notifiedCount, notifiedReplies } from '../../src/core/protocol/push/not
 export { Directory } from '../../src/sdk/client/directory/directory.ts'
 export { groupSession, p2pSession, RingsetError }
 
-/** A client in memory with a script of its own, for tests of the page's model and for pictures. */
+/** A scripted in-memory client, for page model tests and screenshots. */
 export class FakeClient {
   readonly uid: string
   status: BasicClient['status'] = { state: 'connecting', error: undefined }

@@ -5,7 +5,7 @@ import type { FakeConversation } from './fake-conversation.ts'
 
 const ago = (hours: number) => ({ atMs: Date.now() - hours * 3_600_000 })
 
-/** Some conversations to look at. */
+/** Adds some sample conversations. */
 export function addSamples(uid: string, conversationOf: (session: string) => FakeConversation) {
   addTalk(uid, conversationOf(p2pSession(uid, 'bob')))
   addGroup(uid, conversationOf(groupSession('lake')))

@@ -1,6 +1,6 @@
 /**
- * Pictures of the page in its states, both themes and two widths, without a cluster:
- * `node --import tsx test/page/screenshots.ts FOLDER [--chinese] [STATE …]`
+ * Takes screenshots of each page state, in both themes and two widths, without a cluster: `node
+ * --import tsx test/page/screenshots.ts FOLDER [--chinese] [STATE …]`
  */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -17,7 +17,7 @@ const run = (page: Page, script: string) => page.evaluate(script)
 
 const accounts = { method: 'password', passwordMinLength: 12 }
 
-/** From now on, the entry point answers a request with this. */
+/** Stubs the entry point's response to a request. */
 const answer = (page: Page, path: string, json: object) =>
   page.route(`**/v1/${path}`, route => route.fulfill({ json }))
 
@@ -43,7 +43,7 @@ async function open(page: Page, name = 'bob'): Promise<void> {
   await page.waitForTimeout(300)
 }
 
-/** Opens the group, and clicks buttons or items of menus. */
+/** Opens the group, and clicks buttons or menu items. */
 async function inGroup(page: Page, ...names: (string | RegExp)[]): Promise<void> {
   await open(page, 'group/lake')
   await click(page, ...names)

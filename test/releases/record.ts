@@ -55,8 +55,8 @@ import { addAccounts, addFactors, personalize, removeUsers } from './write-peopl
 
 /**
  * The kinds of rows, the collections and the commands that one process cannot write: they need a
- * failed set, a restore, a second entry point or a media server. The recording fails if it lacks
- * any other.
+ * failed set, a restore, a second entry point or a media server. The recording fails if any other
+ * kind is missing.
  */
 const unrecorded = [
   'command dropCopy',
@@ -241,7 +241,7 @@ try {
   await useOtherSettings()
   await useProvider()
   const secrets = await writeServices(await restart())
-  // The stop writes all rows.
+  // A graceful shutdown flushes all rows.
   const site = await restart()
   const clients = users.map(uid => site.test.client(uid, { deviceId: 'first' })) as Clients
   await Promise.all(clients.map(client => client.connect()))

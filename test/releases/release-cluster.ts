@@ -21,7 +21,7 @@ import type { TestCluster } from '../support/test-cluster.ts'
 
 /** Their data can be read without an archive or an entry point. */
 export const users = ['ann', 'bob', 'cid', 'dan']
-/** In each conversation. Older ones move to the archive. */
+/** Messages kept per conversation. Older ones move to the archive. */
 export const keptMessages = 30
 export const library = 'group/library'
 

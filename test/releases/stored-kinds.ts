@@ -31,7 +31,7 @@ const newMachine = () =>
     unregistered: ignore
   })
 
-/** Calls `onUse` for each command with a feature level that is applied, until the disposal. */
+/** Calls `onUse` for each command with a feature level that is applied, until disposed. */
 function watchLaterCommands(onUse: (name: string) => void) {
   const later = Object.entries<Handler>(commands).filter(([, { level }]) => level !== undefined)
   const restorers = later.map(([name, handler]) => {
@@ -78,7 +78,8 @@ export async function replayLogs(directory: string): Promise<string[]> {
 /**
  * Applies the logs of the sets s1 and s2 of the stopped node n1 from their beginning, so that
  * finished tasks and expired records count too.
- * @param onRow gets each written row. It gets a record again, with the kind `record COLLECTION`.
+ * @param onRow receives each written row. It gets a record again, with the kind `record
+ *   COLLECTION`.
  */
 export async function replayRows(
   directory: string,

@@ -89,7 +89,7 @@ export async function addBots({ test }: ReleaseSite, mei: BasicClient, webhookUr
   await api.setBotCommands({ uid, commands: [{ name: 'ask', description: 'Ask a question' }] })
   await mei.group('library').add([uid])
   await mei.send(library, '/ask why')
-  // They fill a block of digests.
+  // Enough pieces to fill a block of digests.
   const pieces = 34
   for (let index = 0; index < pieces; index++) {
     await api.streamMessage({
@@ -106,7 +106,7 @@ export async function addBots({ test }: ReleaseSite, mei: BasicClient, webhookUr
   return { botKey: key, webhookPath: new URL(url).pathname }
 }
 
-/** A thread of two, a link preview, levels of notifications and slow mode. */
+/** A thread in a direct conversation, a link preview, notification levels and slow mode. */
 export async function chatInPair(mei: BasicClient, raj: BasicClient, link: string): Promise<void> {
   const root = await mei.send({ to: 'raj' }, `see ${link}`)
   assert(await new Personal(mei).addPreview(root, link), 'the link has a preview')
@@ -119,7 +119,10 @@ export async function chatInPair(mei: BasicClient, raj: BasicClient, link: strin
   await mei.send({ group: 'brief' }, 'slowly')
 }
 
-/** It grows in its home. Another set gets a base, because the joins have left the routers. */
+/**
+ * Grows a large group in its home set. Another set gets a base, because the joins have left the
+ * routers.
+ */
 export async function addLargeGroup({ test }: ReleaseSite, isArchived: IsArchived): Promise<void> {
   const { control } = test.cluster
   const view = compileTable(await control.any(node => node.table()))

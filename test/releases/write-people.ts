@@ -95,7 +95,7 @@ export async function addFactors({ entry }: ReleaseSite, client: BasicClient) {
   return { recoveryCode: recoveryCodes[0]! }
 }
 
-/** What a browser answers to the creation of an Ed25519 key (WebAuthn, 6.5). */
+/** A browser's response to the creation of an Ed25519 key (WebAuthn, 6.5). */
 function newPasskey(origin: string, challenge: string): object {
   type Value = Parameters<typeof isoCBOR.encode>[0]
   const cbor = (...entries: [string | number, Value][]) =>

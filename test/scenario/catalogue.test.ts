@@ -5,8 +5,9 @@ import type { FaultKind } from '../../src/verify/sim/swarm.ts'
 import { isLongRun, sample } from '../support/sample.ts'
 
 /**
- * A problem of other Raft implementations that needs a whole cluster. The numbers continue those of
- * the scripts in `test/script/raft/`. In these worlds the situation occurs, and all checks pass.
+ * A known bug from other Raft implementations that takes a whole cluster to reproduce. The numbers
+ * continue those of the scripts in `test/script/raft/`. In these worlds the situation occurs, and
+ * all checks pass.
  */
 interface Scenario {
   readonly name: string
@@ -14,7 +15,7 @@ interface Scenario {
   readonly world?: Partial<Swarm>
   readonly seeds: readonly number[]
   readonly faultMs?: number
-  /** How often what the scenario is about has happened; over all seeds it must. */
+  /** How often the scenario's situation occurred. It must occur at least once across all seeds. */
   readonly met: (verdict: SimVerdict) => Readonly<Record<string, number | undefined>>
 }
 
@@ -256,7 +257,7 @@ const scenarios: readonly Scenario[] = [
   }
 ]
 
-/** What later versions draw besides leaves these worlds as they are. */
+/** Keeps these worlds unchanged when later versions add random properties. */
 const plain = {
   spare: false,
   shared: false,
@@ -304,7 +305,8 @@ describe('the catalogue in whole clusters', () => {
     for (const seed of sample([1, 2, 3], 1)) {
       const { virtualMs, counts } = run(scenario, seed)
       expect(counts.fault_crash! + counts.fault_reset!).toBeGreaterThan(200)
-      // Lost receipts are repeated with the next heartbeat, after 30 s. The rest takes much less.
+      // Lost receipts are retransmitted with the next heartbeat, after 30 s. The rest takes much
+      // less.
       expect(virtualMs - faultMs).toBeLessThan(60_000)
     }
   })

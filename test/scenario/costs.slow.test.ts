@@ -8,7 +8,7 @@ import { calm, watchPackets } from '../support/scripted-world.ts'
 
 /**
  * Per message, on three machines with three sets and 50 messages per second. A feature that needs
- * more must raise a number here. Kinds of packets that are not listed have `otherKind`.
+ * more must raise the budget here. Kinds of packets that are not listed use `otherKind`.
  */
 const budget: Readonly<Record<string, number>> = {
   entries: 1.8,
@@ -104,7 +104,8 @@ function idleCluster(sets: number, seconds: number) {
 
 it('an idle set of many sends no more than one of 2, and a change decodes only its own set', () => {
   const { world, packetsPerSet } = isLongRun ? idleCluster(64, 2) : idleCluster(16, 6)
-  // The periodic packets of a set repeat every 6 s. Only many sets average that in less time.
+  // The periodic packets of a set repeat every 6 s. Only many sets average this out over a shorter
+  // time.
   expect(packetsPerSet).toBeLessThan(1.05 * idleCluster(2, 6).packetsPerSet)
 
   const { keeper } = world.node('s10-a')

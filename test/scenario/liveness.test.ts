@@ -34,7 +34,7 @@ it('the probes wait for a back end that has no routing table yet', () => {
     const setCut = (isCut: boolean) => {
       for (const node of nodes) network.setCut(node, network.homeOf('client/b0')!, isCut)
     }
-    // The end of the faults repairs all links, so the cut is made again.
+    // The end of the faults repairs all links, so apply the cut again.
     for (const atMs of [0, 2_000.001]) kernel.schedule(atMs, () => setCut(true))
     kernel.schedule(12_000, () => setCut(false))
   }

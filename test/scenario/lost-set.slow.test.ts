@@ -14,7 +14,7 @@ import { leaderOf, play, repeatedly } from '../support/scripted-world.ts'
 
 const atMs = 3_000
 
-/** For good, all replicas of s1 die but the one that leads. */
+/** Permanently kills all replicas of s1 except the leader. */
 function loseMajority(world: World): void {
   const survivor = leaderOf(world, 's1')
   for (const { nodeId } of world.topology.replicasOf('s1')) {
@@ -22,7 +22,7 @@ function loseMajority(world: World): void {
   }
 }
 
-/** The only one that is left of s1. */
+/** The only surviving replica of s1. */
 const survivorOf = (world: World): SimProcess =>
   world.topology
     .replicasOf('s1')
@@ -32,8 +32,8 @@ const survivorOf = (world: World): SimProcess =>
 const recover = (world: World): void => recoverSet(world, 's1', survivorOf(world).nodeId)
 
 /**
- * A session goes on behind a jump, which the judges of contiguity do not expect, and read cursors
- * may be those of an earlier time.
+ * Sessions resume after a jump in msgids, which the contiguity checks do not expect, and read
+ * cursors may be stale.
  */
 const unjudged = ['contiguity', 'session-log', 'read-state'] as const
 
@@ -45,15 +45,15 @@ function lose(seed: number, swarm: Partial<Swarm>, more: (world: World) => void 
   })
 }
 
-/** Dies, and starts again a moment later. */
+/** Crashes a node, and restarts it a moment later. */
 function restart(world: World, node: SimProcess): void {
   node.crash('killed', 0)
   world.kernel.schedule(300, () => node.start())
 }
 
 /**
- * The last replica of s1 is a follower that has been cut off, so messages and changes of groups are
- * lost which other sets have. The checks of other conversations do not allow for that.
+ * The last replica of s1 is a follower that has been cut off, so it lacks messages and group
+ * changes that other sets have. The checks of other conversations do not allow for that.
  */
 function loseNewestEntries(seed: number) {
   const faults = [{ kind: 'handOver', everyMs: 1_500 }] as const

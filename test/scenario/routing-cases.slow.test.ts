@@ -21,7 +21,7 @@ function mustPass({ ok, check, text, seed }: SimVerdict): void {
   expect(ok, `seed ${seed}: ${check}: ${text}`).toBe(true)
 }
 
-/** Sends the slots of these sessions to the other set at `atMs`. */
+/** Moves the slots of these sessions to the other set at `atMs`. */
 function moveSessions(world: World, sessions: readonly string[], atMs: number): void {
   world.kernel.schedule(atMs, () => {
     const slots = new Set(sessions.map(session => slotOfSession(world, session)))
@@ -32,7 +32,7 @@ function moveSessions(world: World, sessions: readonly string[], atMs: number): 
 const staleCodes = [errorCodes.STALE_SLOT.number, errorCodes.MOVED.number] as const
 
 describe('a back end that starts with a table', () => {
-  /** How many epochs old; undefined: none at all; 'corrupt': bytes that are no table. */
+  /** The table's age in epochs. Undefined means no table, and 'corrupt' means invalid bytes. */
   const tables = [5, 1, 'corrupt', undefined] as const
 
   it.each(sample(tables, 1))('of this age in epochs: %s', age => {
@@ -73,7 +73,7 @@ describe('a back end that starts with a table', () => {
     expect(adoption).toBe(
       age === undefined ? undefined : age === 'corrupt' ? 'malformed' : 'adopted'
     )
-    // What it does not know costs a hop each, once: a backend asks for few slots.
+    // Each stale slot costs one extra hop, once, and a back end uses only a few slots.
     if (age === 5) expect(wasted).toBeGreaterThan(0)
     expect(wasted).toBeLessThanOrEqual(4)
     expect(verdict.acked).toBeGreaterThan(50)
@@ -84,8 +84,8 @@ describe('a back end that starts with a table', () => {
       const hears = (seed: number): SimVerdict =>
         play({ seed, seconds: 6, world: { backends: 2 } }, world => {
           const bots = world.sessions.filter(session => world.members(session).includes('bot'))
-          // Both sets hear the end of a move from back ends alone: the arbiters and the other set
-          // are silent to them from the seal on.
+          // Both sets learn that a move has finished only from back ends: after the seal, they are
+          // cut off from the arbiters and from each other.
           const routers = world.nodes.filter(({ nodeId }) => nodeId.startsWith('s'))
           const silence = (cut: boolean): void => {
             for (const to of routers) {
@@ -203,7 +203,7 @@ describe('many moves', () => {
   it('in a row, under load', () => {
     const [moves, seconds] = isLongRun ? [1_000, 45] : [100, 7]
     let asked = 0
-    // The move of a slot takes more of a simulation than of a cluster: groups of one replica, who
+    // Slot moves are more expensive to simulate than to run, so use single-replica groups, which
     // still log and sync everything.
     const small = { routers: 1, arbiters: 1, tickMs: 50, sendEveryMs: 400 }
     const verdict = play({ seed: 4, seconds, world: small }, world => {
@@ -223,7 +223,7 @@ describe('many moves', () => {
 
 describe('a logic', () => {
   it('that restarts again and again uses sequence numbers again, and takes no late answer for its own', () => {
-    /** Sequence → the life of a logic that used it first. */
+    /** Sequence → the logic incarnation that used it first. */
     const usedBy = new Map<number, number>()
     let reused = 0
     let late = 0
@@ -273,7 +273,7 @@ describe('arbiters', () => {
           note()
           for (const node of arbiters) node.crash('powerLoss', 0)
         })
-        // A leader dies and comes back with what its table file holds.
+        // A leader crashes, and restarts with the table from its cache file.
         kernel.schedule(downMs / 2, () => {
           const leader = leaderOf(world, 's1')
           leader.crash('killed', 0)

@@ -9,7 +9,7 @@ import { leaderOf, moveSlot, play, repeatedly, slotOfSession } from '../support/
 
 const seeds = sample([1, 2, 3, 4, 5], 1)
 const bytesPerSecond = 20_000
-/** The time that the first window of a link needs. */
+/** The time that a link needs to send its first window. */
 const firstPieceMs = 1_600
 /** The users send their history until this time, and little afterwards. */
 const filledMs = 3_000
@@ -27,7 +27,7 @@ const at = ({ kernel }: World, atMs: number, event: () => void): void =>
 const followerOf = (world: World, group: string): SimProcess =>
   world.nodes.find(({ replicas }) => replicas.some(it => it.group === group && !it.api.leading()))!
 
-/** Runs a script, and returns what `measure` finds while the shortage still lasts. */
+/** Runs a script, and returns what `measure` finds during the shortage. */
 function measured<T>(
   run: { seed: number; seconds: number; world: Partial<Swarm> },
   script: (world: World) => () => T
@@ -116,7 +116,7 @@ describe.each(seeds)('on a slow link, seed %d', seed => {
     const found = measured({ seed, seconds: 20, world: {} }, world => {
       fill(world)
       at(world, filledMs + 2_000, () => {
-        // 1.5 Mbit/s between all nodes, also within the sets.
+        // 1.5 Mbit/s between all nodes, including within the sets.
         for (const node of world.nodes) narrow(world, node, 187_500)
         const slots = new Set(world.sessions.map(session => slotOfSession(world, session)))
         for (const slot of slots) moveSlot(world, slot)

@@ -42,7 +42,7 @@ it('stores A, B, C and D in order when the ACK of A is late and the home set sto
             // The device has retried A when its ACK arrives.
             if (ack === 1) kernel.schedule(5_000, () => events.onPacket(received))
             else events.onPacket(received)
-            // D leaves with the ACK of B, before the device can know what happened to C.
+            // D is sent on the ACK of B, before the device can know what happened to C.
             if (ack === 2) send()
           }
         })

@@ -9,7 +9,7 @@ import { calm } from '../support/scripted-world.ts'
 
 const faultMs = 4_000
 
-/** A few of each family that are noticed soon; `npm run test:mutants` demands all. */
+/** A few quickly detected mutants from each family. `npm run test:mutants` runs them all. */
 const broken = ['early-ack', 'double-vote', 'dedup-forgotten', 'any-unregister']
 
 describe('the simulation', () => {

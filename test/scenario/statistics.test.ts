@@ -39,9 +39,9 @@ class Story {
   readonly #random = new Prng(1, 'statistics')
   readonly #users = Array.from({ length: 400 }, (_, i) => `${i % 4 === 0 ? 'acme-' : ''}user${i}`)
   readonly #known = new Set<string>()
-  /** They connect on the first day, and send only heartbeats from then on. */
+  /** Users who connect on the first day, and send only heartbeats from then on. */
   readonly #permanent = uidsOf(this.world.routers.view, 's1', 3)
-  /** Their slots move to s3. The first two are the owners of the records of s1 and s2. */
+  /** Users whose slots move to s3. The first two are the owners of the records of s1 and s2. */
   readonly #moving = [
     ...['s1', 's2'].map(setId => this.world.records.requireSets().ownerIn(setId)),
     ...this.#users.slice(0, 6)
@@ -122,7 +122,7 @@ class Story {
   }
 }
 
-/** Compares each day that has facts with them. */
+/** Compares each day's statistics with its recorded facts. */
 function expectTrue({ days }: Statistics, facts: readonly Fact[], firstDay: number): void {
   const activeIn = (day: number, length: number): number => {
     const within = facts.filter(fact => fact.day <= day && fact.day > day - length)

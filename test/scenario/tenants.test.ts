@@ -16,8 +16,8 @@ const namesOf = (world: World): string[] => [
 ]
 
 /**
- * Moves the slots of names in use, and their parents, all the time. So tenants are added while the
- * sets have not logged the ends of moves, and their slots move as soon as they can.
+ * Moves the slots of names in use, and their parents, continuously. So tenants are added before the
+ * sets have logged that the moves finished, and their slots move as soon as they can.
  */
 function addAndMove(world: World, seed: number, untilMs: number): void {
   const random = new Prng(seed, 'script')

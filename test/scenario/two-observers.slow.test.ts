@@ -7,7 +7,7 @@ import { isLongRun, sample } from '../support/sample.ts'
 
 const downAfterMs = 3_000
 
-/** A calm cluster of one set and three arbiters, some seconds after its start. */
+/** A fault-free cluster with one set and three arbiters, a few seconds after startup. */
 class Calm {
   readonly world: World
 
@@ -43,7 +43,7 @@ class Calm {
     this.world.kernel.runUntil(this.world.kernel.nowMs() + forMs)
   }
 
-  /** The states, by the arbiters' table, of everything that a node runs. */
+  /** The state of each of a node's roles, according to the arbiters' table. */
   statesOf(nodeId: string): string[] {
     const table = this.leader.keeper.view().table as RoutingTable
     return table.sets
@@ -52,7 +52,7 @@ class Calm {
       .map(({ state }) => state)
   }
 
-  /** All states of a node while time passes. */
+  /** Advances time, and collects every state that a node goes through. */
   watch(nodeId: string, forMs: number): string[] {
     const seen = new Set<string>()
     for (let passedMs = 0; passedMs < forMs; passedMs += 100) {

@@ -21,7 +21,7 @@ function drain(world: World, zone: string, nodes = nodesIn(world, zone)): void {
   )
 }
 
-/** What is left in the drained zones, or that there is no drain. */
+/** Describes the work left in the drained zones, or reports that there is no drain. */
 const stateOf = (world: World): string =>
   world.nodes.some(({ keeper }) => keeper.view().table?.drainedZones === undefined)
     ? 'a node does not know the drain'

@@ -42,7 +42,7 @@ interface ConfirmedRead {
   readonly index: number
 }
 
-/** One replica with its disk: what a host does for a core, step by step and by hand. */
+/** One replica and its disk. The test drives the host's duties manually, step by step. */
 export class Node {
   readonly id: ReplicaId
   readonly config: RaftConfig
@@ -50,7 +50,7 @@ export class Node {
   /** Undefined while crashed. */
   raft: Raft | undefined
   quarantined = false
-  /** The switch to a snapshot is on its way to the disk. */
+  /** Set while a snapshot installation is being written to disk. */
   installing = false
   life = 0
   waiting: WaitingWrite[] = []
@@ -74,19 +74,19 @@ export class Node {
 
 interface ClusterOptions {
   readonly seed: number
-  /** Every message passes the codec on its way. */
+  /** Whether every message is encoded and decoded in transit. */
   readonly encode: boolean
 }
 
-/** Replicas, a bag of messages under way, and the invariants that are checked after every move. */
+/** Replicas, their in-flight messages, and the invariants that are checked after every step. */
 export class Cluster {
   readonly nodes = new Map<ReplicaId, Node>()
   readonly invariants = new Invariants()
-  /** Under way, oldest first. */
+  /** In-flight messages, oldest first. */
   wire: RaftMessage[] = []
-  /** `from>to` of links that lose everything. */
+  /** The links that drop all messages, as `from>to`. */
   readonly cut = new Set<string>()
-  /** Told every move, to explain a failing walk. */
+  /** Called for every step, to help debug a failing random walk. */
   trace: ((line: string) => void) | undefined
   readonly #options: ClusterOptions
 
@@ -126,7 +126,7 @@ export class Cluster {
     this.check(node)
   }
 
-  /** @param kept so many of the waiting writes still reach the disk. */
+  /** @param kept how many of the pending writes still reach the disk. */
   crash(node: Node, kept: number): void {
     this.trace?.(`${node.id} crashes, ${kept} of ${node.waiting.length} writes kept`)
     node.raft = undefined
@@ -152,7 +152,7 @@ export class Cluster {
     this.invariants.check(node, this.nodes)
   }
 
-  /** Takes one Ready and does what it says, short of syncing and applying. */
+  /** Processes one Ready, without syncing or applying. */
   processReady(node: Node): Ready {
     const ready = node.core.ready()
     this.trace?.([`> ${node.id} ready`, ...printReady(ready)].join('\n  '))
@@ -188,7 +188,7 @@ export class Cluster {
     }
   }
 
-  /** The oldest waiting write becomes durable, and what it held back is sent. */
+  /** Makes the oldest pending write durable, and sends the messages that were waiting for it. */
   processAppend(node: Node): void {
     const waiting = node.waiting.shift()
     if (waiting === undefined) return
@@ -200,7 +200,7 @@ export class Cluster {
     this.check(node)
   }
 
-  /** Applies what was handed out, at most `limit` entries. */
+  /** Applies up to `limit` of the committed entries that the core has returned. */
   processApply(node: Node, limit = Number.POSITIVE_INFINITY): LogEntry[] {
     const entries = node.applyQueue.splice(0, limit)
     for (const entry of entries) {
@@ -300,10 +300,7 @@ export class Cluster {
     })
   }
 
-  /**
-   * Everything a healthy machine does in one turn, for all replicas; @returns whether anything
-   * happened.
-   */
+  /** Runs one turn of a healthy host for every replica. @returns whether anything happened. */
   turn(): boolean {
     let busy = false
     for (const node of this.alive()) {

@@ -11,7 +11,7 @@ export interface DiskWrite {
   readonly install?: { readonly meta: SnapshotMeta; readonly rows: MachineState }
 }
 
-/** What the state machine's rows amount to: a running hash over all applied entries. */
+/** Stands in for the state machine's rows: a running hash of all applied entries. */
 export interface MachineState {
   readonly applied: number
   readonly hash: number
@@ -74,9 +74,7 @@ class View {
   }
 }
 
-/**
- * A disk that forgets at a crash what was not yet synced: reads see every write, durable or not.
- */
+/** A disk that loses unsynced writes in a crash. Reads see every write, durable or not. */
 export class MemoryDisk implements LogReader {
   #live: View
   #durable: View
@@ -134,7 +132,7 @@ export class MemoryDisk implements LogReader {
     this.#pending.push(write)
   }
 
-  /** The oldest waiting write becomes durable. */
+  /** Makes the oldest pending write durable. */
   syncOne(): void {
     const write = this.#pending.shift()
     if (write !== undefined) this.#durable.apply(write)
@@ -147,7 +145,7 @@ export class MemoryDisk implements LogReader {
     this.#live = this.#durable.clone()
   }
 
-  /** Damage: durable entries from `index` on are lost, without anybody being told. */
+  /** Simulates corruption: silently loses the durable entries from `index` on. */
   loseFrom(index: number): void {
     const at = Math.max(0, index - this.#durable.baseIndex - 1)
     this.#lost = this.#durable.entries.splice(at)
@@ -155,8 +153,8 @@ export class MemoryDisk implements LogReader {
   }
 
   /**
-   * Would an entry survive a crash now? A compacted one did; one lost to damage was held when it
-   * was acknowledged.
+   * Whether an entry would survive a crash now. Compacted entries count, and so do entries that
+   * were durable when acknowledged but later lost to corruption.
    */
   holds(index: number, term: number): boolean {
     return (

@@ -11,7 +11,7 @@ interface Plan {
 }
 
 /**
- * A random walk over everything that can happen to a group, then a quiet time in which it must
+ * A random walk over everything that can happen to a group, then a quiet period in which it must
  * recover.
  */
 class Walk {
@@ -127,7 +127,7 @@ class Walk {
       Math.max(applied, node.disk.firstIndex() - 1) + 1 + this.#random.below(last - applied + 1)
     )
     node.quarantined = true
-    // A new process is a new connection: nothing of the old one's is delivered any more.
+    // A restart breaks the connection, so the old process's in-flight messages are dropped.
     cluster.wire = cluster.wire.filter(message => message.from !== node.id)
   }
 
@@ -175,7 +175,7 @@ class Walk {
     throw new Error(`no recovery: proposed ${proposed}\n${states.join('\n')}`)
   }
 
-  /** The streams of before are lost; their senders notice. */
+  /** Snapshot streams in progress are lost, and their senders are notified. */
   #failSnapshots(leader: Node | undefined): void {
     for (const { id, state } of leader?.core.status().progress ?? []) {
       if (state === 'snapshot') leader?.core.reportSnapshot(id, false, 0)

@@ -14,8 +14,8 @@ interface Marks {
 }
 
 /**
- * Raft's safety properties (Figure 3.2), and the ones our bugs would break first, judged from
- * outside the core.
+ * Checks Raft's safety properties (Figure 3.2) from outside the core, along with the invariants
+ * that our bugs would break first.
  */
 export class Invariants {
   readonly #leaderOf = new Map<number, ReplicaId>()
@@ -27,11 +27,11 @@ export class Invariants {
   readonly #committed = new Map<number, string>()
   readonly #hashes = new Map<number, number>()
   readonly #marks = new Map<ReplicaId, Marks>()
-  /** What was committed when each read was asked for, oldest first; tokens may repeat. */
+  /** What was committed when each read was requested, oldest first; tokens may repeat. */
   readonly #readFloors = new Map<number, number[]>()
   highestCommit = 0
 
-  /** A read is asked for now: it must see everything that is committed anywhere. */
+  /** Records a read request, which must see everything that is committed anywhere. */
   readAsked(token: number): void {
     const floors = this.#readFloors.get(token)
     if (floors === undefined) this.#readFloors.set(token, [this.highestCommit])
@@ -45,7 +45,7 @@ export class Invariants {
     }
   }
 
-  /** Commit and applied may fall back at a restart, the term never. */
+  /** The commit and applied indexes may decrease on restart, but the term never does. */
   restarted(node: Node): void {
     const marks = this.#marks.get(node.id)
     if (marks === undefined) return
@@ -92,7 +92,7 @@ export class Invariants {
     if (role === 'leader') this.#checkLeader(node, nodes, marks.commit)
     this.highestCommit = Math.max(this.highestCommit, commit)
     let { verified } = marks
-    // The disk shows the core's log only when the core has handed everything over.
+    // The disk matches the core's log only when there is no pending Ready.
     if (!node.raft.hasReady()) {
       this.#checkCommitted(node, verified, commit)
       verified = commit

@@ -8,7 +8,7 @@ import {
 } from '@ringset/core/raft'
 import type { Ready } from '../../src/core/raft/raft-api.ts'
 
-/** How things look in the golden traces. */
+/** Formats an entry for the golden traces. */
 export function printEntry(entry: LogEntry): string {
   const at = `${entry.term}/${entry.index}`
   if (entry.kind === entryKinds.noop) return `${at} noop`

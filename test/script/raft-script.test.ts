@@ -6,7 +6,7 @@ const folder = new URL('./raft/', import.meta.url)
 const update = process.env.UPDATE_GOLDEN === '1'
 
 interface Block {
-  /** Comments and commands as they stand in the file. */
+  /** Comments and commands as they appear in the file. */
   readonly head: string[]
   readonly commands: string[]
   readonly golden: string[]

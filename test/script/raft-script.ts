@@ -10,7 +10,7 @@ export class RaftScript {
   #out: string[] = []
   #quiet = false
 
-  /** Runs commands, one a line. @returns the trace. */
+  /** Runs commands, one per line. @returns the trace. */
   run(lines: readonly string[]): string[] {
     this.#out = []
     for (const line of lines) this.#runOne(parse(line))
@@ -37,7 +37,7 @@ export class RaftScript {
     return command.words.map(word => this.#cluster.get(Number(word)))
   }
 
-  /** Runs what may be refused or break an invariant, and prints it. */
+  /** Runs an action that may be refused or violate an invariant, and prints the error. */
   #try(node: Node, action: () => unknown): void {
     try {
       const result = action()
@@ -248,7 +248,10 @@ export class RaftScript {
     this.#try(node, () => this.#cluster.deliver(message))
   }
 
-  /** A hand-made message: `send vote from=3 to=1 term=9 lastIndex=4 lastTerm=2 force=true`. */
+  /**
+   * Injects a hand-crafted message: `send vote from=3 to=1 term=9 lastIndex=4 lastTerm=2
+   * force=true`.
+   */
   #inject(command: Command): void {
     const type = command.words[0] as RaftMessage['type']
     const message: Record<string, unknown> & { entries?: unknown; prevIndex?: unknown } = {
@@ -294,7 +297,9 @@ export class RaftScript {
     this.#cluster.wire = wire.filter(message => message.from !== id && message.to !== id)
   }
 
-  /** Everything the given replicas can do without the others and without time. */
+  /**
+   * Runs the given replicas until they are idle, without involving the others or advancing time.
+   */
   #stabilize(command: Command): void {
     const nodes = this.#nodes(command)
     const members = nodes.map(node => node.id)
@@ -324,8 +329,8 @@ export class RaftScript {
   }
 
   /**
-   * `run 50`: so many ticks for everybody who is up, coming to rest after each; `ids=(1 2)` ticks
-   * only those.
+   * `run 50` ticks every running replica 50 times, stabilizing after each tick. `ids=(1 2)` ticks
+   * only those replicas.
    */
   #runTicks(command: Command): void {
     const quiet = this.#quiet
@@ -341,7 +346,7 @@ export class RaftScript {
     this.#quiet = quiet
   }
 
-  /** Fails the test whatever the golden trace says: `expect 1 role=leader commit=12`. */
+  /** An assertion that is independent of the golden trace: `expect 1 role=leader commit=12`. */
   #expect(command: Command): void {
     const node = this.#node(command)
     if (command.options.get('down') === 'true') {

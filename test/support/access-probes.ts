@@ -20,11 +20,11 @@ import { frameOf, RawPeer } from './raw-peer.ts'
 import { until } from './until.ts'
 
 /*
- * Each function tries operations with one credential, and returns those that pass the check of
- * access. Where an operation would change the cluster, its request fails just after that check.
+ * Each function tries operations with one credential, and returns those that pass the access check.
+ * Where an operation would change the cluster, its request fails just after that check.
  */
 
-/** The compiler requires a new call of the console here. */
+/** The type ensures that every console call is listed here. */
 export const consoleCalls: Record<keyof Reads, 'GET'> & Record<keyof Writes, 'POST'> = {
   hello: 'GET',
   overview: 'GET',
@@ -60,7 +60,7 @@ export function kindsOfUsers(): KindName[] {
   return row.match(/(?<=`)[A-Z_]+(?=`)/g)!.filter(kind => kind !== 'CONNECT') as KindName[]
 }
 
-/** The packets of users to which a gateway sends no answer. */
+/** The packets of users to which a gateway sends no response. */
 export const unansweredKinds: readonly KindName[] = ['HURRY', 'PUSH_ACK', 'SIGNAL', 'ROOM_LEAVE']
 
 const refusals = /^(FORBIDDEN|UNAUTHENTICATED|BAD_TOKEN|TOKEN_\w+|API_KEY_\w+|SCOPE_MISSING)$/

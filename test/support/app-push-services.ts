@@ -24,7 +24,7 @@ async function urlOf(server: Server): Promise<string> {
 
 /**
  * Stand-ins for APNs and FCM. Each refuses its first credential as expired. A device token that
- * begins with `dead` is unregistered, and one with `bad` is of another environment.
+ * begins with `dead` is unregistered, and one with `bad` belongs to another environment.
  */
 export async function startAppPushServices(folder: string) {
   const apple = generateKeyPairSync('ec', { namedCurve: 'P-256' })

@@ -27,8 +27,8 @@ export class ArbiterNode {
   readonly arbiter: Arbiter
   replica!: FakeReplica
   /**
-   * Whether an observer on another node can reach a node; undefined: the observer does not respond.
-   * By default, observers agree with the arbiter.
+   * Whether an observer on another node can reach a node; undefined if the observer does not
+   * respond. By default, observers report the same as the arbiter.
    */
   observed: (nodeId: string, observer: string) => boolean | undefined = () => false
 

@@ -137,8 +137,8 @@ const canaryRuleLists = fc
   )
 
 /**
- * Valid tables of all shapes: few and many sets, ordered and scattered slots, with and without
- * pins, moves, rules and tenants.
+ * Generates valid tables of all shapes: few and many sets, ordered and scattered slots, with and
+ * without pins, moves, rules and tenants.
  */
 export const arbitraryTable: fc.Arbitrary<RoutingTable> = fc
   .tuple(

@@ -1,8 +1,8 @@
 import type { Browser, BrowserContext, CDPSession, Page } from 'playwright-core'
 
 /**
- * RINGSET_DELAY makes one part of the browser slow. A race that a busy machine loses now and then
- * is then lost in each run. See docs/internals/testing.md.
+ * RINGSET_DELAY slows down one part of the browser, so that a race which fails occasionally on a
+ * busy machine fails every time. See docs/internals/testing.md.
  */
 const delayed = process.env.RINGSET_DELAY
 const delayMs = 150

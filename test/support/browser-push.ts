@@ -12,16 +12,16 @@ export interface ShownNotification {
 const timeoutMs = 40_000
 
 /**
- * Takes the place of the push service of Chromium, which is on the internet. The page subscribes
- * with the address of a `PushEndpoint`. What the cluster sends there is verified and decrypted, and
- * Chromium delivers it to the service worker. The cluster needs the settings `allowLoopback`.
+ * Stands in for Chromium's push service, which is on the internet. The page subscribes with the
+ * address of a `PushEndpoint`. What the cluster sends there is verified and decrypted, and Chromium
+ * delivers it to the service worker. The cluster needs the settings `allowLoopback`.
  */
 export class BrowserPush {
   readonly #context: BrowserContext
   /** An empty page: DevTools reaches service workers only through a page. */
   readonly #page: Page
   readonly #origin: string
-  /** Those that Chromium has displayed, and no call of `notification` has returned. */
+  /** Notifications that Chromium has displayed but `notification` has not yet returned. */
   readonly #displayed: ShownNotification[] = []
   #deliver: (data: string) => Promise<unknown> = async () => {}
   #stopWorker: () => Promise<unknown> = async () => {}
@@ -63,7 +63,7 @@ export class BrowserPush {
     await page.keyboard.press('Escape')
   }
 
-  /** As a browser does with an idle worker. The next push starts it again. */
+  /** Stops the service worker, as a browser does when it is idle. The next push starts it again. */
   async stopWorker(): Promise<void> {
     await this.#stopWorker()
   }

@@ -8,7 +8,7 @@ export interface Attempt<Input> {
 /**
  * Linearizability by definition: tries every order of the operations that is consistent with real
  * time, with every choice of operations of unknown outcome. `apply` returns the next state;
- * undefined: the response is impossible.
+ * undefined if the response is impossible.
  */
 export function explainable<State, Input>(
   operations: readonly Attempt<Input>[],

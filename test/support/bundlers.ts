@@ -16,7 +16,9 @@ export interface BundleJob {
   readonly format: 'cjs' | 'esm'
 }
 
-/** Each has few options, as in an application, and rejects if the tool reports a problem. */
+/**
+ * Each bundler uses minimal options, as an application would, and rejects if it reports a problem.
+ */
 export const bundlers = {
   async esbuild({ folder, source, output, platform, format }: BundleJob): Promise<void> {
     const files = { absWorkingDir: folder, entryPoints: [source], outfile: output }
@@ -31,7 +33,7 @@ export const bundlers = {
     const onwarn = ({ code, message }: RollupLog): void => {
       if (code !== 'UNUSED_EXTERNAL_IMPORT') warnings.push(message)
     }
-    // Its search for unused code takes most of its time, and the other tools have one too.
+    // Tree shaking takes most of Rollup's time, and the other bundlers already cover it.
     const bundle = await rollup({ input: join(folder, source), plugins, onwarn, treeshake: false })
     await bundle.write({ file: join(folder, output), format, inlineDynamicImports: true })
     await bundle.close()

@@ -9,7 +9,7 @@ export function certificateFiles(name: 'first' | 'second'): CertificateFiles {
   return { certificate: path(name), key: path(`${name}-key`) }
 }
 
-/** Clients trust these. */
+/** The CAs that test clients trust. */
 export const testAuthorities: readonly string[] = (['first', 'second'] as const).map(name =>
   readFileSync(certificateFiles(name).certificate, 'utf8')
 )

@@ -40,8 +40,8 @@ export interface AckTime {
 }
 
 /**
- * Chat users on real connections. A recorder gets everything they do. The body of each message
- * contains a counter of its sender, which identifies it independently of the ids of the library.
+ * Chat users on real connections. A recorder gets everything they do. Each message body contains a
+ * per-sender counter, which identifies the message independently of the library's ids.
  */
 export class ChatWorkload {
   readonly history = new HistoryRecorder()
@@ -189,7 +189,7 @@ export class ChatWorkload {
     }
   }
 
-  /** One `latest` of a session, recorded. */
+  /** Reads and records a session's latest msgid. */
   async latest(process: string, session: string, read: () => Promise<readonly Cursor[]>) {
     const answerOf = (cursors: readonly Cursor[]): unknown => ({ msgid: cursors[0]!.msgid })
     await this.history.operation(process, 'latest', session, null, read, answerOf)

@@ -1,7 +1,7 @@
 import crypto from 'node:crypto'
 import { syncBuiltinESMExports } from 'node:module'
 
-// A hash takes a third of a second on purpose. Only the tests with real nodes pay that.
+// A hash takes a third of a second on purpose. Only the tests with real nodes pay that cost.
 const cheapScrypt = (
   password: string,
   salt: string,

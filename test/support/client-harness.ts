@@ -31,7 +31,7 @@ export class ClientHarness {
   readonly outbox: Outbox
   readonly core: ClientCore
 
-  /** @param seed 0: delays and intervals have no random part. */
+  /** @param seed 0: delays and intervals have no jitter. */
   constructor(freshTokens = false, seed = 1) {
     const random = new Prng(seed)
     if (seed === 0) random.float = () => 0

@@ -32,7 +32,7 @@ export interface ListenerTestOptions {
   readonly certificate?: Certificate
   /** Opens the ports for MQTT. */
   readonly translate?: Translate
-  /** False: `received` stays empty. */
+  /** If false, `received` stays empty. */
   readonly records?: boolean
   /** Called after `authenticated`, which follows every CONNECT. The token is the uid. */
   onPacket?(listener: ClientListener, connId: number, packet: Packet): void

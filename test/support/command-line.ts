@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { builtProgram } from './test-cluster.ts'
 
 export interface Finished {
-  /** Null if a signal ended the process. */
+  /** Null if a signal killed the process. */
   readonly code: number | null
   readonly stdout: string
   readonly stderr: string
@@ -51,14 +51,14 @@ export class CommandLine {
     return JSON.parse(stdout) as T
   }
 
-  /** The JSON output of `status`, also for a degraded cluster. */
+  /** The JSON output of `status`, even for a degraded cluster. */
   async status<T>(): Promise<T> {
     const { code, stdout, stderr } = await this.run('status', '--json')
     if (code !== 0 && code !== 5) throw new Error(`ringset status ended with ${code}: ${stderr}`)
     return JSON.parse(stdout) as T
   }
 
-  /** Ends running commands. */
+  /** Kills running commands. */
   close(): void {
     for (const child of this.#children) child.kill('SIGKILL')
   }

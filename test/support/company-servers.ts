@@ -36,7 +36,7 @@ export class Tinyproxy extends TcpServer {
   }
 }
 
-/** Debian's `squid`. Only it resolves `chat.test`, to loopback. */
+/** Debian's `squid`. Only Squid resolves `chat.test`, which it maps to loopback. */
 export class Squid extends TcpServer {
   readonly #rules: (port: number) => string
 
@@ -74,7 +74,7 @@ export class Squid extends TcpServer {
     return spawn(programPath('Squid'), words, { stdio: 'ignore', cwd: this.directory })
   }
 
-  /** SIGKILL would leave its shared memory. */
+  /** SIGKILL would leak its shared memory. */
   override kill(): Promise<void> {
     return super.kill('SIGTERM')
   }

@@ -49,13 +49,13 @@ export async function confirm(page: Page, name: string): Promise<void> {
   await press(page, 'Confirm')
 }
 
-/** The node that the page shows as the leader of a set. */
+/** The node that the page shows as a set's leader. */
 export async function shownLeader(page: Page, set: string): Promise<string> {
   const rows = page.getByRole('region', { name: `Set ${set}` }).getByRole('row')
   return (await rows.filter({ hasText: 'leader' }).getByRole('rowheader').textContent())!
 }
 
-/** The value of a figure, such as `Lost`. */
+/** The value of a metric, such as `Lost`. */
 export function figure(page: Page, name: string) {
   return page.locator(`dt:text-is("${name}") + dd`)
 }

@@ -9,7 +9,7 @@ const reasonCharactersMax = 400
  * which a line is added for each failure in RINGSET_TEST_FAILURES.
  */
 export class CountReporter implements Reporter {
-  /** CI takes long, so it shows the reason of a failure at once. */
+  /** CI runs are long, so print each failure's reason immediately. */
   onTestCaseResult(test: TestCase): void {
     const [error] = test.result().errors ?? []
     if (error === undefined || process.env.RINGSET_TEST_COUNTS === undefined) return

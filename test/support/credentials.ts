@@ -10,13 +10,13 @@ const otherAuthority = await createAuthority()
 const issued = new Map<string, string>()
 
 export interface CredentialVariant {
-  /** From another authority. The holder trusts both. */
+  /** Whether it is issued by a different CA. The holder trusts both. */
   readonly foreign?: boolean
   /** Negative: expired. */
   readonly days?: number
 }
 
-/** PEM text of a credential from the authority of all tests. */
+/** PEM text of a credential from the shared test CA. */
 export async function credentialText(
   role: CredentialRole,
   name: string,

@@ -68,7 +68,7 @@ export interface DartDriver {
   kill(): Promise<void>
 }
 
-/** @param onEvent gets the lines that are not answers. */
+/** @param onEvent receives the lines that are not answers. */
 export async function startDartDriver(onEvent: (event: never) => void): Promise<DartDriver> {
   const program = await compileDart('kernel', 'test/driver.dart')
   const env = envIn(await copied())

@@ -24,13 +24,13 @@ export interface Answer {
   readonly body: any
 }
 
-/** Entry points on free ports, by default with a table of two sets, and clocks that stand still. */
+/** Entry points on free ports, by default with a table of two sets, and frozen clocks. */
 export class EntryHarness {
   readonly secret: Buffer<ArrayBuffer>
   readonly tokenKeys: Buffer[]
   wallMs = 1_700_000_000_000
   nowMs = 0
-  /** Of the next entry point; by default a free one. */
+  /** The next entry point's port. Defaults to a free one. */
   port = 0
   services: readonly EntryService[] = []
   callMethod: EntryContext['callMethod'] = async (call, name, request) => ({ call, name, request })

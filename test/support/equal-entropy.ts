@@ -3,8 +3,8 @@ import { syncBuiltinESMExports } from 'node:module'
 import { vi } from 'vitest'
 
 /**
- * Calls `create` twice with equal random numbers and clocks. The results have the same ids, like
- * an object in two processes that were restored from one snapshot of memory.
+ * Calls `create` twice with identical random numbers and clocks. The results have the same ids,
+ * like an object in two processes that were restored from one snapshot of memory.
  */
 export function withEqualEntropy<T>(create: () => T): [T, T] {
   const bytes = crypto.randomBytes(256)

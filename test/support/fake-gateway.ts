@@ -47,7 +47,7 @@ export class FakeGateway implements ClientEvents {
     this.address = `${scheme}://${host}:${port}`
   }
 
-  /** The present connections stay open, but carry nothing any more. */
+  /** Existing connections stay open, but stop carrying data. */
   freeze(): void {
     for (const connId of this.online) this.#frozen.add(connId)
     this.online.clear()

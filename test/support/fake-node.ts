@@ -15,8 +15,8 @@ import { observationWith, statusWith } from './control-messages.ts'
 /**
  * A process that behaves like a node towards the commands that start and watch it. Replica 1 of
  * each group leads, and the table lists the started nodes. The prefix of a node id selects a
- * behaviour: `crash` ends at once, `stubborn` ignores SIGTERM, `lonely` never sees a leader, and
- * `foreign` has a table that its arbiter did not issue, and no leader of a set. A set with the
+ * behaviour: `crash` exits immediately, `stubborn` ignores SIGTERM, `lonely` never sees a leader,
+ * and `foreign` has a table that its arbiter did not issue, and no leader of a set. A set with the
  * prefix `unlisted` is not in the table and has no leader.
  */
 

@@ -76,15 +76,15 @@ export class FakeReplica implements ReplicaApi {
   readonly #disk: FakeDisk
   readonly #proposed = new Map<number, (outcome: ProposeOutcome) => void>()
   #ahead: ReadAhead | undefined
-  /** Since `watchReads`. A real replica holds these rows. */
+  /** The rows written since `watchReads`. A real replica holds these rows. */
   readonly #written = new Set<string>()
   /** If set, the next proposals are refused with it. */
   refuseWith: Refusal | undefined
   transfersAsked = 0
   ticks = 0
-  /** Replicas whose processes were reported as ended. */
+  /** Replicas whose processes were reported as exited. */
   readonly gone: number[] = []
-  /** It receives no entries from the others. */
+  /** If set, it receives no entries from the other replicas. */
   deaf = false
   abandoned = false
   /** Simulates an append that is being written. */

@@ -13,7 +13,7 @@ export interface SentPacket {
   readonly epoch: number
 }
 
-/** A controlled environment for a role: the clock stands still, and sent packets are recorded. */
+/** A controlled environment for a role: the clock is frozen, and sent packets are recorded. */
 export class FakeRoleEnv implements RoleEnv {
   readonly self: EndpointId
   readonly bootId: number
@@ -22,7 +22,7 @@ export class FakeRoleEnv implements RoleEnv {
   readonly events: { event: string; facts: LogFacts }[] = []
   readonly counts = new Map<string, number>()
   now = 1_000
-  /** The error of the wall clock. */
+  /** The wall clock's skew. */
   aheadMs = 0
   /** Arguments of `flushIn`. */
   readonly flushesIn: number[] = []

@@ -8,22 +8,22 @@ import type { Survivors } from './isolation-calls.ts'
 type Excuses = Readonly<Record<string, readonly string[]>>
 
 /**
- * What a feature tells the tests that span the whole program. These tests find all routes, methods
- * and collections themselves, and fail for one that nobody has considered.
+ * A feature's declarations for the program-wide tests. These tests find all routes, methods and
+ * collections themselves, and fail for one that is not covered.
  */
 export interface FeatureCoverage {
   /**
    * The prefix of the keys of each collection: `u/NAME/` with `erasure: 'owner'`, otherwise
-   * `s/NAME/`. One that was released must never change.
+   * `s/NAME/`. A prefix must never change once released.
    */
   readonly storedKeys?: readonly string[]
-  /** The collections in which the test of confidentiality stores no marked data. */
+  /** The collections in which the confidentiality test stores no marked data. */
   readonly unmarked?: Excuses
   /** The collections for which the test of revocations after a restore has no grant. */
   readonly withoutGrant?: Excuses
   /**
-   * What the test of confidentiality puts into a field, by `Method.field`. Required for each name
-   * of a field that the core does not use.
+   * What the confidentiality test puts into a field, by `Method.field`. Required for each name of a
+   * field that the core does not use.
    */
   readonly requestValues?: Readonly<Record<string, Values>>
   /** The operations that cannot succeed in that test, because they need earlier state or a peer. */

@@ -23,7 +23,7 @@ export interface FileCluster {
   user(uid: string, entry?: string | readonly string[]): Promise<FileUser>
 }
 
-/** A picture of one pixel. */
+/** A one-pixel image. */
 export const pixel = Buffer.from(
   '89504e470d0a1a0a0000000d4948445200000001000000010800000000' +
     '3a7e9b550000000a49444154789c636000000002000148afa4710000000049454e44ae426082',

@@ -47,7 +47,7 @@ async function beginUpload(
   return { id, put, code }
 }
 
-/** The tests that hold for each store. @param stored the ids of the files in the store. */
+/** The tests that apply to every store. @param stored the ids of the files in the store. */
 export function fileSuite(cluster: () => FileCluster, stored: () => Promise<string[]>): void {
   let tests = 0
   /** Three new users. The second one uses the other entry point. */
@@ -68,7 +68,7 @@ export function fileSuite(cluster: () => FileCluster, stored: () => Promise<stri
   const untilDeleted = (ids: readonly string[]) =>
     until('the files are deleted', async () => (await left(ids)).length === 0)
   const notFound = refusal('FILE_NOT_FOUND')
-  /** Without the cache of the SDK. */
+  /** Bypasses the SDK's cache. */
   const address = ({ client }: FileUser, session: string, id: string) =>
     client.request('GET', `files/${id}`, { query: { session } })
 

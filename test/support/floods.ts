@@ -5,7 +5,7 @@ import { packet } from '@ringset/core/protocol/packets/packet.ts'
 import { p2pSession } from '@ringset/core/protocol/session.ts'
 import { frameOf } from './raw-peer.ts'
 
-/** What one connection of a heavy or hostile user does. */
+/** The behaviour of one connection of a heavy or hostile user. */
 export interface Flood {
   readonly uid: string
   readonly connections: number
@@ -14,14 +14,14 @@ export interface Flood {
   /** The bytes of the request with this number. */
   next(n: number): Buffer
   readonly overWebSocket?: boolean
-  /** Closes the connection after the first answer, and opens another one. */
+  /** Closes the connection after the first response, and opens another one. */
   readonly reconnects?: boolean
 }
 
-/** Uids of the users who flood. They belong to the set of the gateway. */
+/** Uids of the users who flood. They belong to the gateway's set. */
 export interface Flooders {
   readonly sender: string
-  /** Has a conversation with `archivist` that is worth reading. */
+  /** Has a long conversation with `archivist`. */
   readonly reader: string
   /** Has very many conversations. */
   readonly popular: string

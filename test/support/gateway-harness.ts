@@ -9,7 +9,7 @@ export interface GatewayClientOptions extends ClientSettings {
   readonly token?: TokenSource
 }
 
-/** The tests of the client's contract run on each of them. */
+/** The client contract tests run on each of these. */
 export const platforms = ['Node', 'React Native'] as const
 
 /** A new gateway for each test of a suite, and clients that are closed after the test. */

@@ -30,7 +30,7 @@ export class GroupWorld extends RouterWorld {
     super(table, ['s1', 's2'], { transferLeaseMs: 3_600_000, ...options })
   }
 
-  /** The answer, or the code of the error. @param key selects the slot. */
+  /** The response, or the error code. @param key selects the slot. */
   request<K extends RequestKind>(
     key: string,
     kind: K,
@@ -47,7 +47,7 @@ export class GroupWorld extends RouterWorld {
     return parseSession(session).routingKey
   }
 
-  /** The same for a request that must succeed. */
+  /** Like `request`, for a request that must succeed. */
   get<K extends RequestKind>(
     key: string,
     kind: K,
@@ -58,7 +58,7 @@ export class GroupWorld extends RouterWorld {
     return answer
   }
 
-  /** `changed`, `unchanged` or the code of the error. */
+  /** `changed`, `unchanged` or the error code. */
   change(
     uid: string,
     action: GroupChange['action'],
@@ -76,7 +76,7 @@ export class GroupWorld extends RouterWorld {
     return answer.changed ? 'changed' : 'unchanged'
   }
 
-  /** The msgid, or the code of the error. */
+  /** The msgid, or the error code. */
   send(
     uid: string,
     text = 'hi',

@@ -80,7 +80,7 @@ class Host {
 
 /**
  * Runs an app with the built `ringset/react-native` in the engine Hermes, through its prompt.
- * Resolves with the result as JSON carries it, and rejects with the output of the engine.
+ * Resolves with the result after a JSON round trip, and rejects with the output of the engine.
  * @param app the source of an async function that gets the SDK.
  */
 export async function runInHermes(app: string): Promise<unknown> {

@@ -6,7 +6,7 @@ export function red(judgement: Judgement): JudgeName[] {
   return judgement.checks.filter(check => check.ok === false).map(check => check.name)
 }
 
-/** The checks that say unknown. */
+/** The checks whose result is unknown. */
 export function undecided(judgement: Judgement): JudgeName[] {
   return judgement.checks.filter(check => check.ok === 'unknown').map(check => check.name)
 }

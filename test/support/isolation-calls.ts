@@ -5,7 +5,7 @@ import { expect } from 'vitest'
 // biome-ignore lint/suspicious/noExplicitAny: the tests examine JSON.
 export type Json = any
 
-/** A cluster with one set down. All names are those of the other set. */
+/** A cluster with one set down. All names map to the surviving set. */
 export interface Survivors {
   /** A uid or the name of a group or room. */
   nameOf(stem: string, suffix?: string): string
@@ -17,7 +17,9 @@ export interface Survivors {
   atEntry(operation: string, body?: object, token?: string): Promise<Json>
 }
 
-/** A random id falls into each of two sets. With this many, the chance to miss one is small. */
+/**
+ * A random id maps to either of the two sets. With this many ids, both are very likely to be hit.
+ */
 export const randomIds = 8
 
 /** Returns a function that calls a method with the user's token, and then with a key. */

@@ -30,7 +30,7 @@ export interface LevelGroupOptions {
   readonly machine?: () => StateMachine
   readonly trim?: TrimLimits
   readonly writeBufferBytes?: number
-  /** Gets fatal errors; without it they are thrown. */
+  /** Receives fatal errors; without it they are thrown. */
   onFatal?(error: RingsetError): void
 }
 
@@ -42,8 +42,8 @@ interface Wire {
 const tickMs = 10
 
 /**
- * A group of three replicas, each with its own LevelDB. Time is virtual and stands still during
- * disk operations, so that results do not depend on the speed of the disk.
+ * A group of three replicas, each with its own LevelDB. Time is virtual and is paused during disk
+ * operations, so that results do not depend on the speed of the disk.
  */
 export class LevelGroup {
   readonly nodes = new Map<number, LevelNode>()
@@ -113,8 +113,7 @@ export class LevelGroup {
   }
 
   /**
-   * Closes the database regularly. Otherwise the effect is that of a kill, except for queued
-   * writes.
+   * Closes the database cleanly. Otherwise the effect is that of a kill, except for queued writes.
    */
   async stop(...ids: number[]): Promise<void> {
     for (const id of ids) {
@@ -124,9 +123,7 @@ export class LevelGroup {
     }
   }
 
-  /**
-   * Copies the folder of a node. The node must be down, because files of an open database change.
-   */
+  /** Copies a node's folder. The node must be down, because files of an open database change. */
   async copy(id: number, to: string): Promise<void> {
     await this.stop(id)
     rmSync(to, { recursive: true, force: true })
@@ -197,7 +194,9 @@ export class LevelGroup {
   }
 }
 
-/** The same store. `waits` contains its pending calls, so that time can stand still for them. */
+/**
+ * Wraps a store, and tracks its pending calls in `waits` so that virtual time can pause for them.
+ */
 function watched(store: ReplicaStore, waits: Set<unknown>): ReplicaStore {
   const chunks: unknown[] = []
   const wait = <T extends unknown[]>(done: (...args: T) => void): ((...args: T) => void) => {

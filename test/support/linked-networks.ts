@@ -8,7 +8,7 @@ import {
 
 const started: NetworkUnderTest[] = []
 
-/** Starts a process that the test ends. */
+/** Starts a process that is stopped when the test ends. */
 export async function start(options: NetworkTestOptions): Promise<NetworkUnderTest> {
   const under = await startNetwork(options)
   started.push(under)

@@ -3,10 +3,10 @@ import pMap from 'p-map'
 import pRetry from 'p-retry'
 import type { TestCluster } from './test-cluster.ts'
 
-/** Pass it as the section `directory` of the configuration. */
+/** Pass it as the `directory` section of the configuration. */
 export const teamDirectory = { teamName: 'Northwind', presence: 'team' } as const
 
-/** The full names by uid. Ann is the user whose page the tests and the pictures show. */
+/** The full names by uid. Ann is the user whose page the tests and the screenshots show. */
 export const colleagues: Readonly<Record<string, string>> = Object.fromEntries(
   `Ann Lee, Bob Okafor, Carla Fernández, Mei Chen, Noah Berg, Eve Ek, Dora Dahl, Farid Haddad,
   Maximiliane Freifrau von Hohenzollern-Sigmaringen, Venkatanarasimharajuvaripeta Subramaniam,
@@ -79,7 +79,8 @@ async function writeYear(api: ApiCalls, at: number, members: string[], name?: st
 
 /**
  * Makes a team of 40 in which Ann has 60 conversations with a year of history: 34 groups, of which
- * 25 are unread, and 26 with people. Eve is in none of them. All groups but `legal` are open.
+ * 25 are unread, and 26 direct conversations. Eve is in none of them. All groups but `legal` are
+ * open.
  */
 export async function fillTeam(test: TestCluster): Promise<void> {
   const { api } = test.cluster.control

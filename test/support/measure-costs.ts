@@ -1,8 +1,8 @@
 /**
- * What the most expensive requests of one user cost the others: `node --import tsx
+ * Measures what the most expensive requests of one user cost other users: `node --import tsx
  * test/support/measure-costs.ts [seconds] [probes…]`, on Linux, after `npm run build`. With
- * `search` in place of the seconds, it times all probes, and with `indirect` the work that
- * requests cause later. The environment variable PROGRAM names another build. See
+ * `search` in place of the seconds, it times all probes, and with `indirect` the work that requests
+ * cause later. The environment variable PROGRAM names another build. See
  * docs/reference/measurements.md.
  */
 
@@ -18,7 +18,7 @@ import { searchIndirectCosts } from './costs/indirect.ts'
 import { Attack } from './costs/probes.ts'
 import { inspect, meterUsage, searchCosts, worstOf } from './costs/search.ts'
 
-/** The longest stretch of the event loop is compared with that of this request. */
+/** The longest event loop stall is compared with that of this request. */
 const plainText = 'http send-message: text 1000000 bytes words in crowd'
 /** The worst requests that the search has found, in this version and in 2.0.0. */
 const worst = [
@@ -42,7 +42,7 @@ const mib = 1024 * 1024
 const callersOf = (port: string, sentBytes: number): number =>
   sentBytes > 200_000 ? 8 : port === 'gateway' || port === 'mqtt' ? 16 : 100
 
-/** Runs in the child process: each message names a probe to repeat, and an empty one ends that. */
+/** Runs in the child process: each message names a probe to repeat, and an empty one stops it. */
 async function attack(target: Target): Promise<void> {
   const connections = new Attack(target)
   const probes = await connections.probes()
@@ -109,7 +109,7 @@ async function measure(program: string, seconds: number, names: readonly string[
     const rows: Record<string, object> = {}
     let stretchMaxMs = 0
     for (const name of [plainText, ...names]) {
-      // The budgets of the attacker fill again in this time.
+      // The attacker's rate limits refill during this time.
       const before = await period(seconds / 2)
       await ask(name)
       const during = await period(seconds)

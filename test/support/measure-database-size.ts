@@ -1,7 +1,7 @@
 /**
- * What a message costs in a database of a given size, on Linux and after `npm run build`:
- * `node --import tsx test/support/measure-database-size.ts MEGABYTES [OTHER_RINGSET_JS]`.
- * One process with a cache of 8 MiB gets 60,000 conversations and that much history. Then 2,000
+ * Measures what a message costs in a database of a given size, on Linux and after `npm run build`:
+ * `node --import tsx test/support/measure-database-size.ts MEGABYTES [OTHER_RINGSET_JS]`. One
+ * process with a cache of 8 MiB gets 60,000 conversations and that much history. Then 2,000
  * messages of 100 bytes go to random conversations in each second. It prints one line for
  * `plot-database-size.ts`.
  */
@@ -20,7 +20,7 @@ const conversations = 60_000
 /** Long messages fill the database sooner. */
 const historyBodyBytes = 4_000
 const perSecond = 2_000
-/** Long enough for two merges of LevelDB's level 0. */
+/** Long enough for two compactions of LevelDB's level 0. */
 const seconds = 80
 
 const folder = mkdtempSync(join(tmpdir(), 'ringset-size-'))
@@ -35,7 +35,7 @@ const append = (conversation: number, sizeBytes: number): Promise<unknown> =>
   client.append({ uid: `a${conversation}`, to: `b${conversation}`, body: randomBytes(sizeBytes) })
 const appendMany = (length: number, send: (i: number) => Promise<unknown>): Promise<unknown> =>
   pMap(Array.from({ length }).keys(), send, { concurrency: 256 })
-/** By all threads, to files and sockets. */
+/** Bytes written by all threads, to files and sockets. */
 const writtenBytes = (): number =>
   Number(/^wchar: (\d+)/m.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))![1])
 

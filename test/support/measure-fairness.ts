@@ -1,5 +1,5 @@
 /**
- * How much heavy and hostile users slow down the others of a set: `node --import tsx
+ * Measures how much heavy and hostile users slow down the other users of a set: `node --import tsx
  * test/support/measure-fairness.ts [single|cluster] [seconds] [rounds] [floods…]`, after `npm run
  * build`. 40 users of one set send 200 short messages per second. In every second period, a flood
  * of floods.ts comes from another process. The environment variable PROFILES names a folder for the
@@ -73,7 +73,7 @@ async function usersOf(
   return found
 }
 
-/** The process of the floods: each message names one to start; an empty one stops it. */
+/** Runs in the flood process: each message names a flood to start; an empty one stops it. */
 function disturb({ ports, secret }: Place, flooders: Flooders): void {
   const runner = new FloodRunner(ports, uid => tokenOf(secret, uid))
   const floods = floodsOf(flooders)

@@ -1,5 +1,5 @@
 /**
- * How hostile pages and posts of webhooks affect other users of a node: `node --import tsx
+ * Measures how hostile pages and webhook posts affect other users of a node: `node --import tsx
  * test/support/measure-foreign-content.ts [seconds] [attackers]`, after `npm run build`. The attack
  * comes from another process, at the permitted rates.
  */

@@ -15,7 +15,7 @@ const [givenMembers = 200, givenRate = 1, chosen = 'both', build] = process.argv
 const members = Number(givenMembers)
 const perSecond = Number(givenRate)
 const seconds = 15
-/** In this time, Node compiles the path of a message. */
+/** Time for Node to JIT-compile the message path. */
 const warmUpSeconds = 5
 const lateMs = 20_000
 const ratioMax = 2

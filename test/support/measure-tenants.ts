@@ -1,5 +1,5 @@
 /**
- * What the worst requests of one tenant cost another: `node --import tsx
+ * Measures what the worst requests of one tenant cost another: `node --import tsx
  * test/support/measure-tenants.ts [seconds] [attacks]`, after `npm run build`. `attacks` is a
  * regular expression, and the environment variable PROGRAM names another build. It fails if an
  * attack more than triples the median latency of the other tenant. With `alone` in place of the
@@ -88,7 +88,7 @@ const attacks: Record<string, Calls | Flood[]> = {
     const message = { clientMsgId: n, session: p2pSession(uid, 'evil-reader'), type: 0 }
     return frameOf(packet('SEND', { ...message, body: Buffer.from('a') }, ids(n)))
   }),
-  // The erasures continue for long, so this attack is the last.
+  // Erasures keep running for a long time, so this attack runs last.
   'key: erasures': byKey(16, 'erase-user', { uid: 'evil-gone-%N', exact: true })
 }
 

@@ -96,7 +96,7 @@ const publish = {
   properties
 } as const
 
-/** The name, the largest input in bytes, and the work. */
+/** Each entry has a name, the maximum input size in bytes, and the function to measure. */
 const pieces: readonly (readonly [string, number, (text: string) => unknown])[] = [
   ['search: query', 256, text => new SearchQuery(text).keys()],
   [
@@ -143,7 +143,7 @@ const pieces: readonly (readonly [string, number, (text: string) => unknown])[] 
   ['CLI: JSON', bodyBytes, text => visibleJson(text)]
 ]
 
-/** The least of some rounds: the time of a process includes the threads of its compiler. */
+/** Takes the minimum of several rounds, because process CPU time includes the compiler threads. */
 async function processorMs(work: () => unknown): Promise<number> {
   const times: number[] = []
   while (times.length < rounds) {

@@ -17,7 +17,7 @@ import { TestCluster } from './test-cluster.ts'
 const [users = 5_000, seconds = 120, ...given] = process.argv.slice(2).map(Number)
 const waits = given.length > 0 ? given : [50, 300]
 const ratioMax = 2
-/** The garbage of the start is collected in this time. */
+/** Time for startup garbage to be collected. */
 const settleMs = 20_000
 const agent = new Agent({ keepAlive: true, maxFreeSockets: users })
 

@@ -6,14 +6,17 @@ import { recordKey } from '../../src/core/protocol/packets/record-kinds.ts'
 import type { RecordPort } from '../../src/server/services/foundation/records/collection.ts'
 import type { Sets } from '../../src/server/services/foundation/records/sets.ts'
 
-/** Records without a cluster, for the tests of services. `records.test.ts` compares it with one. */
+/**
+ * Records without a cluster, for the tests of services. `records.test.ts` compares it with a real
+ * cluster.
+ */
 export class MemoryRecords implements RecordPort {
   readonly stored = new Map<string, StoredRecord>()
   readonly records = new Records(this)
   readonly wallMs: () => number
   /** May throw, to fail a request before it has an effect. */
   onCall = (_kind: string, _owner: string): void => {}
-  /** The owners in the second set, which is down if there is such a function. */
+  /** Selects the owners in the second set. If defined, that set is down. */
   isDown: ((owner: string) => boolean) | undefined
 
   constructor(wallMs: () => number = Date.now) {
@@ -45,7 +48,7 @@ export class MemoryRecords implements RecordPort {
     })
   }
 
-  /** Does what follows the erasure of a user. */
+  /** Runs the cleanup that follows a user's erasure. */
   erase(uid: string): Promise<void> {
     const content = { value: Buffer.from('{}'), dueAtMs: 1, isTask: true }
     const key = recordKey('shared', erasureTask, '')

@@ -29,8 +29,8 @@ const failures = ['TIMEOUT', 'SET_UNAVAILABLE', 'OVERLOADED', 'RATE_LIMITED'] as
 const heartbeatMs = 10_000
 
 /**
- * The cluster as one device of ann sees it by docs/reference/protocol.md, in memory. It uses
- * timers, so tests run it in fake time.
+ * An in-memory model of the cluster as one of ann's devices sees it, per
+ * docs/reference/protocol.md. It uses timers, so tests run it in fake time.
  */
 export class ModelCluster {
   readonly sessions = new Map<string, Session>()
@@ -38,7 +38,7 @@ export class ModelCluster {
   visibility = { visible: true, changes: 0 }
   /** Share of the requests that fail, before or after their effect, and of lost pushes. */
   failureRate = 0
-  /** The answer to SEND. */
+  /** The response to SEND. */
   refusal: ErrorCode | undefined
   isArchiveDown = false
   #isReachable = true
@@ -170,7 +170,7 @@ export class ModelCluster {
     const fails = this.#fails()
     const response = fails && this.#random.below(2) === 0 ? undefined : this.#execute(request)
     if (!fails && response !== undefined) {
-      // Pushes and notices can overtake these answers.
+      // Pushes and notices can overtake these responses.
       const connection = this.#connection
       const isRead = ['CONVERSATIONS', 'READ', 'HISTORY'].includes(request.kind)
       const send = () => this.#connection === connection && this.#send(response)

@@ -50,7 +50,7 @@ export function startMqttListener(
 
 type PacketOf<Command> = Extract<Packet, { cmd: Command }>
 
-/** An MQTT client that does nothing by itself. */
+/** An MQTT client that sends nothing automatically. */
 export class RawMqtt {
   readonly socket: Socket
   /** The packets that `next` has not returned. */

@@ -16,8 +16,8 @@ import { TestCluster } from './test-cluster.ts'
 export type OfficeProxy = 'nginx' | 'Squid'
 
 /**
- * Squid stands before the gateway, so that the SDK of any version passes it. It treats connections
- * as a forward proxy does. Its own address is not exempt from the limits per address.
+ * Squid sits in front of the gateway, so that the SDK of any version goes through it. It treats
+ * connections as a forward proxy does. Its own address is not exempt from the limits per address.
  */
 const squidRules = (wsPort: number) => (port: number) =>
   `http_port 127.0.0.1:${port} accel
@@ -29,7 +29,7 @@ const squidRules = (wsPort: number) => (port: number) =>
 /** One node with all roles behind a real proxy, and the members of one group. */
 export class Office {
   readonly cluster: TestCluster
-  /** Of the proxy. Only nginx leads to the entry point. */
+  /** The proxy's URL. Only nginx proxies to the entry point. */
   readonly url: string
   readonly gatewayPort: number
   /** The latency of each delivery of `send`. */
@@ -107,7 +107,7 @@ export class Office {
     for (let at = 1; at < members; at += 100) await group.add(uids.slice(at, at + 100))
   }
 
-  /** One of the members writes to the group. All members receive it, also that one. */
+  /** One of the members writes to the group. All members receive it, including the sender. */
   async send(number: number): Promise<void> {
     const sender = this.#members[number % this.#members.length]!
     await sender.send({ group: 'office' }, `at ${performance.now()}`, { timeoutMs: 120_000 })

@@ -6,7 +6,7 @@ import { TestCluster } from './test-cluster.ts'
 
 const host = '127.0.0.1'
 
-/** The answer of an HTTP port. `code` is `ok`, or that of the error. */
+/** The response of an HTTP port. `code` is `ok`, or that of the error. */
 export interface HttpAnswer {
   readonly code: string
   readonly body: Record<string, unknown>

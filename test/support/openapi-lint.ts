@@ -4,7 +4,7 @@ import { createConfig, lintFromString } from '@redocly/openapi-core'
 export async function openApiProblems(source: string): Promise<string[]> {
   const config = await createConfig({ extends: ['recommended'] })
   const problems = await lintFromString({ source, absoluteRef: '/openapi.json', config })
-  // The only success of this route is a redirect.
+  // The only success response of this route is a redirect.
   const exception = /^operation-2xx-response \S+oidc~1callback/
   const lines = problems.map(
     ({ ruleId, location, message }) => `${ruleId} ${location[0]?.pointer}: ${message}`

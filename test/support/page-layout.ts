@@ -38,8 +38,8 @@ const script = `(() => {
 })()`
 
 /**
- * The faults in the layout of the chat page as it is now: the document itself scrolls, or a control
- * is covered or outside the window. A control that is scrolled out of its list has no fault.
+ * The chat page's current layout defects: the document itself scrolls, or a control is covered or
+ * outside the window. A control that is scrolled out of its list is not a defect.
  */
 export function layoutFaults(page: Page): Promise<string[]> {
   return page.evaluate<string[]>(script)

@@ -4,7 +4,7 @@ import type { Browser, BrowserContextOptions, Locator, Page } from 'playwright-c
 import { layoutFaults } from './page-layout.ts'
 
 const timeout = 20_000
-/** With this variable, tests save pictures of the pages in that folder. */
+/** If this variable is set, tests save screenshots in that directory. */
 const pictures = process.env.RINGSET_PICTURES
 
 /** A user of the chat page, in English. */
@@ -28,7 +28,7 @@ export class Person {
     await this.page.locator('.messenger').waitFor()
   }
 
-  /** Clicks buttons and items of menus. */
+  /** Clicks buttons and menu items. */
   async choose(...names: (string | RegExp)[]): Promise<void> {
     const { page } = this
     for (const name of names) {
@@ -53,7 +53,7 @@ export class Person {
     })
   }
 
-  /** With the right mouse button. */
+  /** Uses the right mouse button. */
   async act(text: string, ...names: (string | RegExp)[]): Promise<void> {
     await this.message(text).locator('.bubble > p').last().click({ button: 'right' })
     await this.choose(...names)
@@ -75,7 +75,7 @@ export class Person {
     return await layoutFaults(this.page)
   }
 
-  /** The faults of the layout, and what axe-core finds in the page as it is now, in both themes. */
+  /** Layout defects and axe-core violations on the current page, in both themes. */
   async violations(): Promise<string[]> {
     const { page } = this
     if (!(await page.evaluate(`'axe' in window`))) await page.evaluate(axe.source)
@@ -105,7 +105,9 @@ export class Person {
   }
 }
 
-/** @param problems gets exceptions, and everything that the Content-Security-Policy has blocked */
+/**
+ * @param problems receives exceptions, and everything that the Content-Security-Policy has blocked
+ */
 export async function visit(
   browser: Browser,
   address: string,
@@ -123,7 +125,7 @@ export async function visit(
   })
   page.setDefaultTimeout(timeout)
   page.on('pageerror', error => {
-    // Firefox reports a WebSocket that has failed like an exception, as when a gateway is killed.
+    // Firefox reports a failed WebSocket as an exception, for example when a gateway is killed.
     if (!/connection to (the server at )?wss?:/.test(error.message)) problems.push(`${error.stack}`)
   })
   page.on('console', line => {

@@ -1,6 +1,6 @@
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net'
 
-/** Replaces a piece that a client has sent. */
+/** Replaces a chunk that a client has sent. */
 export type Tampering = (piece: Buffer) => Buffer
 
 /** A relay on the path to a port, which records all bytes and may change those of the clients. */
@@ -10,7 +10,7 @@ export class PathAttacker {
   readonly received: Buffer[] = []
   /** Number of connections that the server has closed. */
   closed = 0
-  /** Applies to the next piece only. */
+  /** Applies to the next chunk only. */
   tampering: Tampering | undefined
   readonly #target: number
   readonly #server: Server = createServer(socket => this.#forward(socket))

@@ -51,7 +51,7 @@ export interface NetworkTestOptions {
   readonly endpoints?: readonly string[]
   readonly faults?: LinkFaults
   readonly clock?: Clock
-  /** False: `received` stays empty. */
+  /** If false, `received` stays empty. */
   readonly records?: boolean
   onPacket?(to: string, from: string, packet: Packet): void
 }

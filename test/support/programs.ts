@@ -11,9 +11,9 @@ interface Program {
   readonly folders?: readonly string[]
   /** Environment variable with the path of the executable. It overrides the PATH. */
   readonly variable: string
-  /** Package of Debian and Ubuntu. `.ci/run` installs it. */
+  /** The Debian and Ubuntu package. `.ci/run` installs it. */
   readonly aptPackage?: string
-  /** Package of conda-forge, if Debian has none. `.ci/run` installs it too. */
+  /** The conda-forge package, if Debian has none. `.ci/run` installs it too. */
   readonly condaPackage?: string
   /** Only `.ci/run long` installs it. */
   readonly isForLongTests?: boolean
@@ -235,7 +235,7 @@ const programs = {
     aptPackage: 'systemd'
   },
   PostgreSQL: {
-    // Debian keeps the programs of the server out of the PATH.
+    // Debian keeps the server binaries out of the PATH.
     executables: ['postgres'],
     folders: [18, 17, 16, 15, 14].map(version => `/usr/lib/postgresql/${version}/bin`),
     variable: 'RINGSET_POSTGRES',

@@ -22,7 +22,7 @@ export interface ReceivedPush {
 /** A push service and its devices: verifies the signature of each request, and decrypts it. */
 export class PushEndpoint {
   readonly received: ReceivedPush[] = []
-  /** The status of the answer. */
+  /** The status of the response. */
   answer = (_push: ReceivedPush): number | Promise<number> => 201
   readonly #server: Server
   readonly #devices = new Map<string, { readonly ecdh: ECDH; readonly auth: Buffer }>()

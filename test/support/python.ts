@@ -19,7 +19,7 @@ export function pythonConsole(credentialFile: string, addresses: readonly string
   })
   const closed = new Promise(resolve => child.once('close', resolve))
   return {
-    /** One at a time. */
+    /** Only one evaluation may run at a time. */
     async evaluate<T>(expression: string): Promise<T> {
       child.stdin.write(`${expression}\n`)
       const { done, value } = await lines.next()

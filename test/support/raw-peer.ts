@@ -29,7 +29,7 @@ export function frameOf(
 export interface RawPeerOptions extends ClientOptions {
   /** Asks for compressed messages. */
   readonly compress?: boolean
-  /** Of the URL, without `compress`. */
+  /** The URL's query string, without `compress`. */
   readonly query?: string
 }
 
@@ -47,12 +47,12 @@ export class RawPeer {
   /** Compressed messages received so far. */
   compressed = 0
   closed = false
-  /** Gets each frame. By default it records them. */
+  /** Receives each frame. By default it records them. */
   onFrame = (frame: Frame): unknown => this.frames.push(frame)
   /** Messages for a WebSocket that is not open yet. */
   readonly #waiting: (Buffer | string)[] = []
 
-  /** @param port of loopback, or a socket for frames. */
+  /** @param port a loopback port, or a socket that carries frames. */
   constructor(port: number | Socket, scheme: ClientScheme = 'tcp', options: RawPeerOptions = {}) {
     const isEncrypted = scheme === 'tls' || scheme === 'wss'
     const socket = typeof port === 'number' ? dial(port, isEncrypted) : port

@@ -43,7 +43,7 @@ class NativeWebSocket extends WebSocket {
   }
 }
 
-/** It has no setters, and parses only addresses of HTTP. */
+/** Like React Native's URL, it has no setters and parses only HTTP URLs. */
 class NativeUrl {
   constructor(href: string) {
     const { origin, pathname } = /^https?:/.test(href)
@@ -53,7 +53,7 @@ class NativeUrl {
   }
 }
 
-/** Its answers have no stream. */
+/** Like React Native's fetch, its responses have no body stream. */
 async function nativeFetch(url: string, { signal, ...init }: RequestInit) {
   const controller = new AbortController()
   if (signal?.aborted) controller.abort()

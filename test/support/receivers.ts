@@ -20,7 +20,7 @@ const startMs = 60_000
 const exclusively =
   "SELECT pg_advisory_xact_lock(hashtext('ringset ringset')); LOCK ringset.cluster;"
 
-/** A program that receives events, with a port and a folder that outlive its process. */
+/** An external server that receives events, with a port and a folder that outlive its process. */
 export abstract class ServerProcess {
   protected readonly directory = mkdtempSync(join(tmpdir(), 'ringset-receiver-'))
   protected port = 0
@@ -42,7 +42,7 @@ export abstract class ServerProcess {
     return this
   }
 
-  /** @param signal PostgreSQL ends all its processes at SIGQUIT, without writing anything. */
+  /** @param signal PostgreSQL stops all its processes on SIGQUIT, without writing anything. */
   async kill(signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {
     const child = this.#child
     this.#child = undefined
@@ -94,7 +94,7 @@ export class Postgres extends ServerProcess {
     execFileSync(`${this.#programs}/psql`, [...options, this.url], { input, stdio: 'pipe' })
   }
 
-  /** Copies the archive, and returns a function that puts the copy back. */
+  /** Copies the archive, and returns a function that restores the copy. */
   copyArchive(): () => void {
     const dump = this.dumpArchive()
     return () => this.load(`${exclusively} DROP SCHEMA ringset CASCADE; ${dump}`)
@@ -119,7 +119,7 @@ export class Postgres extends ServerProcess {
   }
 }
 
-/** Debian's `pgbouncer`, which gives each transaction another session. */
+/** Debian's `pgbouncer`, which gives each transaction a different session. */
 export class PgBouncer extends ServerProcess {
   readonly #serverPort: string
 
@@ -207,9 +207,9 @@ export class WebhookReceiver {
   readonly requests: { readonly events: number; readonly bytes: number }[] = []
   readonly #directory = mkdtempSync(join(tmpdir(), 'ringset-receiver-'))
   readonly secretFile = join(this.#directory, 'secret')
-  /** The one that it accepts. */
+  /** The secret that it accepts. */
   secret: string
-  /** The answer to requests with a valid signature. */
+  /** The response to requests with a valid signature. */
   status = 204
   /** A larger body gets status 413. */
   limitBytes = 100 * 1024
@@ -250,7 +250,7 @@ export class WebhookReceiver {
     return this
   }
 
-  /** Closes the port, and cuts the requests in progress. */
+  /** Closes the port, and aborts the requests in progress. */
   async kill(): Promise<void> {
     const closed = new Promise(resolve => this.#server.close(resolve))
     this.#server.closeAllConnections()

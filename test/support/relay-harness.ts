@@ -20,7 +20,7 @@ export interface StartedRelay {
   readonly relay: Relay
   readonly tcpPort: number
   readonly wsPort: number
-  /** For a relay behind it. */
+  /** The address for a relay that is chained behind this one. */
   readonly target: string
 }
 
@@ -35,7 +35,7 @@ interface HarnessOptions {
 /** Relays, and a gateway that only records its calls, in this process. */
 export class RelayHarness {
   listed = ['hub', 'edge']
-  /** Of the clients, as the gateway gets them. */
+  /** Client addresses, as the gateway sees them. */
   readonly addresses: string[] = []
   gateway!: ListenerUnderTest
   port!: RelayPort
@@ -73,7 +73,7 @@ export class RelayHarness {
     return harness
   }
 
-  /** Resolves when it has its links. */
+  /** Resolves once the relay's links are up. */
   async startRelay(id: 'hub' | 'edge', via?: StartedRelay): Promise<StartedRelay> {
     const { handshakeMs = 5_000, isEncrypted = false } = this.#options
     const [tcpPort = 0, wsPort = 0, linkPort] = await freePorts(3)

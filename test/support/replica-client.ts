@@ -18,8 +18,8 @@ const self = 'client/asker'
 let made = 0
 
 /**
- * Sends requests to replicas chosen by the test, also to followers, without retries. A route client
- * would never do so.
+ * Sends requests to replicas chosen by the test, including followers, without retries. A route
+ * client would never do so.
  */
 export class ReplicaClient {
   readonly #keeper = createTableKeeper()
@@ -28,7 +28,7 @@ export class ReplicaClient {
   readonly #waiting = new Map<number, (answer: Packet) => void>()
   #sequence = 0
 
-  /** Connects to every router of the cluster and has its table. */
+  /** Connects to every router of the cluster and fetches the routing table. */
   static async connect(cluster: TestCluster): Promise<ReplicaClient> {
     const client = new ReplicaClient(cluster.credential)
     for (const { host, peerPort, roles } of cluster.cluster.config.nodes) {
@@ -52,7 +52,7 @@ export class ReplicaClient {
       credential: constant(parseCredential(credential)),
       purpose: 'logic-client',
       carry: 'stamp',
-      // Packets in the sockets of a paused process must reach it when it continues.
+      // Packets in the sockets of a paused process must reach it when it resumes.
       limits: { linkTimeoutMs: 60_000 },
       keeper: this.#keeper,
       log: silentLog,

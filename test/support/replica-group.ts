@@ -87,7 +87,7 @@ interface GroupOptions {
 
 /**
  * A group of three replicas with disks in memory and connections that a test can cut. Time advances
- * only in `pass`, and every message passes the codec.
+ * only in `pass`, and every message passes through the codec.
  */
 export class ReplicaGroup {
   readonly nodes: GroupNode[]

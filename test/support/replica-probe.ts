@@ -5,7 +5,7 @@ import type { TestCluster } from './test-cluster.ts'
 
 const set = 's1'
 const sequenceName = 'probe'
-/** Timeout for responses of a paused process after it continues. */
+/** Timeout for responses of a paused process after it resumes. */
 const patience = { withinMs: 6_000 }
 
 /**

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 
 /**
  * Gives a run of the tests its own temporary folder. Tests that fail, are interrupted or are
- * filtered out may skip their cleanup, so the folder and its processes end with the run.
+ * filtered out may skip their cleanup, so the folder and its processes are removed after the run.
  */
 export function setup(): void {
   const folder = mkdtempSync(join(tmpdir(), 'ringset-'))
@@ -27,6 +27,6 @@ function kill(pid: number): void {
   try {
     process.kill(pid, 'SIGKILL')
   } catch {
-    // It has ended meanwhile.
+    // The process has already exited.
   }
 }

@@ -9,8 +9,8 @@ const rowsMeanwhile = 20
 const valueBytes = 100
 
 /**
- * Each entry changes rows like a router does: a few change always, many are new. Its data contains
- * their first number and count.
+ * Each entry changes rows like a router does: a few change every time, many are new. Its data
+ * contains their first number and count.
  */
 class RowMachine implements StateMachine {
   apply(_index: number, data: Buffer, rows: Rows): unknown[] {
@@ -75,7 +75,7 @@ class LoopMeter {
   }
 }
 
-/** The same for an idle loop, whose delays are due to the machine. */
+/** Measures an idle loop, whose delays are due to the machine. */
 export async function measureIdleLoop(forMs: number): Promise<LoopStats> {
   const meter = new LoopMeter()
   const endMs = performance.now() + forMs

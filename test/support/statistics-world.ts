@@ -119,7 +119,7 @@ export class StatisticsWorld {
     return attempt
   }
 
-  /** Lets the gateways renew their leases and the recorders run, as some seconds would. */
+  /** Lets the gateways renew their leases and the recorders run, as if a few seconds had passed. */
   async idle(): Promise<void> {
     for (let second = 0; second < 3; second++) {
       for (const setId of this.routers.groups.keys()) if (!this.down.has(setId)) this.#renew(setId)
@@ -129,7 +129,7 @@ export class StatisticsWorld {
     }
   }
 
-  /** The days from `firstDay` to the present one. */
+  /** The days from `firstDay` to today. */
   read(filter: Pick<StatisticsQuery, 'setId' | 'tenant' | 'restoredDay'> = {}) {
     const today = dayOf(this.#wallMs())
     return readStatistics(this.records, {

@@ -6,7 +6,7 @@ import { builtProgram } from './test-cluster.ts'
 
 /** Runs nodes as systemd does with `Restart=on-failure`. Their logs are `ID.log` in the folder. */
 export class Supervisor {
-  /** For example `m1 75`, for each process that has ended by itself. */
+  /** For example `m1 75`, for each process that has exited unexpectedly. */
   readonly exits: string[] = []
   readonly #data: string
   readonly #children = new Map<string, ChildProcess>()

@@ -18,7 +18,10 @@ export async function sendFile({ client, files }: FileUser, bytes = randomBytes(
   return { file, session, msgid, bytes }
 }
 
-/** Restores a copy with the store of `original`. It is a trial, takes over, and is replaced. */
+/**
+ * Restores a copy with the store of `original`. The copy starts as a trial, takes over, and is then
+ * replaced.
+ */
 export async function takeoverStory(
   original: FileCluster,
   files: NonNullable<ClusterConfigInput['files']>,

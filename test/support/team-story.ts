@@ -4,7 +4,10 @@ import { type Person, visit } from './page-person.ts'
 import { startTeamCluster, teamPassword } from './team.ts'
 import { type TestCluster, threeNodes } from './test-cluster.ts'
 
-/** A team from the link of its first administrator on. Nothing else uses a shell or the API. */
+/**
+ * An end-to-end scenario for a team, starting from its first administrator's link. No other step
+ * uses a shell or the API.
+ */
 class TeamStory {
   readonly problems: string[] = []
   browser!: Browser
@@ -13,7 +16,7 @@ class TeamStory {
   ann!: Person
   /** Bob, Cid, Dora, Eve and Mei. */
   people: Person[] = []
-  /** The tab of Ann with the console. */
+  /** Ann's console tab. */
   admin!: Person
 
   open(link: string): Promise<Person> {
@@ -50,7 +53,7 @@ export const shows = ({ page }: Person, text: string | RegExp) =>
 const ticked = ({ page }: Person, step: string) =>
   page.locator('.first-steps li', { hasText: step }).getByRole('img', { name: 'done' }).waitFor()
 
-/** Clicks *Save and sign in*. The request to `path` takes effect, but its answer is lost. */
+/** Clicks *Save and sign in*. The request to `path` takes effect, but its response is lost. */
 async function loseAnswer(person: Person, path: string): Promise<void> {
   await person.page.route(`**/v1/${path}`, route => route.fetch().then(() => route.abort()), {
     times: 1
@@ -92,7 +95,7 @@ const layout: typeof threeNodes = config => {
   ]
 }
 
-/** Declares the tests of the story. Each needs the ones before it. */
+/** Declares the tests of the story. Each depends on the ones before it. */
 export function teamStory(launch: () => Promise<Browser>): TeamStory {
   const story = new TeamStory()
   beforeAll(async () => {

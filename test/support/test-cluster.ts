@@ -28,20 +28,20 @@ import type { LogicClientOptions } from '../../src/sdk/backend/node-links.ts'
 import { eventually } from './eventually.ts'
 
 /**
- * The built program. Nine of its processes start in the time that one needs to compile the sources.
+ * The built program. Nine built processes start in the time that one takes to compile the sources.
  */
 export const builtProgram = fileURLToPath(new URL('../../dist/bin/ringset.js', import.meta.url))
 
 interface TestClientOptions extends ClientSettings {
   readonly token?: TokenSource
-  /** PEM text of the authority of the gateways. */
+  /** The gateways' CA certificate, in PEM format. */
   readonly ca?: string
 }
 
 const leaderWithinMs = 20_000
 const hourMs = 3_600_000
 
-/** Has the entry point on the first arbiter, which saves a process. */
+/** Runs the entry point on the first arbiter, which saves a process. */
 export async function withEntryPoint(setIds: readonly string[]): Promise<ClusterConfigInput> {
   const [config, [httpPort]] = await Promise.all([wholeClusterConfig(setIds), freePorts(1)])
   const first = config.nodes.find(({ id }) => id === 'a1')!
@@ -68,7 +68,7 @@ export function threeNodes({ nodes }: ClusterConfigInput): ClusterConfigInput['n
 }
 
 /**
- * A cluster of real processes on free ports in a temporary folder. `close` ends its processes,
+ * A cluster of real processes on free ports in a temporary folder. `close` stops its processes,
  * clients and everything else that was created with it.
  */
 export class TestCluster {
@@ -195,7 +195,7 @@ export class TestCluster {
     return this.cluster.config.sets.map(({ id }) => id)
   }
 
-  /** The set of a user. */
+  /** A user's set. */
   async setOf(uid: string): Promise<string> {
     const known = this.#setOf.get(uid)
     if (known !== undefined) return known
@@ -229,14 +229,14 @@ export class TestCluster {
     })
   }
 
-  /** SIGKILL to the set's leader. Returns its node. */
+  /** Sends SIGKILL to the set's leader. Returns its node. */
   async killLeader(setId: string): Promise<string> {
     const leader = await this.leader(setId)
     await this.cluster.killNode(leader)
     return leader
   }
 
-  /** SIGKILL to all nodes at once. */
+  /** Sends SIGKILL to all nodes at once. */
   async killAll(): Promise<void> {
     await Promise.all(this.cluster.config.nodes.map(({ id }) => this.cluster.killNode(id)))
   }
@@ -282,7 +282,7 @@ export class TestCluster {
     return nodeIds.map(id => `${id}:\n  ${logTail(id, folder, maxBytes).join('\n  ')}`).join('\n')
   }
 
-  /** Ends the clients and the processes, and keeps the folder. */
+  /** Stops the clients and the processes, and keeps the folder. */
   async stop(options?: { timeoutMs: number }): Promise<void> {
     const closing = this.#closers.splice(0).map(close => close().catch(() => {}))
     await Promise.all(closing)

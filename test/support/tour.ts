@@ -1,4 +1,4 @@
-/** The tour of the README and the listings of the command line, with an installed program. */
+/** Runs the README's tour and the CLI's listing commands against an installed program. */
 import { execFile } from 'node:child_process'
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -15,7 +15,7 @@ const uid = 'zoë'
 const group = '茶会'
 const inGroup = `--as ${uid} --group ${group}`
 
-/** Each command needs those before it. */
+/** Each command depends on those before it. */
 const preparations = [
   `user invite jo --name '${name}'`,
   `api update-profile uid=${uid} name='${name}'`,
@@ -57,7 +57,7 @@ const listings: Readonly<Record<string, Listing>> = {
   'user team-links': [],
   'app webhook list': [`${group} --as ${uid}`]
 }
-/** They need a sink of events. */
+/** These need an event sink. */
 const notRun = ['app events attempts', 'app events refused']
 
 async function listingCommands(): Promise<string[]> {
@@ -69,7 +69,7 @@ async function listingCommands(): Promise<string[]> {
 export interface Installation {
   /** The folder of the program. */
   readonly home: string
-  /** The words that run it. */
+  /** The command line that runs it. */
   readonly program: readonly string[]
 }
 
@@ -137,7 +137,10 @@ function tourLines(): string[] {
   return blocks(tour, 'sh').flatMap(block => block.trim().split(/(?<!\\)\n/))
 }
 
-/** The first installation starts its default cluster. All take turns in the lines of the tour. */
+/**
+ * The first installation starts its default cluster. The installations take turns running the
+ * tour's commands.
+ */
 export function takeTour(installations: readonly Installation[]): Promise<void> {
   const withFewSlots = (text: string) => text.replace('name: local', '$&\n  slotCount: 16')
   return withCluster(installations[0]!, 'local.yaml', withFewSlots, async ({ env, run, url }) => {
@@ -154,7 +157,10 @@ export function takeTour(installations: readonly Installation[]): Promise<void> 
   })
 }
 
-/** The last installation starts a cluster with accounts. All take turns in the listings. */
+/**
+ * The last installation starts a cluster with accounts. The installations take turns running the
+ * listings.
+ */
 export async function runListings(installations: readonly Installation[]): Promise<void> {
   const known = [...Object.keys(listings), ...notRun]
   expect(known).toEqual(expect.arrayContaining(await listingCommands()))

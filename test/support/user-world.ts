@@ -19,7 +19,7 @@ import { RouterWorld, type WorldOptions } from './router-world.ts'
 type Kind = keyof typeof messageKinds
 const kindNames = Object.keys(messageKinds) as Kind[]
 
-/** Two sets behind a logic. The test plays the gateway of all users. */
+/** Two sets behind a logic. The test acts as the gateway of all users. */
 export class UserWorld extends RouterWorld {
   readonly #env = new FakeRoleEnv('logic/l1', 66)
   readonly #logic: Logic
@@ -43,7 +43,7 @@ export class UserWorld extends RouterWorld {
     })
   }
 
-  /** A request of a user: its answer, or the code of its error. */
+  /** A request of a user: its response, or the code of its error. */
   request<K extends RequestWith<'gateways'>>(
     kind: K,
     payload: PayloadOf<K>
@@ -81,13 +81,13 @@ export class UserWorld extends RouterWorld {
     return { session, uid, deviceId: 'd', clientMsgId: ++this.#id, type: 0, header, body }
   }
 
-  /** @returns the msgid, or the code of the error. */
+  /** @returns the msgid, or the error code. */
   send(...message: Parameters<UserWorld['message']>): number | ErrorCode {
     const result = this.request('APPEND', this.message(...message))
     return typeof result === 'string' ? result : result.msgid
   }
 
-  /** The same from a back end. */
+  /** Like `send`, but from a back end. */
   sendAsBackEnd(...message: Parameters<UserWorld['message']>): ErrorCode | 'OK' {
     const key = parseSession(message[1]).routingKey
     const payload = this.message(...message)
@@ -195,7 +195,7 @@ function resultOf<T>(answer: Packet): T | ErrorCode {
   return code === 'OK' ? (answer.payload as T) : code
 }
 
-/** A message in few words: its kind unless it is content, its text, and its status. */
+/** Summarizes a message: its kind unless it is content, its text, and its status. */
 export function brief({ header, body }: Message): string {
   const { kind = 0, status } = header ?? {}
   return [

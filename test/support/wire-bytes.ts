@@ -1,4 +1,4 @@
-/* The bytes of HTTP/1.1, WebSocket and HTTP/2, for tests that must control each of them. */
+/* Raw HTTP/1.1, WebSocket and HTTP/2 encoders, for tests that must control every byte. */
 
 /** The head of a request. @param line the method and the path. */
 export function http(line: string, headers: readonly string[] = []): string {
@@ -65,7 +65,7 @@ function text(value: string): number[] {
   return [...length, rest, ...bytes]
 }
 
-/** A connection with one request. */
+/** The bytes of an HTTP/2 connection that makes one POST request. */
 export function http2Post(fields: Record<string, string>, body: Buffer): Buffer[] {
   return [...http2Start, http2Headers(1, fields), http2Frame(0, 1, 1, body)]
 }

@@ -3,7 +3,7 @@ import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { ZipFile } from 'yazl'
 
-/** Writes a ZIP file. Each content is made when it is needed. Objects and lists become JSON. */
+/** Writes a ZIP file. Each file's content is generated on demand. Objects and lists become JSON. */
 export async function writeZip(
   path: string,
   files: Iterable<readonly [string, () => unknown]>

@@ -21,7 +21,7 @@ const narrowed: Readonly<Record<string, Schema>> = {
   'restore.label': { type: 'string', pattern: '^[A-Za-z0-9_-]{0,64}$' }
 }
 
-/** Helm has another dialect of regular expressions, and needs no documentation. */
+/** Helm uses a different regular expression dialect, and needs no documentation. */
 const keywords = 'type enum const minimum maximum minItems maxItems minLength maxLength'.split(' ')
 
 /** @param isMerged the chart adds its own fields to this value, so none is required. */
@@ -81,7 +81,7 @@ function fromDefault(value: unknown, path: string): Schema {
   return { type: 'object', properties: Object.fromEntries(properties), additionalProperties: false }
 }
 
-/** The schema of the values of the Helm chart, from their defaults and from the configuration. */
+/** The Helm chart's values schema, derived from its defaults and the configuration schema. */
 export function chartSchema(): string {
   // Helm adds `global` to the values of a subchart.
   const values = { ...parse(readText('cluster-configs/helm/ringset/values.yaml')), global: {} }

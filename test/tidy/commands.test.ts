@@ -5,8 +5,8 @@ import { blocks, readText, writtenFiles } from './files.ts'
 const program = await createProgram()
 
 /**
- * `ringset …` in the shell blocks of the pages, as words; without remarks and what a shell would
- * do.
+ * The `ringset …` commands in the docs' shell blocks, split into words, without comments or shell
+ * syntax.
  */
 const examples = writtenFiles()
   .filter(path => path.endsWith('.md'))

@@ -8,8 +8,8 @@ const folders = ['src', 'cmd', 'test', 'docs', 'proto', 'cluster-configs', '.git
 const rootFiles = ['README.md', 'CHANGELOG.md', 'package.json', 'vitest.config.ts']
 
 /**
- * Paths of everything that people write here, relative to the root: what npm, TypeScript and buf
- * make is left out.
+ * The root-relative paths of all hand-written files, excluding the output of npm, TypeScript and
+ * buf.
  */
 export function writtenFiles(): string[] {
   const found = folders.flatMap(folder =>

@@ -1,5 +1,5 @@
 /**
- * Makes docs/reference/limits.md from limits.txt, which is Markdown with one addition: a line
+ * Generates docs/reference/limits.md from limits.txt, which is Markdown with one addition: a line
  * `* WHAT | SOURCE | WHEN REACHED` becomes a row with the value of its source. A source is a field
  * of the configuration, `FILE#CONSTANT` below `src/`, or `–` for a limit without a number. If a
  * file gives one name several values, name the enclosing object too: `FILE#OBJECT.CONSTANT`.

@@ -12,7 +12,7 @@ const source = files
   .join('\n')
 const inSource = (name: string) => source.includes(`'${name}'`)
 
-/** Every `name` of a page that `pattern` matches as a whole. */
+/** The backticked names on a page that fully match `pattern`. */
 function named(page: string, pattern: RegExp): string[] {
   return [...prose(readText(page)).matchAll(/`([^`\n]+)`/g)]
     .map(match => match[1]!)

@@ -74,9 +74,9 @@ const layouts = {
 }
 
 /**
- * docs/reference/protocol.md with the numbers and fields of the code in the rows of its kind
- * tables; directions and remarks stay. Throws when a row has no kind, or when a kind has no row and
- * is not in the list of internal kinds.
+ * Updates the packet kind tables in docs/reference/protocol.md with the numbers and fields from the
+ * code, keeping the directions and remarks. Throws when a row has no kind, or when a kind has no
+ * row and is not in the list of internal kinds.
  */
 export function withKinds(protocolPage: string): string {
   const missing = new Set<string>([...Object.keys(kinds), ...Object.keys(layouts)])

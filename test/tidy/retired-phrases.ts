@@ -56,7 +56,7 @@ export function findRetiredPhrases(path: string, text: string): Finding[] {
   )
 }
 
-/** The prose in one line: of source code, only the comment and the strings of several words. */
+/** The prose in one line: for source code, only the comment and the strings of several words. */
 function proseOf(path: string, line: string): string {
   const withoutNames = (text: string) => text.replaceAll(/`[^`]*`|\]\([^)]*\)|@param \w+/g, '')
   if (!/\.(tsx?|[cm]?js|dart|proto|css)$/.test(path)) return withoutNames(line)

@@ -21,7 +21,7 @@ it('each method of the server API with effects has a title for the audit log', (
   expect(untitled.map(({ name }) => name)).toEqual([])
 })
 
-// principals.slow.test.ts checks that of the entry point, which depends on the configuration.
+// principals.slow.test.ts checks the entry point's description, which depends on the configuration.
 it('the OpenAPI description of the server API passes the linter', async () => {
   expect(await openApiProblems(readFileSync('docs/openapi.json', 'utf8'))).toEqual([])
 }, 60_000)

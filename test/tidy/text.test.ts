@@ -8,7 +8,7 @@ import { pythonErrorCodes, withLayers } from './pages.ts'
 const files = writtenFiles()
 const pages = files.filter(path => path.endsWith('.md'))
 
-/** The anchors GitHub makes of the headings of a page. */
+/** The anchors that GitHub generates for a page's headings. */
 function anchors(path: string): string[] {
   return [...prose(readText(path)).matchAll(/^#+ (.+)$/gm)].map(match =>
     match[1]!
@@ -50,7 +50,7 @@ describe('what is written', () => {
   })
 
   it('has no leftovers: markers, skipped tests, paths of one machine', () => {
-    // In pieces, so that this file does not find itself.
+    // Split up, so that this file does not match itself.
     const leftovers = [
       ['TO', 'DO'],
       ['FIX', 'ME'],

@@ -40,7 +40,7 @@ describe.each(readdirSync(join(root, '.github/workflows')))('the workflow %s', n
 it('the archive, the image, the long tests and the comparison have one version of Node', () => {
   const { steps } = parse(readText('.github/workflows/artefacts.yml')).jobs.archive
   expect(JSON.stringify(steps)).toContain('"node-version-file":"cmd/packaging/node-version"')
-  // These cannot read that file.
+  // These files cannot read that file.
   expect(readText('cluster-configs/deploy/Containerfile')).toContain(`BASE=node:${shippedNode}-`)
   expect(readText('.github/workflows/long.yml')).toContain(`node: [${shippedNode}]`)
   expect(readText('docs/operate/performance.md')).toContain(`Node v${shippedNode}.`)

@@ -1,4 +1,4 @@
-// Brings the parts of docs/ that are made from code up to date: `npm run docs`.
+// Regenerates the parts of docs/ that are derived from code: `npm run docs`.
 import { featurePages } from './feature-pages.ts'
 import '../support/registered-features.ts'
 import { readFileSync, writeFileSync } from 'node:fs'

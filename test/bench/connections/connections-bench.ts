@@ -38,12 +38,12 @@ export interface ConnectionsOptions extends BenchOptions {
   readonly program?: string | undefined
 }
 
-/** No process of the benchmark uses more descriptors, whatever its limit is. */
+/** No benchmark process uses more descriptors than this, regardless of its limit. */
 const descriptorsMax = 20_000
 /** Connections do not spread evenly. */
 const usedShare = 0.9
 const warmupSeconds = 10
-/** The garbage of the sign-in is collected in this time. */
+/** Time for the garbage from the sign-ins to be collected. */
 const settleSeconds = 20
 /** Messages per second during the storm: among the witnesses, and among all others. */
 const stormRate = 25
@@ -58,7 +58,10 @@ const pollMs = 500
 /** A sample delays the messages of each process. */
 const sampleMs = 60_000
 
-/** One set with many connections: their cost, their messages, and the loss of their gateways. */
+/**
+ * Benchmarks one set with many connections: their cost, their messages, and the loss of their
+ * gateways.
+ */
 export async function benchConnections(options: ConnectionsOptions): Promise<BenchReport> {
   const { connections, transport, program, onProgress } = options
   const { clients } = shareDescriptors(0, Math.min(descriptorLimit(), descriptorsMax))
@@ -167,7 +170,7 @@ class Crowd {
     })
   }
 
-  /** Kills all gateways but that of the witnesses, and starts them. Times count from the kill. */
+  /** Kills and restarts every gateway except the witnesses'. Times count from the kill. */
   async storm(): Promise<BenchRun> {
     const { cluster, config } = this.#own
     const { onProgress, seconds: calmSeconds } = this.#options

@@ -29,7 +29,7 @@ export interface GeneratorPlan {
   readonly transport: BenchTransport
 }
 
-/** The times of messages until they were acknowledged and delivered. */
+/** The acknowledgement and delivery latencies of the messages. */
 export interface Sent {
   readonly latenciesMs: number[]
   readonly failed: number
@@ -103,7 +103,7 @@ interface Reply {
   readonly error?: string
 }
 
-/** In the process of a generator, this is the main function. It ends with its parent. */
+/** In the process of a generator, this is the main function. It exits with its parent. */
 export async function serveIfGenerator(): Promise<void> {
   if (process.env[variable] === undefined || process.send === undefined) return
   const users = new UserProcess()
@@ -118,7 +118,7 @@ export async function serveIfGenerator(): Promise<void> {
   process.exit()
 }
 
-/** The reply is dropped if the benchmark has ended. This process then ends too. */
+/** The reply is dropped if the benchmark has ended. This process then exits too. */
 function reply(answer: Reply): void {
   process.send!(answer, undefined, {}, () => {})
 }

@@ -17,13 +17,13 @@ import { type Operation, openLoop } from '@ringset/verify/bench/load.ts'
 import { ConversationGraph } from '@ringset/verify/bench/population/conversation-graph.ts'
 import { type BenchTransport, OnlineUsers } from '@ringset/verify/bench/population/online-users.ts'
 
-/** The probe: direct conversations, at a rate that costs little. */
+/** The probe: direct conversations, at a low rate. */
 const probeShape = { online: 100, conversationsEach: 4 }
 const probePerSecond = 100
 const warmupSeconds = 4
 
 const bodyBytes = 128
-/** One of this many listeners records the latency of its messages. */
+/** One in this many listeners records the latency of its messages. */
 export const sampleEvery = 500
 const acked =
   'a listener has the message; further rows show the acknowledgement of the sender, and direct conversations at the same time'

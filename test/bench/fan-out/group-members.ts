@@ -33,8 +33,8 @@ interface Member {
 }
 
 /**
- * The members of one group, who all have it open and read each message. They use the inbox, the
- * PINGs and the intervals of the SDK. Equal frames are decoded once for all of them.
+ * The members of one group, who all have it open and read each message. The members use the inbox,
+ * the PINGs and the intervals of the SDK. Equal frames are decoded once for all of them.
  */
 export class GroupMembers implements ListenerScript {
   readonly sendsHeartbeats = true
@@ -47,7 +47,7 @@ export class GroupMembers implements ListenerScript {
   readonly #decoded = new Map<string, readonly Page[]>()
   readonly #driver = new Driver()
 
-  /** @param viewers the further members are passive, and do not show the group. */
+  /** @param viewers how many members display the group. The rest are passive. */
   constructor(session: string, meter: FanOutMeter, viewers = Number.POSITIVE_INFINITY) {
     this.#viewers = viewers
     this.#session = session
@@ -158,7 +158,7 @@ export class GroupMembers implements ListenerScript {
     if (member.readTo === 0) member.readTo = msgid
     if (msgid <= member.readTo) return
     const intervalMs = readIntervalMs(this.#members.length)
-    // People do not begin to read at the same moment.
+    // Real users do not all start reading at the same moment.
     member.readAtMs ||= nowMs + random.float() * intervalMs
     if (member.isReading || nowMs < member.readAtMs) return
     member.readTo = msgid

@@ -14,14 +14,16 @@ const deliveryTimeoutMs = 60_000
 const pauseMs = 250
 
 export interface GroupSizesOptions extends FanOutOptions {
-  /** Members of the group, for one cluster each. */
+  /** Group sizes, each measured on its own cluster. */
   readonly members: readonly number[]
   readonly online: number
-  /** Further members who are online, and do not show the group; as many as the group has. */
+  /** Additional online members who do not display the group, capped by the group size. */
   readonly passive: number
 }
 
-/** The time of single operations in groups of different sizes, with equally many members online. */
+/**
+ * Measures operation latency in groups of different sizes, with the same number of members online.
+ */
 export async function benchGroupSizes(options: GroupSizesOptions): Promise<BenchReport> {
   const reports: BenchReport[] = []
   for (const count of options.members) {

@@ -18,11 +18,11 @@ export const group = 'bench'
 
 export interface GroupsOptions extends FanOutOptions {
   readonly members: number
-  /** Messages per second, for one measurement each. */
+  /** Message rates per second, each measured separately. */
   readonly rates: readonly number[]
 }
 
-/** One group whose members are all online, and to which a back end sends in their names. */
+/** One group whose members are all online, and to which a back end sends on their behalf. */
 export function benchGroups(options: GroupsOptions): Promise<BenchReport> {
   return FanOutMeter.run('groups', options, meter => measureGroup(meter, options))
 }

@@ -29,15 +29,17 @@ export interface Listener {
   send(sent: Packet): void
 }
 
-/** What the listeners of a benchmark do, apart from connecting and sending heartbeats. */
+/** The behaviour of a benchmark's listeners, apart from connecting and sending heartbeats. */
 export interface ListenerScript {
   /** The script sends the heartbeats itself. */
   readonly sendsHeartbeats?: boolean
-  /** Gets each packet from CONNECTED on. Returns true when the listener is ready for messages. */
+  /**
+   * Receives each packet from CONNECTED on. Returns true when the listener is ready for messages.
+   */
   onPacket(listener: Listener, received: Packet): boolean
   /**
-   * Gets each frame first, and returns true if it needs no decoding. The generator could not decode
-   * all messages of a large audience. `frame.buffer` is valid only during the call.
+   * Receives each frame first, and returns true if it needs no decoding. The generator could not
+   * decode all messages of a large audience. `frame.buffer` is valid only during the call.
    */
   takesFrame(listener: Listener, frame: FrameReader): boolean
 }
@@ -110,7 +112,7 @@ export class Listeners {
     })
   }
 
-  /** Ends all connections without a farewell. `signIn` may follow. */
+  /** Drops all connections abruptly. `signIn` may follow. */
   disconnect(): void {
     for (const wire of this.#wires) wire.close()
     this.#wires.clear()

@@ -2,7 +2,7 @@ import { Prng } from '@ringset/core/base/prng.ts'
 import { Mutator } from '../mutator.ts'
 
 /**
- * What a server does to its client.
+ * How the server misbehaves.
  * - `outage`: it refuses with temporary errors, closes, resets and stalls.
  * - `limit`: it refuses everything for a while, as for an address that is over its rate limit.
  * - `garbage`: as `outage`, but it also sends any error, wrong values and invalid bytes.
@@ -14,7 +14,7 @@ const endings = ['close', 'reset', 'stall'] as const
 /** The sending side of one protocol layer of a connection. */
 export interface Wire {
   write(bytes: Buffer): void
-  /** Nothing that is written afterwards arrives. */
+  /** Closes the connection. Later writes are dropped. */
   end(ending: (typeof endings)[number]): void
 }
 
@@ -24,7 +24,7 @@ export type Encode = (mutator: Mutator) => Buffer
 /** Decides which steps of a server fail, and how. After the last fault, the server works. */
 export class Faults {
   readonly mode: Mode
-  /** For choices that are not faults. */
+  /** Randomness for choices other than faults. */
   readonly random: Mutator
   /** The faults so far, for the report of a failure. */
   readonly trace: string[] = []
@@ -40,7 +40,8 @@ export class Faults {
     this.mode = mode
     this.random = new Mutator(prng, 0)
     this.#mutator = new Mutator(prng, mode === 'garbage' ? this.random.pick([0.1, 0.3]) : 0)
-    // With a high probability the faults hit the handshakes, and with a low one the later steps.
+    // A high probability makes faults hit the handshakes, and a low one lets them reach later
+    // steps.
     this.#probability = this.random.pick([0.5, 0.25, 0.1])
     this.#limitMs = limitMs
     this.#left = { outage: 3, limit: 1, garbage: 12 }[mode]

@@ -61,9 +61,9 @@ function tableOf(mutator: Mutator, address: string): Buffer {
 }
 
 /**
- * Plays a gateway, a relay or the peer port of a node, whichever the client expects. Returns the
- * receiver of the client's bytes.
- * @param address of this server, for all packets that name one.
+ * Acts as a gateway, a relay or the peer port of a node, whichever the client expects. Returns the
+ * handler for the client's bytes.
+ * @param address this server's address, for packets that include one.
  */
 export function serveFrames(faults: Faults, wire: Wire, address: string): (bytes: Buffer) => void {
   const reader = new FrameReader(hardLimits.frameBytes)

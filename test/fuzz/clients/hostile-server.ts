@@ -2,8 +2,8 @@
  * A server for one client, which speaks every protocol of the SDKs and fails on purpose.
  *
  * Each layer (TLS, HTTP, WebSocket, long polling, frames) passes all that it sends through
- * `Faults`, so a fault can hit any step. Steps that need no new input leave in one
- * segment: a refusal or a close then arrives together with the handshake before it.
+ * `Faults`, so a fault can hit any step. Steps that need no new input are sent in one segment: a
+ * refusal or a close then arrives together with the handshake before it.
  */
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
@@ -25,7 +25,9 @@ type Serve = (wire: Wire) => (bytes: Buffer) => void
 
 export const certificate = certificateFiles('first')
 const keys = { cert: readFileSync(certificate.certificate), key: readFileSync(certificate.key) }
-/** In TLS 1.2 the server ends the handshake, so its first data can share that segment. */
+/**
+ * In TLS 1.2 the server sends the last handshake message, so its first data can share that segment.
+ */
 const publicTls = (['TLSv1.2', 'TLSv1.3'] as const).map(maxVersion => ({
   secureContext: createSecureContext({ ...keys, maxVersion })
 }))

@@ -1,4 +1,4 @@
-/* What an application does with the TypeScript client. It runs in Node and in a browser. */
+/* A simulated application that uses the TypeScript client. It runs in Node and in a browser. */
 import type * as Sdk from '../../../src/sdk/client/node/node.ts'
 
 /** One client and its server. The drivers of all languages get it as JSON. */
@@ -16,13 +16,13 @@ export type Report = (call: string, outcome: string) => void
 
 const retryDelayMs = 500
 const slowdownMs = 4_000
-/** When the running calls began, the oldest first. */
+/** The start times of the running calls, oldest first. */
 const running = new Set<{ readonly sinceMs: number }>()
 
 /**
  * Makes the time of this process or page run faster, so that a stall takes little real time. On a
- * slow machine, no request might then beat its timeout. So while a call takes long, the clock
- * gradually returns to its real speed.
+ * slow machine, every request might then time out. So while a call takes long, the clock gradually
+ * returns to its real speed.
  */
 export function speedUpClock(factorMax: number): void {
   const factor = () => {

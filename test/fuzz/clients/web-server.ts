@@ -22,7 +22,7 @@ const cors = Object.fromEntries(
   ])
 )
 
-/** A connection by long polling. */
+/** A long-polling connection. */
 interface Polled {
   readonly receive: (bytes: Buffer) => void
   readBytes: number
@@ -45,7 +45,7 @@ function json(mutator: Mutator, value: unknown, status = 200, headers = {}): Buf
   return response(mutator, status, { 'content-type': 'application/json', ...headers }, text)
 }
 
-/** What a proxy or a node responds to an address that is over its limit. */
+/** The response of a proxy or node to an address that exceeds its rate limit. */
 const refusal: Encode = mutator => {
   const status = mutator.pick([429, 503])
   const headers = mutator.pick([{}, { 'retry-after': mutator.text('1') }])
@@ -67,7 +67,7 @@ function offsets(...values: number[]): Buffer {
 }
 
 /**
- * Plays the entry point, the server API, and a gateway with WebSocket and long polling. It writes
+ * Acts as the entry point, the server API, and a gateway with WebSocket and long polling. It writes
  * HTTP and WebSocket itself, because libraries cannot send invalid bytes or join two steps.
  */
 export class WebServer {

@@ -40,7 +40,7 @@ let restored: TestCluster | undefined
 let cli: CommandLine
 /** The first machine of three, on other ports. */
 let spare: ClusterConfigInput
-/** One of each set. */
+/** One user from each set. */
 let users: string[]
 
 beforeAll(async () => {
@@ -233,7 +233,7 @@ it('the test users of `roll` and of a drill pass on a restored cluster', async (
   expect(await probe.end()).toMatchObject({ ok: true, findings: [] })
   if (!isLongRun) return
   const options = ['--attach', '--duration', '8', '--safety-only', '--data', restored!.directory]
-  // Erasing the users of the check `service` takes minutes.
+  // Erasing the users of the `service` check takes minutes.
   const patient = new CommandLine(folder, restored!.directory, 540_000)
   onTestFinished(() => patient.close())
   const { stdout } = await patient.run('chaos', 'run', 'observe', '--json', ...options)

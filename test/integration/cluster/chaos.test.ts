@@ -107,7 +107,7 @@ describe.skipIf(process.platform !== 'linux')('a chaos drill', () => {
       const words = [builtProgram, 'chaos', 'follow', drill.report, message]
       return execFileSync(process.execPath, words, { encoding: 'utf8' })
     }
-    // Only nodes record hops, so the answer to a back end is not among them.
+    // Only nodes record hops, so the response to a back end is not among them.
     const numbers = Array.from({ length: 20 }, (_, i) => `${20 + i}`)
     const ofUser = numbers.find(number => !/backend-\d+ sends message/.test(follow(number)))!
     for (const message of [ofUser, 'm1']) {

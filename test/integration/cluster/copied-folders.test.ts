@@ -39,7 +39,7 @@ it('a cold copy at other addresses never contacts or disturbs the original', asy
   const early = copyOf(original)
   const late = copyOf(original)
 
-  // Without the original, a copy is a cluster whose addresses have all changed.
+  // If the original is gone, a copy looks like a cluster whose addresses have all changed.
   const moved = await TestCluster.startIn(early, elsewhere)
   onTestFinished(() => moved.close())
   expect(await copyFindings(early)).toContainEqual(expect.stringMatching(/^ok node m1 has moved/))

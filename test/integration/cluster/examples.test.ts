@@ -14,7 +14,7 @@ import { until } from '../../support/until.ts'
 const folder = fileURLToPath(new URL('../../../docs/examples/', import.meta.url))
 const loader = pathToFileURL(createRequire(import.meta.url).resolve('tsx')).href
 
-/** Runs one example to its end. Rejects with its output unless the exit code is 0. */
+/** Runs one example to completion. Rejects with its output unless the exit code is 0. */
 function run(file: string, words: readonly string[], env: Record<string, string>): Promise<string> {
   return new Promise((resolve, reject) => {
     execFile(

@@ -88,7 +88,7 @@ describe.concurrent('the command line', () => {
   })
 })
 
-// The integration tests run the same story with a bucket.
+// The integration tests run the same scenario with a bucket.
 if (isLongRun) {
   it('a restored copy changes the folder only after its takeover', () =>
     takeoverStory(cluster, { folder: join(cluster.test.directory, 'files') }, stored))

@@ -29,7 +29,7 @@ describe('a set with two nearly full disks', () => {
     return roles.flatMap(role => (role.role === 'router' ? [String(role.replica)] : []))[0]!
   }
 
-  /** How often the node has handed a leadership over because of its disk. */
+  /** How often the node has transferred leadership because of its disk. */
   function departuresOf(nodeId: string): number {
     return set.cluster.logs([nodeId], 1_000_000).split('leaders_leave_full_disk').length - 1
   }
@@ -46,8 +46,9 @@ describe('a set with two nearly full disks', () => {
     await client.connect()
     const got: number[] = []
     for (const full of [first, second]) {
-      // The exit code does not show whether the replica has led: the leadership may return before
-      // the command has seen it leave, and the command is refused during another change of leader.
+      // The exit code does not show whether the replica became leader: the leadership may return
+      // before the command has seen it leave, and the command is refused during another leader
+      // change.
       const before = departuresOf(full)
       await eventually(`${full} leads, and hands the leadership over`, 60_000, async () => {
         if (departuresOf(full) > before) return true

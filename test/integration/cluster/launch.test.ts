@@ -206,7 +206,7 @@ describe('launch', () => {
   it('ignores a record from before a restart of the machine', async () => {
     const data = freshFolder()
     const { clusterFile } = dataFolder(data)
-    // A process with another program, an ended process, and an invalid id.
+    // A process running another program, an exited process, and an invalid id.
     const nodes = [process.pid, 2 ** 22 + 1, -1].map((pid, i) => ({
       id: `n${i}`,
       pid,

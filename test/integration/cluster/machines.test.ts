@@ -52,7 +52,7 @@ async function withControl<T>(at: Machine, work: (control: ClusterControl) => Pr
   return work(control).finally(() => control.close())
 }
 
-/** Waits until the cluster has no problem and these nodes, as seen through one node. */
+/** Waits until the cluster is healthy and consists of these nodes, as seen through one node. */
 function healthy(at: Machine, ids: string): Promise<ClusterStatus> {
   return withControl(at, control =>
     eventually(`healthy with ${ids}`, withinMs, async () => {

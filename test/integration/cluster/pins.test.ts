@@ -203,7 +203,7 @@ describe('the placement of users by an operator', () => {
     logic.on('table', arrival => arrivals.push(arrival))
     const watch = ringset.start('route', 'table', '--watch')
     await expect.poll(() => watch.stderr).toContain('watching')
-    // An operation begins after a table that was in force for five seconds.
+    // An operation begins once the table has been unchanged for five seconds.
     await eventually('the table is stable', 30_000, async () => {
       const { calls } = cluster.cluster.node('a1')
       return Date.now() - (await calls.listTables({ newerThan: 0 })).tables.at(-1)!.atMs > 5_500

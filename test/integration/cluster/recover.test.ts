@@ -109,7 +109,7 @@ it('two of three machines go back in time, halt, and resume with one history', a
   expect(texts).toEqual(['common', 'newest 1', 'newest 2', 'after'])
   if (!isLongRun) return
 
-  // The same two go back to before that resumption, and serve again.
+  // The same two are rolled back to before that resumption, and serve again.
   await test.startAll()
   await goBack()
   await say('abandoned')

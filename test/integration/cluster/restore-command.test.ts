@@ -141,7 +141,7 @@ it('replays a revocation that is made while the plan awaits its confirmation', a
   for (const name of ['valid-key', 'leaked-key'])
     await cli.json('app', 'key', 'create', name, '--scope', 'messages:read')
   const words = [builtProgram, 'restore', await backUp(), ...fromRepository, '--data', data]
-  // `script` gives the command a terminal, so that it asks.
+  // `script` gives the command a terminal, so that it prompts.
   const line = [process.execPath, ...words].map(quoted).join(' ')
   const terminal = spawn('script', ['-qefc', line, 'terminal.txt'], { cwd: folder })
   onTestFinished(() => void terminal.kill())

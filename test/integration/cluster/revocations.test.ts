@@ -6,7 +6,7 @@ import { AccessModel } from '../../support/revocations/model.ts'
 import { Site } from '../../support/revocations/site.ts'
 import { isLongRun, sample } from '../../support/sample.ts'
 
-/** Lets users and operators act, takes the data back in time, and checks the result. */
+/** Lets users and operators act, rolls the data back, and checks the result. */
 type Way = (site: Site, model: AccessModel) => Promise<Site>
 
 const busy = { grants: 0.2, ends: 0.5, reversals: 0.4 }
@@ -16,7 +16,9 @@ async function recover({ cli }: Site, ...options: string[]): Promise<ReplayRepor
   return (await cli.json<{ plans: { replay: ReplayReport }[] }>(...words)).plans.at(-1)!.replay
 }
 
-/** Users go on, and undo some replayed revocations. A second run must then change nothing. */
+/**
+ * Users keep working, and undo some replayed revocations. A second run must then change nothing.
+ */
 async function runAgain(site: Site, model: AccessModel, source: string): Promise<Site> {
   const chosen = await model.live(site, { reversals: 0.7 })
   const plan = await recover(site, '--newer', source)

@@ -52,7 +52,7 @@ const webhook = createServer(async (request, response) => {
   const { user } = (await json(request)) as { user: string }
   response.end(JSON.stringify({ uid: user }))
 })
-/** By tenant; empty for the key without one. */
+/** Keyed by tenant; empty for the key without one. */
 const keys: Record<string, string> = {}
 let test: TestCluster
 let view: TableView

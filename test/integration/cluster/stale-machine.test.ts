@@ -64,7 +64,7 @@ it('a snapshot from before the growth to three machines elects itself, and then 
   }
   await ann.send({ to: 'bob' }, 'on three machines')
 
-  // While the other two are down, m1 is as alone as with a network that comes up late.
+  // While the other two are down, m1 is isolated, as it would be if the network came up late.
   await supervisor.kill()
   rmSync(folder, { recursive: true })
   cpSync(snapshot, folder, { recursive: true })

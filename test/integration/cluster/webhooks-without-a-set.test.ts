@@ -35,7 +35,7 @@ it('webhooks and new team links work while the other set is down', async () => {
   await checkNewLink('far.')
   await api.createGroup({ group, owner: admin, members: ['far.ann', 'far.eve'] })
   await api.setGroupRole({ group, uids: ['far.ann', 'far.eve'], role: 'admin' })
-  // Their uids are in the other set, as those of 1.1.0 can be.
+  // Their uids are in the other set, which is possible for webhooks created by 1.1.0.
   const created = [await (await botsOf('far.ann')).createWebhook(group, 'Early')]
   const banned = await (await botsOf('far.eve')).createWebhook(group, 'Spam')
   await api.banUser({ uid: 'far.eve' })

@@ -4,12 +4,12 @@
  * an application to. It must not remove repeated messages, or hide what the client reports.
  */
 
-/** What an application learns from its client. */
+/** An event that an application observes from its client. */
 export type Observation =
   /** `isFlagged`: the client has said that it may be a duplicate. */
   | { readonly type: 'message'; readonly text: string; readonly isFlagged?: boolean }
   | { readonly type: 'gap' | 'reset' }
-  /** The client has ended, and receives nothing more. */
+  /** The client has stopped, and receives nothing more. */
   | { readonly type: 'error'; readonly code: string }
 
 export type Report = (observation: Observation) => void
@@ -30,13 +30,15 @@ export interface Setup {
   readonly mqttPort: number
 }
 
-/** Starts a client. Resolves when a new device would get any message that is sent from now on. */
+/**
+ * Starts a client. Resolves when a new device would receive any message that is sent from now on.
+ */
 export type Start = (report: Report) => Promise<Client>
 
 export interface Client {
   /** Resolves when the message is stored. Rejects with an error that has a `code`. */
   send(to: string, text: string): Promise<void>
-  /** Copies all that the client keeps. The result starts a client from that copy, once. */
+  /** Copies the client's entire state. The result starts a client from that copy, once. */
   copy(): Promise<Start>
   stop(): Promise<void>
 }
@@ -44,15 +46,15 @@ export interface Client {
 export interface Adapter {
   /** The heading of its column. */
   readonly name: string
-  /** For messages, if another adapter has the same column. */
+  /** Distinguishes adapters that share a column in failure messages. */
   readonly variant?: string
   /** Where the position of a device is kept. `none`: the client only sends. */
   readonly position: 'client' | 'server' | 'none'
-  /** A new device. It reports the messages of other users. */
+  /** A new device. It reports messages from other users. */
   create(setup: Setup): Start
 }
 
-/** A message, as far as store-check.ts compares it. */
+/** The fields of a message that store-check.ts compares. */
 export interface ShownMessage {
   readonly msgid: number
   readonly text?: string | undefined
@@ -61,7 +63,7 @@ export interface ShownMessage {
   readonly replies?: { readonly count: number } | undefined
 }
 
-/** An entry of the list of conversations, with its main timeline, oldest first. */
+/** An entry of the conversation list, with its main timeline, oldest first. */
 export interface ShownConversation {
   readonly session: string
   readonly unread: number
@@ -80,13 +82,13 @@ export interface StoringClient {
   /** Its copies of the messages that the server has lost. */
   lost(): Promise<readonly { readonly atMs: number; readonly text?: string | undefined }[]>
   stop(): Promise<void>
-  /** Ends the client without giving it time to store anything. */
+  /** Kills the client without giving it time to store anything. */
   kill(): Promise<void>
 }
 
 /** A kind of client that keeps received messages. */
 export interface StoreAdapter {
-  /** It becomes a part of uids. */
+  /** It becomes part of uids. */
   readonly name: string
   /** Starts a client with all its files in this folder. It need not be online yet. */
   start(setup: Setup, folder: string): Promise<StoringClient>
@@ -100,11 +102,11 @@ export interface Launch {
   /** The entry point. The server API is at `/api`. */
   readonly url: string
   readonly movedFrom?: string
-  /** How far the clock of the device is ahead. */
+  /** How far the device's clock is ahead. */
   readonly laterMs: number
 }
 
-/** A running application, as far as device-rules.test.ts observes it. */
+/** A running application, as device-rules.test.ts observes it. */
 export interface App {
   /** Resolves with the code of the first error, or with `online`. */
   outcome(): Promise<string>

@@ -24,7 +24,7 @@ const adapters = [
   pythonAdapter
 ]
 
-/** The table of the documentation is what the suite expects. */
+/** The suite takes its expectations from the table in the documentation. */
 const [[, ...columns] = [], , ...rows] = readText('docs/build/guarantees.md')
   .split('\n## Outcomes\n')[1]!
   .split('\n## ')[0]!

@@ -43,7 +43,7 @@ async function usedDevice(launch: LaunchApp, fillers = 0) {
   const [user, folder, front] = [`user${++users}`, newFolder(), await startFront(server.ports)]
   const receive = (body: string) => backend.append({ uid: peer, to: user, body })
   let laterMs = 0
-  /** Each start is so much later than the one before that the device needs a new token. */
+  /** Launches are far enough apart that the device needs a new token each time. */
   const run = async (use: (app: App, outcome: string) => unknown, more: Partial<Launch> = {}) => {
     laterMs = more.laterMs ?? laterMs + 2 * hourMs
     const app = await launch({ user, folder, url: front.url, laterMs, ...more })
@@ -70,7 +70,7 @@ async function usedDevice(launch: LaunchApp, fillers = 0) {
   return { user, folder, front, run, sent }
 }
 
-/** Copies of a store, in each of which another block of its largest file is zeroed. */
+/** Copies of a store, in each of which a different block of its largest file is zeroed. */
 function* damagedCopies(folder: string): Generator<string> {
   const largestIn = (one: string) =>
     filesIn(one).sort((a, b) => statSync(b).size - statSync(a).size)[0]!

@@ -26,7 +26,7 @@ export interface InstanceOptions {
   readonly key?: string
   readonly concurrency?: number
   readonly credentialFile?: string
-  /** With it, the instance has only its `key`. */
+  /** If set, the instance authenticates only with its `key`. */
   readonly caFile?: string
 }
 
@@ -62,12 +62,12 @@ export class Instance {
     })
   }
 
-  /** Resolves with `ok`, or with the code of the error of `serve`. */
+  /** Resolves with `ok`, or with the error code of `serve`. */
   started(): Promise<string> {
     return eventually('an instance starts', timeoutMs, () => this.#start)
   }
 
-  /** Lets the handlers continue whose data has `waits`. */
+  /** Releases the handlers whose data includes `waits`. */
   release(): void {
     this.#child.kill('SIGUSR2')
   }

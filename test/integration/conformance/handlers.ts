@@ -30,7 +30,7 @@ async function started(stage: Stage, language: Language, options: InstanceOption
   return instance
 }
 
-/** Each user has a device with the SDK, and one by HTTP. */
+/** Each user has a device with the SDK, and one that uses HTTP. */
 async function callersOf(stage: Stage, uids: readonly string[]): Promise<Caller[]> {
   const connected = await Promise.all(uids.map(uid => sdkCaller(stage, uid)))
   return [...connected, ...uids.map(uid => httpCaller(stage, uid))]
@@ -53,7 +53,7 @@ function traffic(callers: readonly Caller[], isKeyed: (caller: Caller) => boolea
     isOver = true
   })
   return {
-    /** No request has failed, and a handler has run once for each. */
+    /** Asserts that no request failed, and that a handler ran once for each. */
     async stop(instances: readonly Instance[]): Promise<void> {
       isOver = true
       await Promise.all(loops)
@@ -270,7 +270,7 @@ export function handlerTests(stageOf: () => Stage): void {
     const instances = await Promise.all(
       ['a', 'b'].flatMap(name => languages.map(one => started(stage, one, { name })))
     )
-    // A client by HTTP needs a key, because its own server stops too.
+    // An HTTP client needs a key, because its own server stops too.
     const running = traffic(callers, ({ deviceId }) => deviceId === 'http:d')
     for (const node of stage.nodeIds) {
       await cluster.stopNode(node)

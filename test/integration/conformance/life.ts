@@ -5,7 +5,7 @@ import type { Adapter, Client, Observation, Setup, Start } from './adapter.ts'
 import type { Stage } from './stage.ts'
 
 const patienceMs = 60_000
-/** A client that has begun again may have missed a probe. The next one follows after this time. */
+/** A client that restarted may have missed a probe. The next one follows after this time. */
 const probeMs = 1_000
 
 /** What happened to the messages of one kind of client in one scenario. */
@@ -14,19 +14,22 @@ export interface Outcome {
   readonly missed: string[]
   /** Texts that arrived again without a flag. */
   readonly repeated: string[]
-  /** Texts that the cluster has more or less often than their sending was acknowledged. */
+  /** Texts whose number of stored copies differs from their number of acknowledged sends. */
   readonly misstored: string[]
   /** `gap`, `reset`, `DUP`, and the codes of errors. */
   readonly signals: string[]
 }
 
-/** The users of a life. Two of them write to the user of the client, who writes to the first. */
+/**
+ * The users involved in a `Life`. Two of them write to the user of the client, who writes to the
+ * first.
+ */
 export interface Cast {
   readonly uid: string
   readonly peers: readonly [string, string]
 }
 
-/** A running client, and all that its application knows. */
+/** A running client, and its application state. */
 export interface Instance {
   readonly client: Client
   readonly seen: Observation[]
@@ -46,7 +49,7 @@ export class Life {
   readonly #instances: Instance[] = []
   /** By peer: the texts that it has sent to the user, in order. */
   readonly #written: [string[], string[]] = [[], []]
-  /** The texts that the client has sent, and that the present history must have. */
+  /** The texts that the client has sent, and that the current history must have. */
   #acknowledged: string[] = []
   #refused: string[] = []
   readonly #misstored: string[] = []
@@ -74,7 +77,7 @@ export class Life {
     return { start: await this.#inTime('copy', client.copy()), seen: [...seen] }
   }
 
-  /** Ends the program, and returns what it has on its disk. */
+  /** Stops the program, and returns what it has on its disk. */
   async leave(): Promise<Copy> {
     const copy = await this.copy()
     await this.#inTime('stop', this.current.client.stop())

@@ -4,10 +4,10 @@ import { expect, onTestFinished } from 'vitest'
 import type { Life } from './life.ts'
 import { balance, type Layout, listen, type Stage, shortPrefix } from './stage.ts'
 
-/** All kinds of clients live through a scenario at the same time, each with its own user. */
+/** All kinds of clients run a scenario at the same time, each with its own user. */
 export interface Play {
   readonly stage: Stage
-  /** Runs a step in all lives. */
+  /** Runs a step for every `Life`. */
   each<T>(step: (life: Life, index: number) => Promise<T>): Promise<T[]>
 }
 
@@ -15,11 +15,11 @@ export interface Scenario {
   /** The first cell of its row in docs/build/guarantees.md. */
   readonly name: string
   readonly layout: Layout
-  /** Of the uids. */
+  /** The uid prefix. */
   readonly prefix?: string
-  /** It repeats the mechanism of another scenario, or takes long. */
+  /** Set if the scenario is slow, or covers the same mechanism as another. */
   readonly isForLongRuns?: boolean
-  /** Afterwards each client exchanges further messages, and is judged. */
+  /** Afterwards each client exchanges further messages, and is checked. */
   run(play: Play): Promise<void>
 }
 
@@ -42,8 +42,8 @@ async function during({ each }: Play, event: Promise<unknown>): Promise<void> {
 }
 
 /**
- * The devices are off during a change of the cluster, and while it gets further messages. Clients
- * that only send have nothing on their disks, so they keep running.
+ * The devices are offline while the cluster changes and receives more messages. Clients that only
+ * send have nothing on their disks, so they keep running.
  */
 async function whileAway({ each }: Play, count: number, change: () => Promise<unknown>) {
   await each(life => life.checkStored())
@@ -53,7 +53,10 @@ async function whileAway({ each }: Play, count: number, change: () => Promise<un
   await each(async (life, i) => copies[i] && (await life.resume(copies[i])))
 }
 
-/** Those of a layout share a cluster. A restore changes all later conversations, so it is last. */
+/**
+ * Scenarios with the same layout share a cluster. A restore changes all later conversations, so it
+ * is last.
+ */
 export const scenarios: readonly Scenario[] = [
   {
     name: 'the server with the leader crashes',
@@ -274,7 +277,7 @@ export const scenarios: readonly Scenario[] = [
     async run(play) {
       const { stage, each } = play
       await begin(play)
-      // The session in the backup is before 20 messages that the client confirms later.
+      // The session in the backup predates 20 messages that the client confirms later.
       let backup = ''
       await whileAway(play, 0, async () => {
         await each(life => life.write(10))

@@ -11,7 +11,7 @@ function startSdk(setup: Setup, store: MemoryStore, polling: PollingMode): Start
     const log = { debug() {}, info() {}, warn() {}, error() {} }
     const client = createClient({ uid, token, addresses, polling, store, startAt: 'newest', log })
     await client.connect()
-    // As in a program that uses `connect`, the listeners come after the first connection.
+    // As in a program that uses `connect`, the listeners are added after the first connection.
     const reached = new Map<string, number>()
     client.on('reset', () => {
       reached.clear()

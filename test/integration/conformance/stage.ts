@@ -18,7 +18,7 @@ import type { Setup } from './adapter.ts'
  * - `three servers`: each has a replica of the set `s1`. The first also has the arbiter and the
  *   set `s2`, so that `s1` can be lost alone.
  * - `a server for each set`: the first has the set `s2` and the arbiter, the second the set `s1`.
- * - `three zones`: each server has all roles, and is a zone with the name of its node.
+ * - `three zones`: each server has all roles, and is a zone with its node's name.
  */
 export type Layout = 'one server' | 'three servers' | 'a server for each set' | 'three zones'
 
@@ -44,8 +44,8 @@ export async function listen(onSocket: (socket: Socket) => void) {
 
 /**
  * A TCP load balancer that prefers the first of its ports.
- * @param refusals it ends this many connections at once.
- * @param rotates it prefers another port for each connection.
+ * @param refusals the number of connections that it closes immediately.
+ * @param rotates whether it prefers a different port for each connection.
  */
 export function balance(ports: readonly number[], { refusals = 0, rotates = false } = {}) {
   let count = 0
@@ -65,7 +65,7 @@ export function balance(ports: readonly number[], { refusals = 0, rotates = fals
   })
 }
 
-/** A cluster of real processes that can go back in time, and keeps its addresses when it does. */
+/** A cluster of real processes that can be rolled back without changing its addresses. */
 export class Stage {
   cluster: TestCluster
   readonly #nodes: readonly NodeInput[]
@@ -132,7 +132,7 @@ export class Stage {
     return this.#nodes.map(({ id }) => id)
   }
 
-  /** A client of the present cluster, for the other users. */
+  /** A client of the current cluster, for the other users. */
   get backend(): LogicClient {
     this.#backend ??= this.cluster.logicClient({ deadlineMs: 60_000 })
     return this.#backend
@@ -178,7 +178,7 @@ export class Stage {
     return former
   }
 
-  /** Copies the folders of all nodes at one moment, as the snapshot of a disk does. */
+  /** Copies the folders of all nodes at one moment, like a disk snapshot. */
   async snapshot(): Promise<string> {
     const folder = this.#newFolder()
     const { cluster, directory } = this.cluster
@@ -190,7 +190,10 @@ export class Stage {
     return folder
   }
 
-  /** Starts the nodes from other folders; undefined: from none. Returns the former ones. */
+  /**
+   * Starts the nodes from other data directories, or empty ones if undefined. Returns the previous
+   * ones.
+   */
   startFrom(folder: string | undefined): Promise<string> {
     const { nodesFolder } = dataFolder(this.cluster.directory)
     return this.#replaceNodes(async () => folder && renameSync(folder, nodesFolder))

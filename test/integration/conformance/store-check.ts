@@ -16,7 +16,7 @@ const changesPerRound = 30
 const keptCount = 12
 /** A random change may name a message or a member that is gone. */
 const ignoreGone = ignoring('MESSAGE_NOT_FOUND', 'MESSAGE_RECALLED', 'NOT_MEMBER')
-/** The refusal of a retry is the cause of CANCELLED. */
+/** A refused retry is reported as the cause of CANCELLED. */
 const refused = (error: RingsetError) =>
   ignoreGone(error.code === 'CANCELLED' ? ((error.cause as RingsetError) ?? error) : error)
 
@@ -41,14 +41,16 @@ function textsIn(folder: string): { text: string; place: string }[] {
     })
 }
 
-/** One user with a storing client, and the people who change that user's conversations. */
+/**
+ * One user with a client that stores messages, and the people who change that user's conversations.
+ */
 class StoreLife {
   readonly #stage: Stage
   readonly #adapter: StoreAdapter
   readonly #random: Prng
   readonly #folder = mkdtempSync(join(tmpdir(), 'ringset-store-'))
   readonly #names: Record<'user' | 'near' | 'far' | 'erased' | 'team' | 'club', string>
-  /** The conversations, and those of their members who write. */
+  /** The conversations, each with the members who send to it. */
   readonly #writers: Map<string, string[]>
   #sent: { session: string; uid: string; msgid: number; isReply?: boolean }[] = []
   #texts = 0
@@ -88,7 +90,9 @@ class StoreLife {
     await this.check()
   }
 
-  /** Random changes around one event. The client runs, is off, or is killed among them. */
+  /**
+   * Random changes around one event. Meanwhile the client is running, is stopped, or gets killed.
+   */
   async round(name: string, event: () => Promise<unknown>): Promise<void> {
     const client = this.#client!
     const mode = this.#random.below(4)
@@ -113,7 +117,7 @@ class StoreLife {
     }
   }
 
-  /** The messages that the client has stored under the timer of `begin` exceed its count. */
+  /** Pushes the messages that the client has stored past the retention count set in `begin`. */
   async expire(): Promise<void> {
     const { user, far } = this.#names
     const session = p2pSession(user, far)
@@ -164,7 +168,7 @@ class StoreLife {
   }
 
   /**
-   * The store must become equal to the server without reading any history. Then the client reads
+   * The store must converge with the server without reading any history. Then the client reads
    * everything, so that the next round has complete copies to change.
    */
   async check(): Promise<void> {
@@ -249,9 +253,9 @@ class StoreLife {
 }
 
 /**
- * After random edits, recalls, clearing, expiry, erasure, removal from a group and a restore, the
- * store of each client has the history and the unread counts of the server, and no other text
- * than its copies of the messages that the restore has lost.
+ * After random edits, recalls, clearing, expiry, erasure, removal from a group and a restore, each
+ * client's store must match the server's history and unread counts. The only extra text allowed is
+ * its copies of messages lost in the restore.
  */
 export async function checkStore(stage: Stage, adapters: readonly StoreAdapter[]): Promise<void> {
   const lives = await Promise.all(
@@ -270,7 +274,7 @@ export async function checkStore(stage: Stage, adapters: readonly StoreAdapter[]
   const backup = await stage.backUp()
   await each(life => life.writeAfterBackup())
   await each(life => life.round('remove', () => life.remove()))
-  // All lives meet in the middle of their last round.
+  // All clients wait at a barrier in the middle of their last round.
   let arrived = 0
   let restored: Promise<unknown> | undefined
   await each(life =>

@@ -53,7 +53,7 @@ async function connected(uid: string): Promise<BasicClient> {
 const endOf = (client: BasicClient) =>
   new Promise(resolve => client.on('state', ({ state }) => state === 'closed' && resolve(state)))
 
-/** A guest of a new group of Ann and Bob, which has the name of the guest. */
+/** A guest of a new group of Ann and Bob, which has the guest's name. */
 async function newGuest(uid: string) {
   await api.createGroup({ group: `of-${uid}`, owner: 'ann', members: ['bob'] })
   const token = await signIn((await api.inviteGuest({ uid, groups: [`of-${uid}`] })).code)

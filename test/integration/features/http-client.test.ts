@@ -54,7 +54,7 @@ class HttpUser {
     this.secret = secret
   }
 
-  /** The answer, or the problem. */
+  /** Returns the response, or the problem details. */
   async post(method: string, request: object, { url = near, key = `${randomUUID()}` } = {}) {
     const headers = {
       authorization: `Bearer ${this.secret}`,
@@ -66,7 +66,7 @@ class HttpUser {
     return (await answer.json()) as any
   }
 
-  /** Waits as long as the rate limit asks for. */
+  /** Waits and retries when rate-limited. */
   async call(method: string, request: object, options?: { url?: string; key?: string }) {
     let answer = await this.post(method, request, options)
     if (answer.code !== 'RATE_LIMITED') return answer
@@ -146,7 +146,7 @@ describe('sync', () => {
     const second = await ann.sync()
     expect(textsOf(second)).toEqual(['b'])
     await ann.sync({ since: second.next, waitSeconds: 0 })
-    // The stored session has all that was confirmed.
+    // The stored session includes everything that was acknowledged.
     await send('c')
     await cluster.killAll()
     await cluster.startAll()
@@ -307,7 +307,7 @@ describe('sync', () => {
 describe('sync with include', () => {
   const wishes = { include: ['conversations'] }
 
-  /** Calls until an answer has such an event. Returns that answer and the position before it. */
+  /** Calls until a response has such an event. Returns that response and the position before it. */
   async function until(user: HttpUser, from: string, wanted: object, request = {}, url = near) {
     for (let since = from; ; ) {
       const answer = await user.sync({ ...wishes, ...request, since }, url)

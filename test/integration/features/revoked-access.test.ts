@@ -48,7 +48,7 @@ describe('an erased user', { timeout }, () => {
     await client.close()
     expect((await api.listConversations({ uid })).conversations).toEqual([])
     expect((await api.getProfiles({ uids: [uid] })).profiles).toMatchObject([{ handle: 'ann' }])
-    // A command for the old uid neither hits the new account nor reports a success.
+    // A command for the old uid neither affects the new account nor reports a success.
     for (const call of [api.banUser, api.eraseUser, resetAccount]) {
       await expect(call(ann)).rejects.toThrow(uid)
     }

@@ -548,7 +548,7 @@ const withoutNames = [
   ...[...(await featureCoverage()).values()].flatMap(coverage => coverage.withoutNames ?? [])
 ]
 
-/** A request within the tenant, except for the field `foreign`. */
+/** A request within the tenant, except for the `foreign` field. */
 function requestOf({ fields }: DescMessage, foreign?: string): object {
   const has = (name: string) => fields.some(({ jsonName }) => jsonName === name)
   const places = has('session') && has('group') ? ['to', 'group', 'session'].filter(has) : []

@@ -86,7 +86,7 @@ it('a node that was down gets the settings while the arbiters are down', async (
   })
   const cat = clientAt(1, 'cat')
   await cat.connect()
-  // Above the limit in the files of gateway, logic and router.
+  // Exceeds the limit in the gateway, logic and router configuration files.
   await cat.send({ to: 'bob' }, 'x'.repeat(100_000))
 })
 

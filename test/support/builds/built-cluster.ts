@@ -7,7 +7,7 @@ import { waitUntil } from '@ringset/core/base/wait.ts'
 import { ClusterControl } from '@ringset/server/services/control/cluster-control.ts'
 import { parse, stringify } from 'yaml'
 
-/** What processes have used, in all their threads. */
+/** Resource usage of processes, across all their threads. */
 export interface Usage {
   readonly wakeups: number
   readonly cpuMs: number
@@ -93,7 +93,7 @@ export class BuiltCluster {
     throw new Error('the cluster has not deleted its moved slots within an hour')
   }
 
-  /** Of all nodes. One that has exited counts with what it had used at the last call before. */
+  /** Total usage of all nodes. For a node that has exited, its last reading is used. */
   usage(): Usage {
     for (const pid of this.#pids) {
       try {

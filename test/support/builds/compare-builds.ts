@@ -23,7 +23,7 @@ const { values, positionals: builds } = parseArgs({
 })
 const settings = { slots: +values.slots, users: +values.users, seconds: +values.seconds }
 
-/** Figure → its values for each build. */
+/** Metric → its values for each build. */
 const results = new Map<string, number[][]>()
 for (const name of values.only.split(',')) {
   const scenario = scenarios[name]

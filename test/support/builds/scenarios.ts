@@ -5,7 +5,7 @@ import { connect } from '@ringset/sdk/client'
 import pMap from 'p-map'
 import { BuiltCluster } from './built-cluster.ts'
 
-/** Name of a figure → its value. Lower is better for all. */
+/** Metric name → value. Lower is better for all. */
 export type Stats = Record<string, number>
 
 export interface Settings {
@@ -128,7 +128,7 @@ const growth: Scenario = (build, { slots, users }) =>
     return { ...costs, ...quantiles('set add under traffic', latenciesMs) }
   })
 
-/** The latency of acknowledgements of one process at 200 messages per second. */
+/** Acknowledgement latency of a single process at 200 messages per second. */
 const tail: Scenario = (build, { seconds }) =>
   withCluster(new BuiltCluster(build, 'single'), async cluster => {
     const { latenciesMs, stop } = await startTraffic(cluster, 500, 200)

@@ -2,14 +2,14 @@ import type { Browser } from 'playwright-core'
 import { expect } from 'vitest'
 import { type Person, visit } from '../page-person.ts'
 
-/** A camera with few frames, and a microphone that beeps. */
+/** A camera with a low frame rate, and a microphone that beeps. */
 export const fakeDevices = [
   '--use-fake-device-for-media-stream=fps=4,device-count=3',
   '--use-fake-ui-for-media-stream'
 ]
 export const patience = { timeout: 60_000, interval: 250 }
 
-/** Records the connections of the page. Noise suppression would remove the beeps. */
+/** Records the page's connections. Noise suppression would remove the beeps. */
 const probe = `globalThis.connections = []
   globalThis.RTCPeerConnection = class extends RTCPeerConnection {
     constructor(options) { super(options); connections.push(this) }
@@ -43,7 +43,7 @@ interface Received {
   readonly isRelayed: boolean
 }
 
-/** For each connection that the page has had. */
+/** Statistics for each connection that the page has opened. */
 export function received({ page }: Person): Promise<Received[]> {
   return page.evaluate(`Promise.all(connections.map(async connection => {
     const stats = await connection.getStats()
@@ -55,9 +55,7 @@ export function received({ page }: Person): Promise<Received[]> {
   }))`)
 }
 
-/**
- * Waits until the page has decoded further frames and played further sound from `count` sources.
- */
+/** Waits until the page has decoded more frames and played more audio from `count` sources. */
 export async function expectMedia(person: Person, count: number, hasVideo = true): Promise<void> {
   const before = await received(person)
   const isNew = ({ frames, energy }: Received, i: number) =>

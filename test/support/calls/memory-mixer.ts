@@ -20,13 +20,16 @@ const linkTimeoutMs = 60_000
 /** Janus looks for expired sessions at this interval. */
 const watchdogMs = 2_000
 
-/** The mixer of a media server, with its telephones. phone-mixer.test.ts shows this of Janus. */
+/**
+ * A fake of a media server's mixer and its phones. phone-mixer.test.ts verifies that Janus behaves
+ * this way.
+ */
 export class MemoryMixer implements Pick<MediaServer, Mixing | 'close' | 'closeMixer'> {
-  /** The number of each INVITE. */
+  /** The phone number in each INVITE. */
   readonly dialed: string[] = []
   readonly rooms = new Set<string>()
   isDown = false
-  /** A dial that begins now waits for it. */
+  /** If set, new dials wait for this promise. */
   dialing: Promise<void> | undefined
   readonly #lines = new Map<string, Line>()
 

@@ -20,7 +20,7 @@ export function startKamailio(folder: string): () => void {
   return () => void child.kill()
 }
 
-/** A WAV file with two minutes of a tone, in mono with 16 bits. */
+/** A WAV file with two minutes of a tone, in 16-bit mono. */
 function waveOf(hertz: number): Buffer {
   const samples = Int16Array.from({ length: 120 * samplesPerSecond }, (_, i) => levelOf(hertz, i))
   const parts = [

@@ -7,8 +7,8 @@ import { fileURLToPath } from 'node:url'
 import { programPath } from '../programs.ts'
 
 /**
- * The digit by which telephones.xml chooses. `brief` hangs up after a second, and `controlled` when
- * the test calls `hangUp`.
+ * The digit that selects each behaviour in telephones.xml. `brief` hangs up after a second, and
+ * `controlled` when the test calls `hangUp`.
  */
 const behaviours = { answers: 1, busy: 2, away: 3, brief: 4, controlled: 5 } as const
 /** In Hz. None is a harmonic of another. */
@@ -53,7 +53,7 @@ export const tonesIn = (packets: readonly number[][]): number[] =>
       packets.slice(-25).filter(sound => amplitudeIn(sound, hertz) > amplitude / 10).length > 12
   )
 
-/** A trunk that is played by sipp. Each of its telephones sends a tone, and listens. */
+/** A trunk that is simulated by sipp. Each of its telephones sends a tone, and listens. */
 export function startTrunk(folder: string, port: number) {
   const logFile = join(folder, `trunk-${port}.log`)
   const scenario = fileURLToPath(new URL('telephones.xml', import.meta.url))
@@ -74,7 +74,7 @@ export function startTrunk(folder: string, port: number) {
     const wave = Array.from({ length: samplesPerSecond / 10 }, (_, i) => encode(levelOf(tone, i)))
     const received: number[][] = []
     let sent = 0
-    // The packets of the mixer are the clock of the telephone.
+    // The mixer's packets drive the phone's clock.
     socket.on('message', (packet, from) => {
       const sound = packet.subarray(
         headerBytes + (packet[0]! & 0x10 ? 4 + 4 * packet.readUInt16BE(14) : 0)

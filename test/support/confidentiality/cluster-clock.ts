@@ -14,7 +14,7 @@ import { frameOf } from '../raw-peer.ts'
 import type { TestCluster } from '../test-cluster.ts'
 
 const leaseMs = 60_000
-/** The task of a bot's webhook is a lease, which its holder renews for ever. */
+/** The task of a bot's webhook is a lease, which its holder renews forever. */
 const endlessTask = 'bot-delivery'
 
 const collectionOf = ({ key }: StoredRecord): string => parseRecordKey(key).collection
@@ -40,14 +40,14 @@ export class ClusterClock {
     this.#renewal ??= setInterval(() => this.#sendOffset(), leaseMs / 6)
     const unfinished = async (): Promise<string[]> => {
       const tasks = await this.#tasks()
-      // A running task has been postponed by the time of its retry.
+      // A running task has been postponed by its retry delay.
       return tasks.filter(task => task.dueAtMs <= this.wallMs() + taskRetryMs).map(collectionOf)
     }
     const patiently = { timeout: 3 * taskRetryMs, interval: 250 }
     await vi.waitFor(async () => expect(await unfinished()).toEqual([]), patiently)
   }
 
-  /** Runs all tasks that exist now, however late they are due. */
+  /** Runs all tasks that exist now, however far in the future they are due. */
   async advanceToLastTask(): Promise<void> {
     await this.advanceTo(Math.max(...(await this.#tasks()).map(({ dueAtMs }) => dueAtMs)))
   }

@@ -33,11 +33,11 @@ export const portsOf = {
 } as const
 export type Port = (typeof portsOf)[keyof typeof portsOf][number]
 
-/** `ok`, the code of an error, or `closed`. */
+/** `ok`, the error code, or `closed`. */
 type Outcome = string
 type Request = Record<string, unknown>
 
-/** A request with one of these outcomes has not reached the check of access, and is retried. */
+/** A request with one of these outcomes has not reached the access check, and is retried. */
 const busy = /^(RATE_LIMITED|OVERLOADED|SET_OVERLOADED|ROOM_BUSY)$/
 const attemptsMax = 40
 const retryMs = 250
@@ -46,7 +46,7 @@ const answerTimeoutMs = 30_000
 let lastNumber = Date.now()
 
 export class Device {
-  /** The types of the events that `listen` has got from `Sync`. */
+  /** The types of the events that `listen` has received from `Sync`. */
   readonly eventTypes = new Set<string>()
   readonly #world: World
   readonly #caller: Caller
@@ -126,7 +126,7 @@ export class Device {
         if (type === 'presence') this.#onlineBySync = uids
       }
       since = next
-      // The pause lets one answer carry many events.
+      // The pause lets one response carry many events.
       await pause(retryMs)
     }
     this.#onlineBySync = []
@@ -147,7 +147,7 @@ export class Device {
       await Promise.race([ask(mqtt).catch(() => {}), mqtt.closed])
   }
 
-  /** Rejects if the cluster stays too busy to decide about the request. */
+  /** Rejects if the cluster stays too busy to decide on the request. */
   async call(port: Port, operation: Operation, request: Request): Promise<Outcome> {
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
       const outcome = await this.#attempt(port, operation, request)
@@ -205,7 +205,7 @@ export class Device {
     return 'ok'
   }
 
-  /** Downloads the files that an answer names: by their address, or as the caller's own copies. */
+  /** Downloads the files that a response names: by their address, or as the caller's own copies. */
   async #follow(source: string, answer: string): Promise<void> {
     const { entry } = this.#world
     const addresses = answer.match(/\/v1\/files\/\w{32}\/content\?[\w%&=.~+*'()!-]+/g) ?? []
@@ -275,7 +275,7 @@ class GatewayLink {
   readonly peer: RawPeer
   /** The last presence list, while the connection is open. */
   online: readonly string[] = []
-  /** By sequence. */
+  /** Keyed by sequence. */
   readonly #waiting = new Map<number, (outcome: Outcome) => void>()
 
   constructor(peer: RawPeer, examine: (kind: KindName, bytes: Buffer) => void) {
@@ -293,7 +293,7 @@ class GatewayLink {
     })
   }
 
-  /** Rejects for a new kind without an answer, until `unansweredKinds` lists it. */
+  /** Rejects for a new kind without a response, until `unansweredKinds` lists it. */
   async ask(kind: KindName, payload: Request): Promise<Outcome> {
     if (this.peer.closed) return 'closed'
     const header = { bootId: 7, sequence: ++lastNumber }
@@ -314,7 +314,7 @@ class GatewayLink {
   }
 }
 
-/** The bytes of a connection by long polling, as a stream. */
+/** The bytes of a long-polling connection, as a stream. */
 async function pollingSocket(port: number): Promise<Socket> {
   const aborter = new AbortController()
   const post = async (operation: number, secret: Buffer, offset: number, data: Buffer[] = []) => {

@@ -30,7 +30,7 @@ import {
   type World
 } from './world.ts'
 
-/** Each text has this word, so a search needs no marker. */
+/** Each text contains this word, so a search needs no marker. */
 export const commonWord = 'confidential'
 export const commonEmoji = '👍'
 export const victimLeg = 'a'.repeat(12)
@@ -249,7 +249,7 @@ export class Filler {
     await this.#api.eraseUser({ uid })
     const isGone = async () => (await this.#api.checkUser({ uid })).unknown
     await vi.waitUntil(isGone, { timeout: 60_000, interval: 200 })
-    // This is refused. If it were not, the guest would get the old uid.
+    // This must be refused, or the guest would get the old uid.
     await this.#api.unbanUser({ uid }).catch(ignoring('UID_RETIRED'))
     const invited = await this.#api.inviteAccount({ uid })
     Object.assign(namesake, { uid: invited.uid })

@@ -8,11 +8,14 @@ interface Answer {
   readonly bytes: Buffer
 }
 
-/** It closes an idle connection long before a server does, which could cross with a request. */
+/**
+ * It closes an idle connection long before a server does, because the server's close could race
+ * with a request.
+ */
 const agent = new Agent({ keepAlive: true, timeout: 1_000 })
 
 /**
- * One request and its whole answer. `fetch` would need more CPU time than the node that answers.
+ * One request and its whole response. `fetch` would need more CPU time than the node that answers.
  */
 export function exchange(
   url: string,

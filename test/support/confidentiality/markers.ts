@@ -1,8 +1,8 @@
 import { type Item, mayShow, type Viewer } from './rules.ts'
 
-/** One word for the search, which is also valid in a uid, a file name and a reaction. */
+/** A marker is a single search term that is also valid in a uid, a file name and a reaction. */
 const markerPattern = /zq\d{5}x/g
-/** Bytes in JSON, and tokens of pages. */
+/** Bytes in JSON, and page tokens. */
 const base64Pattern = /[\w+/-]{11,}/g
 /** Secrets are found by this many of their last characters. */
 const tailLength = 16
@@ -10,7 +10,7 @@ const tailPattern = new RegExp(`[\\w-]{${tailLength}}(?![\\w-])`, 'g')
 
 /** Gives each item of data a unique marker, and finds markers in all that a viewer receives. */
 export class Markers {
-  /** By marker. */
+  /** Keyed by marker. */
   readonly items = new Map<string, Item>()
   /** One line for each viewer, operation and kind of data that the rules do not allow. */
   readonly leaks = new Set<string>()

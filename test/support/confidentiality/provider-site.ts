@@ -41,7 +41,9 @@ export class ProviderSite {
     return this.cluster.test.cluster.control.api
   }
 
-  /** Resolves with the answer of the entry point. @param deletedScope is removed from `scope=`. */
+  /**
+   * Resolves with the response of the entry point. @param deletedScope is removed from `scope=`.
+   */
   async signIn(subject: string, claims: Claims, deletedScope?: string) {
     const { provider, url } = this.cluster
     provider.users[subject] = claims

@@ -1,6 +1,6 @@
 /*
  * Makes the requests of an operation from its shape. The tables below say which real name or id
- * each field takes. A field that none of them has fails the test.
+ * each field takes. A field that is in none of the tables fails the test.
  */
 
 import { p2pSession } from '@ringset/core/protocol/session.ts'
@@ -14,10 +14,10 @@ import type { Place } from './rules.ts'
 import type { Scene, Values } from './scene.ts'
 import { type Caller, friend, victim, victimBot } from './world.ts'
 
-/** A conversation in which the caller may do everything. */
+/** A conversation in which the caller has all permissions. */
 export const ownSession = ({ uid }: Caller): string => p2pSession(uid || victim, uid || victim)
 
-/** All further events of `Sync`. */
+/** All additional events of `Sync`. */
 export const syncIncludes = ['conversations', 'typing', 'presence', 'profiles']
 
 let lastNumber = Date.now()
@@ -181,7 +181,7 @@ const values: Readonly<Record<string, Values>> = {
   )
 }
 
-/** These fields name no data of others. They get a plain value if they are required. */
+/** These fields do not refer to other users' data. They get a plain value if they are required. */
 const plainFields = new Set(
   `after afterMsgid beforeMsgid pageToken since sinceMs beforeMs skip enough version changes readTo
   intervalMs fromNewest periodic mode data visible patch firstMessage following notice hasFiles only
@@ -195,7 +195,7 @@ const plainFields = new Set(
   digest pinned policy groupAdds notify`.split(/\s+/)
 )
 
-/** The holder of such a secret is no outsider, so the requests have a wrong one or none. */
+/** The holder of such a secret is not an outsider, so the requests have a wrong one or none. */
 const secretFields = new Set(
   `invite invitation code ticket attempt renewal password current credential signature key
   secret`.split(/\s+/)
@@ -245,7 +245,7 @@ export const isAboutPlace = (operation: Operation): boolean =>
     /^(groups?|room|sessions?|place|cursors|messages|about)$/.test(field)
   )
 
-/** The plain request, and one for each further value of a field. */
+/** The plain request, and one for each additional value of a field. */
 export function requestsOf(operation: Operation, scene: Scene): Record<string, unknown>[] {
   const { shape } = operation
   const plain: Record<string, unknown> = {}
@@ -255,7 +255,7 @@ export function requestsOf(operation: Operation, scene: Scene): Record<string, u
     const isRequired = shape.type === 'object' && shape.required.includes(field)
     const given = valuesOf(operation, field)?.(scene)
     const [first, ...others] = given ?? []
-    // A sample of a packet has all its fields, also the optional ones.
+    // A sample packet has all its fields, including the optional ones.
     const isOmitted = !isRequired || (given !== undefined && operation.family === 'packet')
     plain[field] = first ?? (isOmitted ? undefined : (others.shift() ?? plainValue(fieldShape)))
     variations.push(...others.map((value): [string, unknown] => [field, value]))

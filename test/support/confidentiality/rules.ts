@@ -1,6 +1,6 @@
 /*
- * Who may see which data. This table is the specification that the test of confidentiality checks,
- * so it shares no code with the decisions of the servers.
+ * The rules for who may see which data. This table is the specification that the confidentiality
+ * test checks, so it shares no code with the servers' access checks.
  */
 
 import type { GroupChoice, GroupSettings } from '../../../src/core/protocol/group-settings.ts'
@@ -8,10 +8,10 @@ import type { GroupChoice, GroupSettings } from '../../../src/core/protocol/grou
 /** A group, a room or a direct conversation. All belong to the tenant `acme`. */
 export interface Place {
   readonly type: 'group' | 'room' | 'pair'
-  /** Of a group or room. For a pair, the user who talks with the victim. */
+  /** The name of a group or room. For a pair, the user who talks with the victim. */
   readonly name: string
   readonly session: string
-  /** Of a group, after its last change. */
+  /** A group's settings after its last change. */
   readonly settings?: Partial<GroupSettings>
   readonly isDissolved?: boolean
   /**
@@ -48,7 +48,9 @@ export interface Viewer {
   readonly joined: Set<Place>
   /** The groups from which a guest has been removed. */
   readonly former: Set<Place>
-  /** A guest who was a member of all groups at first, and keeps only their titles of that time. */
+  /**
+   * A guest who was a member of all groups at first, and keeps only the titles that they had then.
+   */
   readonly isDemoted?: boolean
 }
 
@@ -65,11 +67,11 @@ export interface Item extends Origin {
   readonly kind: keyof typeof rules
   /** For the report. */
   readonly label: string
-  /** Of `attack` and `unsent`. */
+  /** Set for `attack` and `unsent`. */
   readonly writer?: Viewer
 }
 
-/** Whether a setting decides who reads. The test has each combination of those that do. */
+/** Whether a setting affects read access. The test covers each combination of those that do. */
 export const decidesAccess: Record<GroupChoice, boolean> = {
   joining: true,
   history: true,
@@ -97,7 +99,7 @@ function readsTimeline({ relation, joined }: Viewer, { place, era }: Origin): bo
 }
 
 interface Rule {
-  /** Decides for an active user or bot of the same tenant. */
+  /** The rule for an active user or bot of the same tenant. */
   user(viewer: Viewer, item: Origin): boolean
   /** A key of the same tenant needs one of these. */
   readonly scopes: readonly string[]
@@ -109,7 +111,9 @@ const ofUsers = ['tokens', 'users:export']
 const rules = {
   /** Texts, edits, replies, reactions, fields, previews, and names and bytes of files. */
   message: { user: readsTimeline, scopes: [...ofUsers, 'messages:read'] },
-  /** A reaction belongs to its message, so a member who returns sees those of the meantime. */
+  /**
+   * A reaction belongs to its message, so a member who returns sees those added in the meantime.
+   */
   lateReaction: {
     user: (viewer, item) =>
       readsTimeline(viewer, viewer.joined.has(item.place!) ? { ...item, era: 'early' } : item),
@@ -141,7 +145,7 @@ const rules = {
   },
   /** Names, status, picture, and the commands of a bot. */
   profile: { user: () => true, scopes: [...ofUsers, 'users:read', 'users:write', 'bots'] },
-  /** The device id that messages have. */
+  /** The device id included in messages. */
   deviceId: { user: () => true, scopes: [...ofUsers, 'users:read', 'users:write', 'bots'] },
   /** The name of an account. */
   account: { user: () => true, scopes: [...ofUsers, 'users:read', 'users:write', 'accounts:read'] },
@@ -149,12 +153,15 @@ const rules = {
   contact: { user: () => false, scopes: [...ofUsers, 'messages:read', 'users:read'] },
   /** What only its owner sees: devices, the names of webhooks, the signalling of a call. */
   personal: { user: () => false, scopes: [...ofUsers, 'users:read'] },
-  /** A reminder, or a message before its time. Its later readers must not see it yet. */
+  /** A reminder, or a scheduled message that is not yet due. Its recipients must not see it yet. */
   scheduled: { user: () => false, scopes: [...ofUsers, 'messages:read'] },
-  /** What the victim keeps about another tenant. A key gets it only by acting as the victim. */
+  /** The victim's data about another tenant. A key gets it only by acting as the victim. */
   foreign: { user: () => false, scopes: ['tokens'] },
   botAddress: { user: () => false, scopes: ['bots'] },
-  /** Keys, links, passwords and renewal secrets, and recalled texts. No answer has them again. */
+  /**
+   * Keys, links, passwords and renewal secrets, and recalled texts. No later response may contain
+   * them.
+   */
   secret: { user: () => false, scopes: [] },
   /** A message that its writer has scheduled, and may no longer send when it is due. */
   unsent: { user: () => false, scopes: [] },
@@ -187,7 +194,7 @@ function mayShowToGuest(viewer: Viewer, { kind, place, era, writer }: Item): boo
   return ofGroups.includes(kind) && (joined.has(place!) || (former.has(place!) && era === 'early'))
 }
 
-/** Whether an answer, an event, a push or a file for this viewer may contain the item. */
+/** Whether a response, an event, a push or a file for this viewer may contain the item. */
 export function mayShow(viewer: Viewer, item: Item): boolean {
   const { relation, tenant, scopes = [] } = viewer
   if (item.kind === 'unsent') return item.writer === viewer && relation !== 'lockedOut'

@@ -1,7 +1,7 @@
 import type { Place } from './rules.ts'
 import type { Caller, World } from './world.ts'
 
-/** Who makes a request, and what it is about. */
+/** Who makes a request, and what it targets. */
 export interface Scene {
   readonly world: World
   readonly caller: Caller
@@ -11,12 +11,12 @@ export interface Scene {
   readonly place: Place
   /** The conversation that the request names: that of `place`, or one of the caller. */
   readonly session: string
-  /** Has the marker of the caller. */
+  /** Contains the caller's marker. */
   readonly text: string
 }
 
 /**
- * The values of a field. The plain request has the first one, and each other one makes a further
- * request. Undefined omits the field if it is optional.
+ * The values of a field. The plain request has the first one, and each other one makes an
+ * additional request. Undefined omits the field if it is optional.
  */
 export type Values = (scene: Scene) => readonly unknown[]

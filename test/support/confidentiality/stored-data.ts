@@ -7,7 +7,7 @@ import { clusterName } from './world.ts'
 const words = (text: string): string[] => text.split(/\s+/)
 const records = (text: string): string[] => words(text).map(name => `record ${name}`)
 
-/** The kinds of rows and the collections that need no marker, by the reason. */
+/** The kinds of rows and the collections that need no marker, grouped by reason. */
 const unmarked = {
   'They describe the set or its processes. No operation of users or keys returns them.': [
     ...words(`ownership division counters gaps outbox inbox targets change-count branches transfers

@@ -43,7 +43,9 @@ const placeOf = (type: Place['type'], name: string, session: string, more = {}):
 export const isActive = ({ settings, isDissolved }: Place): boolean =>
   settings?.status === 'active' && !isDissolved
 
-/** Each combination of the settings that decide access. The other settings take turns. */
+/**
+ * Each combination of the settings that decide access. The other settings are varied in rotation.
+ */
 function groupPlaces(): Place[] {
   const names = Object.keys(groupChoices) as GroupChoice[]
   let all: Record<string, string>[] = [{}]
@@ -73,7 +75,7 @@ export class World {
   readonly places = [this.pair, this.room, ...this.groups]
   /** For operations with a low rate limit: with the narrowest and the widest active group. */
   readonly fewPlaces = [this.pair, this.room, this.groups[0]!, this.groups.findLast(isActive)!]
-  /** Those of all guests but one. The members of the second one may add users. */
+  /** The groups of all guests but one. The members of the second one may add users. */
   readonly guestPlaces = [
     this.groups[0]!,
     this.groups.find(
@@ -103,7 +105,7 @@ export class World {
     foreignBot: person('a bot of another tenant', 'beta-spy:bot', 'bot')
   }
   readonly anonymous = person('an anonymous caller', '', 'stranger')
-  /** Ids of the victim's things that belong to no place. */
+  /** Ids of the victim's resources that belong to no place. */
   readonly ids = { signIn: 0, teamLink: 'none', changed: 'none', cancelled: 'none' }
   readonly test: TestCluster
   readonly clock: ClusterClock
@@ -136,7 +138,7 @@ export class World {
     return `http://127.0.0.1:${this.ports.entry}`
   }
 
-  /** A token that outlasts all moves of the clock. */
+  /** A token that outlasts all clock jumps. */
   token(uid: string): string {
     return this.test.token(uid, 3_650 * timeUnits.d)
   }

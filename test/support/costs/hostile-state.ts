@@ -31,7 +31,10 @@ export const targetMsgid = 2
 
 const crowdMembers = 20_000
 const conversations = 3_000
-/** Of the attacker, at the gateway and again by MQTT. They get each message. */
+/**
+ * The number of devices that the attacker connects to the gateway, and again over MQTT. They get
+ * each message.
+ */
 const devices = 8
 
 /** A uid of 64 bytes, in three scripts and with combining marks. */
@@ -41,7 +44,7 @@ export const wideFields = (values: number) => ({
   a: Array.from({ length: values - 1 }, () => ({}))
 })
 
-/** All that a process needs to attack the node. */
+/** Everything that a process needs to attack the node. */
 export interface Target {
   readonly ports: Readonly<Record<'tcp' | 'ws' | 'mqtt' | 'api' | 'grpc' | 'entry', number>>
   readonly token: string

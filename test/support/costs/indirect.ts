@@ -5,8 +5,9 @@ import { wideFields } from './hostile-state.ts'
 import { inspect, meterUsage } from './search.ts'
 
 /*
- * The search for work that a request causes after its answer, or for other users. It combines each
- * cause with each audience, and runs them under the default limits: see docs/internals/testing.md.
+ * The search for work that a request causes after its response, or for other users. It combines
+ * each cause with each audience, and runs them under the default limits: see
+ * docs/internals/testing.md.
  */
 
 type Client = ReturnType<OneNode['test']['client']>
@@ -36,7 +37,7 @@ const causes: Record<string, (attacker: Attacker, n: number) => Promise<unknown>
     client.group(uid).update({ description: description(hostileTexts.phrases, n) })
 }
 
-/** Who reads the group of the attacker. Resolves with the open streams. */
+/** The readers of the attacker's group. Resolves with the open streams. */
 const audiences: Record<string, (node: OneNode, by: Attacker) => Promise<{ close(): void }[]>> = {
   'no reader': async () => [],
   '32 own streams': (node, { uid }) =>
@@ -50,7 +51,7 @@ const audiences: Record<string, (node: OneNode, by: Attacker) => Promise<{ close
   }
 }
 
-/** What other users ask for after the attacker has stored its texts. */
+/** The reads that other users make after the attacker has stored its texts. */
 const laterReads: Record<string, [route: string, request: object]> = {
   'a search for groups': ['find-groups', { text: 'nothing' }],
   'the list of groups': ['find-groups', {}]
@@ -134,7 +135,7 @@ async function runLaterReads(node: OneNode, measure: Measure) {
         if (code !== 'ok') throw new Error(`${name}: ${code}`)
         return 1
       }
-      // The author has paid for the first read of its texts.
+      // The author has been charged for the first read of its texts.
       await read()
       findings[name] = await measure(read)
     }

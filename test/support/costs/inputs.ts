@@ -122,7 +122,7 @@ function* extremesOf(shape: Shape, name: string): Generator<[string, Make]> {
       size => size > 256 || shape.max <= 256 || name === 'words'
     )) {
       for (const [kind, unit] of Object.entries(textUnits)) {
-        // JSON has six bytes for an escaped character.
+        // JSON uses six bytes for an escaped character.
         const size = kind === 'escaped' ? Math.min(bytes, requestBytes / 6.2) : bytes
         if (bytes <= 65_000 || kind === 'words' || kind === 'tokens')
           yield [`${bytes} bytes ${kind}`, () => filled(unit, size)]
@@ -142,7 +142,7 @@ function* extremesOf(shape: Shape, name: string): Generator<[string, Make]> {
   else if (shape.type === 'object') {
     for (const [field, one] of Object.entries(shape.fields)) {
       const others = alternatives.find(all => all.includes(field)) ?? []
-      // Only the identity of the caller leads anywhere.
+      // Any identity other than the caller's would be rejected.
       if (field === 'uid' || field === 'from' || field === 'owner') continue
       for (const [label, make] of extremesOf(one, field)) {
         const makeAll: Make = scene => {

@@ -45,7 +45,7 @@ export type Port =
   | 'anonymous'
 
 export interface Answer {
-  /** `ok`, or the code of the error. */
+  /** `ok`, or the error code. */
   readonly outcome: string
   readonly sentBytes: number
   readonly answerBytes: number
@@ -87,7 +87,7 @@ function rawBodies(sizeBytes: number): [string, Buffer][] {
   return Object.entries(bodies).map(([name, body]) => [name, Buffer.from(body)])
 }
 
-/** The attacker's connections to all ports, and the probes that the declarations give. */
+/** The attacker's connections to all ports, and the probes derived from the declarations. */
 export class Attack {
   readonly #target: Target
   readonly #agent = new Agent({ keepAlive: true })
@@ -350,7 +350,7 @@ const probeOf = (port: Port, operation: string, input: string, send: Probe['send
   send
 })
 
-/** A new kind without an answer fails the search, until `unansweredKinds` lists it. */
+/** A new kind without a response fails the search, until `unansweredKinds` lists it. */
 const answerTimeoutMs = 20_000
 /** The offset of `sequence` in a frame. */
 const sequenceAt = 14

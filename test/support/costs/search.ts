@@ -10,7 +10,9 @@ import type { TestCluster } from '../test-cluster.ts'
 import { startTarget } from './hostile-state.ts'
 import { type Answer, Attack, type Port, type Probe } from './probes.ts'
 
-/** What one probe causes in each second, if the attacker sends it as often as the limits allow. */
+/**
+ * The work that one probe causes per second, if the attacker sends it as often as the limits allow.
+ */
 export interface Finding {
   readonly probe: Probe
   readonly outcome: string
@@ -20,7 +22,7 @@ export interface Finding {
   readonly answerBytes: number
   /** 0 unless it is counted. */
   readonly allocatedBytes: number
-  /** Not per second: the longest time in which the node served no one else. */
+  /** The longest time for which the node served no one else. This is not a rate. */
   readonly stretchMs: number
 }
 
@@ -56,7 +58,7 @@ const destructive = [
   /(ban|deactivate|erase)-user|delete-bot/
 ]
 
-/** A probe is repeated until it has taken this time, at most this often. */
+/** A probe is repeated until it has taken this time, up to a maximum count. */
 const repeatMs = 40
 const repeatsMax = 24
 
@@ -71,8 +73,8 @@ export interface Usage {
 }
 
 /**
- * Runs in the node, and measures its main thread by the scheduler of Linux. A stretch is the time
- * between two calls of a fast timer, without the time in which other processes had the CPU.
+ * Runs in the node, and measures its main thread with Linux scheduler statistics. A stretch is the
+ * time between two calls of a fast timer, without the time in which other processes had the CPU.
  */
 const usageMeter = `(() => {
   const { readFileSync } = process.getBuiltinModule('node:fs')
@@ -118,7 +120,7 @@ async function countersOf(test: TestCluster) {
   }
 }
 
-/** Sends a probe until the limit of calls, which cannot be turned off, lets it pass. */
+/** Sends a probe until the call rate limit, which cannot be turned off, lets it pass. */
 async function sendAdmitted(probe: Probe): Promise<Answer> {
   for (let attempt = 0; ; attempt++) {
     const answer = await probe.send()
@@ -141,7 +143,7 @@ async function untilIdle(node: Inspected, last: Probe): Promise<void> {
 
 export interface SearchOptions {
   readonly program: string
-  /** Counts allocations, and measures no times. */
+  /** Whether to count allocations instead of measuring time. */
   readonly isCounting: boolean
   readonly only?: RegExp
   /**
@@ -189,7 +191,7 @@ export async function searchCosts({
         : after.sentBytes - before.sentBytes
       const seconds = Math.max(
         rate ? sums.requests / rate : 0,
-        // Only users have a rate of bytes.
+        // Only users have a byte rate limit.
         ['key', 'anonymous'].includes(probe.port) ? 0 : sentBytes / allowed.sentBytes,
         (after.workBytes - before.workBytes) / allowed.workBytes,
         // For other probes, the readers pay for the events, which does not slow the sender.

@@ -5,7 +5,7 @@ import { isStruct } from '@ringset/net/rpc/plain.ts'
 import type { Field } from '../../../src/core/base/fields.ts'
 import { rulesOf } from '../../../src/server/services/api/admission.ts'
 
-/** What the declaration of an operation says about one value of its request. */
+/** The declared shape of one value in an operation's request. */
 export type Shape =
   | { readonly type: 'text' | 'bytes' | 'number'; readonly max: number; readonly plain?: unknown }
   | { readonly type: 'list'; readonly max: number; readonly item: Shape }
@@ -18,7 +18,7 @@ type Fields = Readonly<Record<string, Shape>>
 
 const unlimited = Number.POSITIVE_INFINITY
 
-/** Of the server API. */
+/** The shape of a server API request. */
 export function shapeOfMessage({ fields }: DescMessage): Shape {
   const shapeOf = (field: DescField): Shape => {
     const { words } = rulesOf(field)
@@ -52,7 +52,7 @@ export interface JsonSchema {
   readonly maximum?: number
 }
 
-/** Of the entry point. */
+/** The shape of an entry point request. */
 export function shapeOfSchema(schema: JsonSchema): Shape {
   const { type, items, properties, required = [] } = schema
   const [first] = schema.anyOf ?? schema.oneOf ?? []
@@ -67,7 +67,10 @@ export function shapeOfSchema(schema: JsonSchema): Shape {
   return { type: 'object', fields: Object.fromEntries(fields), required }
 }
 
-/** Of a packet. The limits are the largest values in the sample that its codec reads again. */
+/**
+ * The shape of a packet. The limits are the largest values in the sample that its codec can
+ * round-trip.
+ */
 export function shapeOfPacket(kind: KindName, sample: unknown): Shape {
   const codec = kinds[kind].payload as Field<unknown>
   const isRead = (payload: unknown): boolean => {
@@ -80,7 +83,7 @@ export function shapeOfPacket(kind: KindName, sample: unknown): Shape {
       return false
     }
   }
-  /** @param within makes the payload that has another value in this place. */
+  /** @param within builds the payload with a different value at this position. */
   const shapeOf = (plain: unknown, within: (value: unknown) => unknown): Shape => {
     const largest = (make: (size: number) => unknown): number => {
       let low = 0

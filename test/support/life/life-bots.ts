@@ -31,14 +31,14 @@ export class LifeOfBots {
     await this.#beginStream()
   }
 
-  /** The stream that ends here has begun before the last event. */
+  /** The stream that ends here began before the last event. */
   async chat(): Promise<void> {
     const { site, model } = this.#now()
     const { api } = site.cluster.cluster.control
     const { stream, idleAtMs, webhookPath, messages } = model.bots
     const piece = { from: bot, group, id: stream, index: 1, text: ' ends', last: true }
     const ended = await api.streamMessage(piece).catch(error => {
-      // An event, or the return to a backup, can take longer than a stream may be idle.
+      // An event, or a restore, can take longer than a stream may be idle.
       if (error.code !== 'STREAM_ENDED' || Date.now() < idleAtMs) throw error
     })
     const root = await this.#note(`${stream} ${ended ? 'ends' : '[…]'}`, { isOfBot: true })
@@ -58,7 +58,7 @@ export class LifeOfBots {
     await this.#beginStream()
   }
 
-  /** The bot has got all messages of others, and the history has each message once. */
+  /** The bot has received all messages of others, and the history has each message once. */
   async check(): Promise<void> {
     const { site, model } = this.#now()
     const { messages } = model.bots
@@ -92,7 +92,7 @@ export class LifeOfBots {
     const { msgid } = this.#now().model.bots.messages.at(-1)!
     await this.chat()
     const ann = await site.client('ann')
-    // Only a message on the routers has pins.
+    // Pins work only on messages that are still on the routers.
     await expect
       .poll(() => ann.unpin(session, msgid).catch(error => error.code), patiently)
       .toBe('MESSAGE_NOT_FOUND')

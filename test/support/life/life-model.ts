@@ -3,7 +3,7 @@ import { Files } from '@ringset/sdk/client/files/files.ts'
 import { expect } from 'vitest'
 import { expectImported, type Imported } from './life-imports.ts'
 
-/** An acknowledged message. The content of its file is its first text. */
+/** An acknowledged message. Its attachment contains its original text. */
 export interface Sent {
   readonly session: string
   readonly msgid: number
@@ -14,7 +14,7 @@ export interface Sent {
   isRecalled: boolean
 }
 
-/** What a cluster must show. A backup has a clone of it. */
+/** The expected state of a cluster. Each backup keeps a clone of it. */
 export interface Model {
   readonly sent: Sent[]
   /** The losses that the cluster has reported to the operator. */
@@ -36,7 +36,7 @@ export interface Model {
 export const isLost = ({ gaps }: Pick<Model, 'gaps'>, session: string, msgid: number): boolean =>
   gaps.some(gap => gap.session === session && gap.from <= msgid && msgid <= gap.to)
 
-/** In small pages, so that they begin and end at every kind of message. */
+/** Reads in small pages, so that they begin and end at every kind of message. */
 export async function wholeHistory(client: BasicClient, session: string): Promise<Message[]> {
   const all: Message[] = []
   for (;;) {

@@ -12,7 +12,7 @@ import { importNext } from './life-imports.ts'
 import { expectModel, isLost, type Model, type Sent, wholeHistory } from './life-model.ts'
 import { Site, withinMs } from './site.ts'
 
-/** The methods of `Life` of which a run is made. */
+/** The `Life` methods that make up a run. */
 export const lifeEvents = [
   'backUp',
   'tryRestore',
@@ -33,7 +33,7 @@ const team = 'group/team'
 const keptMessages = 3
 const patiently = { timeout: withinMs, interval: 250 }
 
-/** A cluster with an archive, a webhook, files and retention, and the events of its life. */
+/** A cluster with an archive, a webhook, files and retention, and its lifecycle events. */
 export class Life {
   readonly random: Prng
   readonly #folder = mkdtempSync(join(tmpdir(), 'ringset-life-'))
@@ -41,7 +41,7 @@ export class Life {
   readonly #postgres = new Postgres()
   readonly #webhook = new WebhookReceiver()
   readonly #bots = new LifeOfBots(() => ({ site: this.#site, model: this.#model }))
-  /** Production is the first. */
+  /** The first site is production. */
   readonly #sites: Site[] = []
   #pooler: PgBouncer | undefined
   #model: Model = {
@@ -132,7 +132,7 @@ export class Life {
         .toBeGreaterThan(old.msgid)
     }
     await this.#site.sinksAreUpToDate()
-    // The answer to an edit has no msgid.
+    // The response to an edit has no msgid.
     for (const { session, versions } of sent.filter(sent => !sent.isRecalled)) {
       for (const version of versions) {
         version.msgid ||= Number(
@@ -154,7 +154,10 @@ export class Life {
     this.#archiveCopy = { putBack: this.#postgres.copyArchive(), owner: this.#site }
   }
 
-  /** The trial shows all of the backup, and its erasure and its messages stay inside. */
+  /**
+   * Checks that a trial restore shows the whole backup, and that its erasure and messages have no
+   * outside effect.
+   */
   async tryRestore(): Promise<void> {
     const trial = await this.#addSite(this.#model.sets, await this.#createBackup())
     const stored = () => readdirSync(this.#filesFolder, { recursive: true }).join()
@@ -169,7 +172,7 @@ export class Life {
     await this.#sites.pop()!.close()
   }
 
-  /** Goes back to the last backup after a mistaken erasure, while the former cluster still runs. */
+  /** Restores the last backup after a mistaken erasure, while the former cluster still runs. */
   async takeOver(): Promise<void> {
     const { directory, model } = this.#backup
     const former = this.#site
@@ -242,7 +245,7 @@ export class Life {
     await (await this.#site.client('ann')).group('team').add([model.guest])
   }
 
-  /** While the last messages are on their way to the sinks. */
+  /** Kills nodes while the last messages are in flight to the sinks. */
   async kill(): Promise<void> {
     await this.chat()
     const { cluster } = this.#site.cluster
@@ -258,7 +261,7 @@ export class Life {
     rmSync(this.#folder, { recursive: true, force: true })
   }
 
-  /** The scheduled message outlasts each event. After a restore it needs a confirmation. */
+  /** The scheduled message survives each event. After a restore it needs a confirmation. */
   async #checkSchedule(site: Site): Promise<void> {
     const items = await new Schedule(await site.client('ann')).list()
     expect(items.map(({ content, error }) => [content.text, error])).toEqual([
@@ -294,7 +297,10 @@ export class Life {
     return directory
   }
 
-  /** A fresh backup brings everything back. An older one leaves gaps, but none in what it has. */
+  /**
+   * A fresh backup restores everything. An older one leaves gaps, but not in the data that it
+   * covers.
+   */
   async #loseRows(lose: () => Promise<void>): Promise<void> {
     const isFresh = this.random.below(2) === 0
     const { directory, model } = isFresh

@@ -57,7 +57,7 @@ export class Site {
     await this.cli.json('user', 'erase', uid, '--yes', '--exact')
   }
 
-  /** Also of the nodes of added sets. */
+  /** Includes the nodes of added sets. */
   async status(): Promise<ClusterStatus> {
     return clusterStatus(await withControl({ data: this.cluster.directory }, sampleOf))
   }

@@ -40,7 +40,7 @@ function startProxy(folder: string, config: string): () => string {
   child.stderr.on('data', chunk => {
     log += chunk
   })
-  // The pipe closes only when the follower has ended too.
+  // The pipe closes only when the follower has exited too.
   const closed = once(child, 'close')
   onTestFinished(async () => {
     child.kill()
@@ -51,7 +51,7 @@ function startProxy(folder: string, config: string): () => string {
 
 /**
  * Drains and undrains the nodes behind a generated proxy. Each of the three machines is a plain
- * HTTP server that responds with the id of its node.
+ * HTTP server that responds with its node's id.
  * @param own the node on the machine of the proxy, which gets all calls that need no hashing.
  */
 export async function checkDrains(

@@ -98,7 +98,7 @@ async function spreadOfNewClients(address: string): Promise<number[]> {
   const count = () => Promise.all([1, 2].map(n => metric(n, 'client_proxy_headers_total')))
   const before = await count()
   const clients = await Promise.all([1, 2, 3, 4].map(() => newClient(address)))
-  // A node repeats its metrics for 100 ms, which may be longer than the clients need to connect.
+  // A node caches its metrics for 100 ms, which may be longer than the clients need to connect.
   return eventually('the metrics have the clients', withinMs, async () => {
     const spread = (await count()).map((total, i) => total - before[i]!)
     return spread[0]! + spread[1]! >= clients.length && spread
@@ -110,7 +110,7 @@ async function checkAddress(): Promise<void> {
   const open = (host: string) => connect(7121, host).on('error', () => {})
   const sockets = Array.from({ length: 3 * connectionsPerAddress }, () => open('10.0.0.10'))
   await eventually('a direct connection is refused', withinMs, async () => {
-    // An earlier attempt may have held the last place while those connections arrived.
+    // An earlier attempt may have held the last connection slot while those connections arrived.
     sockets.push(open('10.0.0.10'), open('10.0.0.10'))
     const answer = await open('10.0.0.1').end().toArray()
     return /connection limit/.test(`${Buffer.concat(answer)}`)

@@ -22,7 +22,7 @@ import { UserPairs } from '../../../src/verify/traffic/user-pairs.ts'
 
 export interface UserEvent {
   readonly event: string
-  /** Since 1970, so that the times of several processes can be compared. */
+  /** Unix time, so that the times of several processes can be compared. */
   readonly atMs: number
   /** Identifies the message. */
   readonly text: string

@@ -1,6 +1,6 @@
 /*
- * Floods from one address without a secret. Each combines a way to misuse HTTP with any requests,
- * so a new public route is attacked in all these ways without further code.
+ * Unauthenticated floods from one address. Each combines a way to misuse HTTP with any requests, so
+ * a new public route is attacked in all these ways without further code.
  */
 import { once } from 'node:events'
 import { readdirSync, statSync } from 'node:fs'
@@ -133,7 +133,7 @@ export class PublicClient {
     return response
   }
 
-  /** Sends bytes on a new connection. Resolves with the first answer, or with '' at its close. */
+  /** Sends bytes on a new connection. Resolves with the first response, or with '' if it closes. */
   greet(socket: TLSSocket, greeting: Buffer | string): Promise<string> {
     socket.write(greeting)
     const answer = once(socket, 'data').then(String, () => '')

@@ -6,7 +6,7 @@ import { certificateFiles } from '../certificates.ts'
 import { TcpServer } from '../company-servers.ts'
 import { programPath } from '../programs.ts'
 
-/** The ways to get an nginx.conf. Compose uses the file of `deploy init`. */
+/** The supported ways to generate an nginx.conf. Compose uses the file of `deploy init`. */
 export const deployments = ['deploy init', 'deploy init --behind nginx', 'Helm'] as const
 export type Deployment = (typeof deployments)[number]
 
@@ -54,7 +54,7 @@ export class DeployedNginx extends TcpServer {
     const generated = options.deployment === 'Helm' ? ofChart(options) : this.#ofMachine(options)
     const config = generated
       .replace(/^include .*|^ *listen \[::\].*/gm, '')
-      // The clients of a test stand for users, although they are on this machine.
+      // The clients of a test represent users, although they are on this machine.
       .replace('127.0.0.1 1;', '')
       .replaceAll(/(?:10\.0\.0\.1|127\.0\.0\.1|chat-0):(\d+)/g, (_, port) => local(port))
       .replaceAll(/listen 8?(443|8883) /g, (_, port) => `listen ${local(port)} `)
@@ -80,7 +80,7 @@ export class DeployedNginx extends TcpServer {
     const layout = ['--hosts', '10.0.0.1', '--sets', '1', '--public-url', publicUrl]
     const { block = '' } = JSON.parse(run(process.execPath, program, ...words, ...layout))
     const config = readFileSync(join(folder, 'machines/10.0.0.1/proxy/nginx.conf'), 'utf8')
-    // The same nginx also plays the operator's web server.
+    // The same nginx also acts as the operator's web server.
     return config.replace('# include metrics.conf;', () => block)
   }
 
@@ -112,7 +112,7 @@ export class DeployedNginx extends TcpServer {
     return child
   }
 
-  /** SIGKILL would leave the workers. */
+  /** SIGKILL would leave the workers running. */
   override kill(): Promise<void> {
     return super.kill('SIGTERM')
   }

@@ -8,33 +8,37 @@ import { expect } from 'vitest'
 import { get } from '../entry-harness.ts'
 import type { Site } from './site.ts'
 
-/** An access that somebody holds, with all that its holder keeps. */
+/** A grant of access, along with everything that its holder keeps. */
 export interface Grant {
-  /** How a plan names it, if not by the name that it was given. */
+  /** Its label in a plan, if that differs from its name. */
   readonly label?: string
   /** Resolves if the access works. Rejects, or resolves with false, if it does not. */
   use(site: Site): Promise<unknown>
   end(site: Site): Promise<unknown>
   /** Grants the same access again. */
   readonly reverse?: ((site: Site) => Promise<unknown>) | undefined
-  /** Whether the things beside it, which its end must not affect, are still there. */
+  /** Whether related data, which the revocation must not affect, is still there. */
   isIntact?(site: Site): Promise<boolean>
 }
 
 export interface GrantKind {
-  /** The rows, collections and fields of the routing table that decide about it. */
+  /** The rows, collections and fields of the routing table that control it. */
   readonly storedIn: readonly string[]
   /**
-   * What happens if its end falls into a time that no state covers. By default, it works again.
+   * What happens if it was revoked during a period that no surviving state covers. By default, it
+   * works again.
    * - `sign-in`, `link`: it is void in any case.
    * - `listed`: it may work, and the operator then sees it in the plan.
    */
   readonly inGap?: 'sign-in' | 'link' | 'listed'
   /** The operator observes it, which also works while the cluster is closed. */
   readonly isObserved?: true
-  /** Its end is not a revocation, so it works again when the data goes back. */
+  /** Its removal is not recorded as a revocation, so it works again after a rollback. */
   readonly reverts?: true
-  /** @param name is new. The grant uses it for its user, its group or its key. */
+  /**
+   * @param name a name that has not been used before. The grant uses it for its user, its group or
+   *   its key.
+   */
   create(site: Site, name: string): Promise<Grant>
 }
 
@@ -62,7 +66,7 @@ async function useSignIn(
   const attempts = [
     site.call('profiles', { uids: [] }, token),
     site.callApi('list-conversations', { uid }, token),
-    // The SDK waits for the opening.
+    // The SDK would wait until the cluster opens.
     ...(isClosed ? [] : [client.connect()]),
     ...(renewal ? [useRenewal()] : [])
   ]
@@ -71,7 +75,10 @@ async function useSignIn(
   return await Promise.any(attempts).catch(({ errors }) => Promise.reject(errors[0]))
 }
 
-/** Acts through the SDK. It would wait for the opening, so a call by HTTP fails first. */
+/**
+ * Acts through the SDK. The SDK would wait until the cluster opens, so an HTTP call is made first
+ * to fail fast.
+ */
 async function asUser(
   site: Site,
   uid: string,
@@ -96,7 +103,7 @@ async function isUsable({ api }: Site, uid: string): Promise<boolean> {
   return (await api.updateProfile({ uid }).catch(ignoring('UID_RETIRED'))) !== undefined
 }
 
-/** Ends with this change of an account that has a password. */
+/** A grant that is revoked by this change to a password account. */
 const passwordUntil = (end: (site: Site, uid: string) => Promise<unknown>): GrantKind => ({
   storedIn: ['record account'],
   async create(site, uid) {
@@ -122,7 +129,7 @@ const userUntil = (
   })
 })
 
-/** Something in a group of the users `owner` and `member`. */
+/** A grant in a group of the users `owner` and `member`. */
 const inGroup = (facts: Omit<GrantKind, 'create'>, create: GrantKind['create']): GrantKind => ({
   ...facts,
   async create(site, group) {
@@ -592,5 +599,5 @@ const operatorKinds: Record<string, GrantKind> = {
   }
 }
 
-/** All kinds of access that can be ended. */
+/** All kinds of access that can be revoked. */
 export const grantKinds = { ...signInKinds, ...userKinds, ...groupKinds, ...operatorKinds }

@@ -14,28 +14,32 @@ interface Held {
 /** One moment of a history: for each grant, the phase that has revoked it, or 0 if it works. */
 export type Moment = ReadonlyMap<Held, number>
 
-/** What a restore or a recovery has to work with. */
+/** The data that is available to a restore or a recovery. */
 export interface Rollback {
   readonly chosen: Moment
-  /** The abandoned history at the cut-off, or as far as it survives. Default: nothing does. */
+  /** The abandoned history at the cut-off, or as far as it survives. Default: nothing survives. */
   readonly covered?: Moment
   /** The last moment that both share. Default: `chosen`. */
   readonly common?: Moment
-  /** Only one set has gone back, and the model does not know which grants that stores. */
+  /**
+   * Only one set has been rolled back, and the model does not know which grants that set stores.
+   */
   readonly isPartial?: true
 }
 
-/** The probabilities, in one phase, of a new grant of each kind, of its end, and of its return. */
+/** The per-phase probabilities that a grant of each kind is created, revoked and restored. */
 interface Activity {
   readonly grants?: number
   readonly ends?: number
   readonly reversals?: number
 }
 
-/** The number of grants grows with each phase, and the load on the cluster must not. */
+/** The number of grants grows with each phase, but the load on the cluster must not. */
 const limited = { concurrency: 16 }
 
-/** Who should have access. It knows nothing of how the cluster stores or replays that. */
+/**
+ * A model of who should have access, independent of how the cluster stores or replays revocations.
+ */
 export class AccessModel {
   now: Moment = new Map()
   readonly #random: Prng
@@ -114,7 +118,7 @@ export class AccessModel {
   }
 }
 
-/** `works`, or the code of the refusal. A timeout proves neither, so it is retried once. */
+/** `works`, or the refusal code. A timeout proves neither, so it is retried once. */
 async function outcomeOf(site: Site, held: Held, isRetry = false): Promise<string> {
   try {
     return (await held.grant.use(site)) === false ? 'a refusal' : 'works'

@@ -126,7 +126,7 @@ export class Site {
     return folder
   }
 
-  /** Copies the folder of set s2, as the snapshot of a disk does. */
+  /** Copies the folder of set s2, like a disk snapshot. */
   snapshotSet(): string {
     const copy = join(temporaryFolder(), secondNode)
     this.test.cluster.pauseNode(secondNode)
