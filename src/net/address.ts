@@ -52,14 +52,13 @@ export function parseAddress(address: string): HostPort {
 }
 
 /**
- * Connections that the kernel accepts before the process takes them. It lowers this to its own
- * limit. Beyond Node's default of 511, clients in a reconnect storm would wait for a retransmitted
- * SYN.
+ * The length of the accept queue. The kernel caps it at its own limit. Beyond Node's default of
+ * 511, clients in a reconnect storm would wait for a retransmitted SYN.
  */
 export const listenBacklog = 65_535
 
 /**
- * Resolves with the used port (port 0 selects a free one). Rejects with a `listenFailure`. Later
+ * Resolves with the bound port (port 0 selects a free one). Rejects with a `listenFailure`. Later
  * errors of the server are logged.
  */
 export function listenOn(server: Server, at: HostPort, log: Log): Promise<HostPort> {

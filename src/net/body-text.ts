@@ -17,11 +17,11 @@ export async function textOfBody(body: Buffer, contentType = ''): Promise<string
     const text = 'the body is not UTF-8; convert it, or specify its `charset` in `Content-Type`'
     throw new RingsetError('BAD_REQUEST', text)
   }
-  // The decoders of Node differ between its versions, and some are not strict.
+  // Node's decoders differ between versions, and some are not strict.
   const { TextDecoder } = await import('@exodus/bytes/encoding.js')
   try {
     const decoder = new TextDecoder(label, { fatal: true })
-    // Many libraries declare Latin-1 for any body. Real text in it is almost never valid UTF-8.
+    // Many libraries declare Latin-1 for any body. Real Latin-1 text is almost never valid UTF-8.
     if (decoder.encoding === 'windows-1252' && isUtf8(body)) return utf8Text(body)
     return decoder.decode(body)
   } catch {

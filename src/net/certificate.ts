@@ -23,7 +23,9 @@ interface Loaded {
  * existing ones stay. An expired certificate never replaces a valid one.
  */
 export class Certificate extends Reloaded<Loaded> {
-  /** Throws CONFIG_INVALID when a file cannot be read, or the two do not belong together. */
+  /**
+   * Throws CONFIG_INVALID when a file cannot be read, or the key does not match the certificate.
+   */
   constructor(files: CertificateFiles, log: Log, metrics: Metrics = noMetrics) {
     const paths = [files.certificate, files.key]
     let usedUntilMs = 0
@@ -47,7 +49,10 @@ export class Certificate extends Reloaded<Loaded> {
     this.onChange(report)
   }
 
-  /** The server's end of a TLS connection over `socket`. Data waits for the handshake. */
+  /**
+   * The server's end of a TLS connection over `socket`. Data is buffered until the handshake
+   * completes.
+   */
   secure(socket: Socket, protocols?: string[]): TLSSocket {
     const options = { isServer: true, secureContext: this.value.context }
     return new TLSSocket(socket, protocols ? { ...options, ALPNProtocols: protocols } : options)

@@ -8,7 +8,7 @@ export interface DialFailure {
   readonly final: boolean
 }
 
-/** The network has prevented a connection. */
+/** Whether the connection failed because of the network. */
 export function unreachable(address: string, cause: Error): DialFailure {
   const text = `cannot connect to a node at ${address}: ${cause.message}`
   return { error: new RingsetError('UNREACHABLE', text, { address }, cause), final: false }

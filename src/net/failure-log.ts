@@ -9,7 +9,7 @@ interface Held {
 
 /**
  * Limits the warnings that unauthenticated processes can cause. The first one is written
- * immediately. Those of the following minute are counted and written as one line with the newest
+ * immediately. Warnings in the following minute are counted and written as one line with the newest
  * facts.
  */
 export class FailureLog {
@@ -24,7 +24,7 @@ export class FailureLog {
     this.#event = event
   }
 
-  /** @param source has separate lines. The number of sources must be limited. */
+  /** @param source each source is logged separately. The number of sources must be limited. */
   warn(source: string, facts: LogFacts): void {
     const held = this.#held.get(source)
     if (held === undefined) {

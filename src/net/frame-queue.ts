@@ -12,10 +12,10 @@ export interface WriterPool {
  */
 export const pieceBytes = 64 * 1024
 
-/** Frames that wait for their socket, in order, in pieces of about 64 KiB or one frame. */
+/** Frames waiting for their socket, in order, in chunks of about 64 KiB or one frame. */
 export class FrameQueue {
   readonly #pieces: ByteWriter[] = []
-  /** Bytes of all pieces except the last, which may still grow. */
+  /** Bytes of all chunks except the last, which may still grow. */
   #closedBytes = 0
 
   get bytes(): number {
@@ -32,7 +32,7 @@ export class FrameQueue {
     return piece
   }
 
-  /** The oldest piece. */
+  /** Removes and returns the oldest chunk. */
   take(): ByteWriter | undefined {
     const piece = this.#pieces.shift()
     if (piece !== undefined && this.#pieces.length > 0) this.#closedBytes -= piece.length

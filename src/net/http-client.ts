@@ -30,7 +30,7 @@ export interface HttpRequest {
   readonly signal?: AbortSignal
 }
 
-/** A request in progress. From the call of `onConnected` on, the server may have received it. */
+/** A request in progress. Once `onConnected` is called, the server may have received it. */
 type Attempt = HttpRequest & { onConnected(): void }
 
 export interface HttpAnswer {
@@ -39,9 +39,9 @@ export interface HttpAnswer {
   readonly body: Buffer
 }
 
-/** A body that is ignored is read for this long, so that its connection can be used again. */
+/** An ignored body is drained for this long, so that its connection can be reused. */
 const discardMs = 1_000
-/** A longer one closes the connection instead. */
+/** If the body is larger than this, the connection is closed instead. */
 const discardBytes = 1024 * 1024
 const redirectStatuses = [301, 302, 303, 307, 308]
 
@@ -50,7 +50,7 @@ export class HttpClient {
   readonly #connections = new HttpConnections()
 
   /**
-   * Resolves with an answer of any status. Rejects with ADDRESS_FORBIDDEN, or with HTTP_FAILED,
+   * Resolves with a response of any status. Rejects with ADDRESS_FORBIDDEN, or with HTTP_FAILED,
    * which has the fact `isUnsent` if no connection was opened.
    */
   async request(address: string | URL, request: HttpRequest): Promise<HttpAnswer> {
@@ -91,7 +91,7 @@ export class HttpClient {
     return undefined
   }
 
-  /** The same for a request through a proxy: the IP address to use instead of the name. */
+  /** Like `lookupFor`, for a proxied request. Returns the IP address to use instead of the name. */
   protected async addressFor(_url: URL): Promise<string | undefined> {
     return undefined
   }
@@ -131,13 +131,13 @@ export class HttpClient {
         })
         .on('information', () => {
           if (budget.take(0)) return
-          // The answer may be in the same read, and would precede an error of `destroy`.
+          // The response may be in the same read, and would precede an error of `destroy`.
           reject(fragmented())
           sent.destroy()
         })
         .on('response', resolve)
         .on('error', reject)
-        // Status 101 closes the request without an answer and without an error.
+        // Status 101 closes the request without a response and without an error.
         .on('close', () => reject(new Error('the connection closed without a response')))
         .end(request.body)
     })
@@ -163,7 +163,7 @@ export function readBody(response: IncomingMessage, limitBytes: number, budget: 
     const pieces: Buffer[] = []
     let bytes = 0
     const end = (isCut: boolean): void => resolve({ body: Buffer.concat(pieces), isCut })
-    // An iterator would join the pieces before they are counted.
+    // An iterator would join the chunks before they are counted.
     response.on('data', (piece: Buffer) => {
       if (response.destroyed) return
       pieces.push(piece)
@@ -179,7 +179,10 @@ export function readBody(response: IncomingMessage, limitBytes: number, budget: 
 
 const libraryClient = new HttpClient()
 
-/** A `fetch` for libraries that uses the proxy. It follows no redirect, and reads at most 4 MiB. */
+/**
+ * A `fetch` for libraries that uses the proxy. It does not follow redirects, and reads at most 4
+ * MiB.
+ */
 export async function outboundFetch(url: string, init: object): Promise<Response> {
   const request = new Request(url, init)
   const { signal } = init as RequestInit
@@ -200,7 +203,7 @@ export async function outboundFetch(url: string, init: object): Promise<Response
 
 /**
  * An HTTP client for addresses that users supply. It connects only to public addresses by HTTPS,
- * and to the networks that the operator allows. It checks the very addresses that the socket then
+ * and to the networks that the operator allows. It checks the exact addresses that the socket then
  * uses, so a name cannot change in between (DNS rebinding). Each redirect is checked again.
  */
 export class PublicHttpClient extends HttpClient {
@@ -208,7 +211,7 @@ export class PublicHttpClient extends HttpClient {
   readonly #proxyResolves: boolean
   readonly #resolve: (name: string) => Promise<string[]>
 
-  /** @param outbound that section of the configuration. */
+  /** @param outbound the `outbound` section of the configuration. */
   constructor(
     outbound: { readonly allowedNetworks: readonly string[]; readonly proxyResolves?: boolean },
     resolve = resolveName
@@ -221,8 +224,8 @@ export class PublicHttpClient extends HttpClient {
   }
 
   /**
-   * Throws ADDRESS_FORBIDDEN if the text of `address` shows that no request can use it. A name
-   * that passes can still have a forbidden address.
+   * Throws ADDRESS_FORBIDDEN if the text of `address` shows that no request can use it. A name that
+   * passes can still resolve to a forbidden address.
    */
   check(address: string | URL): void {
     if (!URL.canParse(`${address}`)) throw forbidden('the address is not a URL')
@@ -277,7 +280,7 @@ function literalOf(host: string): string | undefined {
 }
 
 /**
- * Asks DNS directly. The system's lookup blocks a thread of the pool that LevelDB uses too, so a
+ * Queries DNS directly. The system's lookup blocks a thread of the pool that LevelDB uses too, so a
  * user's slow name server could delay the whole node.
  */
 async function resolveName(name: string): Promise<string[]> {

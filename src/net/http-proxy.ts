@@ -14,8 +14,8 @@ const bare = (host: string): string => host.replace(/^\[|\]$/g, '')
 const portOf = ({ port, protocol }: URL): string => port || (protocol === 'https:' ? '443' : '80')
 
 /**
- * The proxy that `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY` select, also in lower case. Loopback
- * needs none. Throws if the variable is not an HTTP URL.
+ * The proxy that `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY` select, in upper or lower case.
+ * Loopback is never proxied. Throws if the variable is not an HTTP URL.
  */
 export function proxyFor(url: URL, env = process.env): URL | undefined {
   const read = (name: string): string => env[name.toLowerCase()] || env[name] || ''
@@ -44,7 +44,7 @@ function isDecodable(address: string): boolean {
 }
 
 /**
- * @param entry `*`, an address, a network, or a domain with its subdomains; perhaps with a port.
+ * @param entry `*`, an address, a network, or a domain with its subdomains, optionally with a port.
  */
 function covers(entry: string, url: URL): boolean {
   const host = bare(url.hostname)
@@ -66,7 +66,7 @@ export class HttpConnections {
   /**
    * Starts with no connections.
    * @param keepsProxy whether plain requests share their connections to the proxy. Some proxies
-   * close one after each answer and do not announce it, so the caller must be able to retry.
+   * silently close the connection after each response, so the caller must be able to retry.
    */
   constructor(keepsProxy = false) {
     this.#keepsProxy = keepsProxy

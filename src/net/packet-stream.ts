@@ -23,7 +23,7 @@ import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
 import { type FrameQueue, HeldFrames, pieceBytes, type WriterPool } from './frame-queue.ts'
 import type { Transport, TransportOwner } from './transports/transport.ts'
 
-/** The routing table of the sender, as shown in each frame. */
+/** The sender's routing table stamp, included in each frame. */
 export type FrameStamp = Pick<TableView, 'clusterTag' | 'epoch'>
 
 /** A larger writer is not kept for the next turn. */
@@ -95,9 +95,9 @@ export interface StreamOwner {
 /**
  * Sends and receives frames over a transport. When `discarding` is set, incoming data is dropped.
  *
- * While the transport accepts data, frames leave in the order of `send`. Otherwise they wait in two
- * queues. Each time the transport is empty, it receives all urgent frames and then one piece of the
- * others. Urgent frames therefore wait only for data that is already in the transport, and the
+ * While the transport accepts data, frames are sent in the order of `send`. Otherwise they wait in
+ * two queues. Each time the transport is empty, it receives all urgent frames and then one chunk of
+ * the others. Urgent frames therefore wait only for data that is already in the transport, and the
  * others still make progress.
  */
 export class PacketStream implements TransportOwner {
@@ -257,7 +257,7 @@ export class PacketStream implements TransportOwner {
     this.transport.end()
   }
 
-  /** Closes immediately. `onClosed` follows as usual. */
+  /** Closes the stream immediately. `onClosed` follows as usual. */
   destroy(): void {
     this.discarding = true
     this.transport.destroy()

@@ -1,11 +1,11 @@
 import { stallMs } from '@ringset/core/protocol/tick-plan.ts'
 
-/** While the host calls `tick`, a timer verifies this often that it still does. */
+/** How often a timer verifies that the host is still calling `tick`. */
 const hostedMs = 1_000
 
 /**
- * A check that runs about every `everyMs`: in the ticks of a host, which is awake then anyway, or
- * with a timer if there are none.
+ * A check that runs about every `everyMs`. It uses the host's ticks, which cost no extra wake-up,
+ * or a timer if there are none.
  */
 export class Periodic {
   readonly #everyMs: number

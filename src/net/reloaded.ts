@@ -28,7 +28,7 @@ const reloadMs = 2_000
 
 /**
  * A value from files that are read again every two seconds. While the files are invalid or missing,
- * the old value stays. Polling also works for links and mounted volumes, unlike a watch.
+ * the old value stays. Unlike a file watcher, polling also works for symlinks and mounted volumes.
  */
 export class Reloaded<T> implements Current<T> {
   readonly #options: ReloadedOptions<T>

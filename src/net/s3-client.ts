@@ -15,7 +15,7 @@ export interface S3Options {
   readonly silenceMs: number
   /** An attempt fails if it takes longer than this. Default: no limit. */
   readonly attemptMs?: number
-  /** The size limit of an answer. A request with a longer answer fails. */
+  /** The size limit of a response. A request with a longer response fails. */
   readonly answerBytes: number
   readonly backoff: Pick<RetryOptions, 'retries' | 'minTimeout' | 'factor' | 'randomize'>
   shouldRetry(failure: S3Failure): boolean
@@ -24,7 +24,7 @@ export interface S3Options {
 export interface S3Request {
   readonly method: string
   readonly headers?: Record<string, string>
-  /** A stream cannot be sent again, so its request has one attempt. It needs `content-length`. */
+  /** A stream cannot be replayed, so its request is not retried. It needs `content-length`. */
   readonly body?: Uint8Array | Readable
 }
 
@@ -44,7 +44,7 @@ const signingKeysMax = 8
 
 /** A request has failed. The users of `S3Client` convert this into their own coded errors. */
 export class S3Failure extends Error {
-  /** The HTTP status; 0 if there was no usable answer. Then `cause` has the reason. */
+  /** The HTTP status; 0 if there was no usable response. In that case, `cause` gives the reason. */
   readonly status: number
   /** The error code of the store, such as `NoSuchKey`, or of the system. It may be empty. */
   readonly code: string
@@ -70,7 +70,7 @@ export class S3Client {
     this.#options = options
   }
 
-  /** Resolves with a successful answer. Rejects with the `S3Failure` of the last attempt. */
+  /** Resolves with a successful response. Rejects with the `S3Failure` of the last attempt. */
   request(url: string, request: S3Request): Promise<HttpAnswer> {
     const attempt = () => this.#exchange(url, request).catch(throwAsFailure)
     if (request.body instanceof Readable) return attempt()
@@ -142,7 +142,7 @@ async function readAnswer(
 ): Promise<HttpAnswer> {
   const { body, isCut } = await readBody(response, limitBytes, new PieceBudget())
   const status = response.statusCode!
-  // A copy that fails late has the status 200, and the error in its body.
+  // A copy that fails late returns status 200, with the error in its body.
   const text = method === 'GET' && status < 300 ? '' : body.toString('utf8', 0, 4_096)
   const code = /<Error\b.*?<Code>(\w+)</s.exec(text)?.[1] ?? ''
   if (status >= 300 || code !== '') throw new S3Failure(status, code)

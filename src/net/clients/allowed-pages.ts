@@ -4,11 +4,13 @@ import type { HostPort } from '../address.ts'
 
 const shownOriginMax = 120
 
-/** The web pages that may use a port. Other programs have no origin and always may. */
+/**
+ * The web pages that may use a port. Non-browser clients send no origin, and are always allowed.
+ */
 export interface AllowedPages {
   /** The configured origins. */
   readonly origins: readonly string[]
-  /** All pages from loopback, for the development servers of demo users. */
+  /** Whether to allow all pages from loopback, for the development servers of demo users. */
   readonly loopback: boolean
   /** The entry points, whose chat page is always allowed. */
   readonly entryPoints: readonly HostPort[]

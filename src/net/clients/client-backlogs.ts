@@ -2,13 +2,13 @@ import type { ClientLimits } from './client-limits.ts'
 import type { ClientLink } from './client-link.ts'
 
 interface Measures {
-  /** A client reads too slowly. */
+  /** Called when a client reads too slowly. */
   onSlow(link: ClientLink): void
   /** Called when a connection must be closed to reclaim its backlog memory. */
   onCut(link: ClientLink): void
 }
 
-/** Limits the unsent data of each client connection, and of all together. */
+/** Limits the unsent data of each client connection, and the total across connections. */
 export class ClientBacklogs {
   readonly #limits: ClientLimits
   readonly #measures: Measures
@@ -31,8 +31,8 @@ export class ClientBacklogs {
   }
 
   /**
-   * For a backlog above the soft limit. `little`: only answers may be sent. `none`: the connection
-   * must be closed.
+   * Decides what may be sent when a backlog is above the soft limit. `little`: only answers may be
+   * sent. `none`: the connection must be closed.
    */
   roomFor(link: ClientLink, nowMs: number): 'little' | 'none' {
     if (link.stream.backlogBytes > this.#limits.hardBacklogBytes) return 'none'

@@ -15,7 +15,7 @@ export interface ClientConnectionLimits {
 
 export interface ClientConnectionOptions {
   readonly limits?: Partial<ClientConnectionLimits> | undefined
-  /** Called before the other events, which may come before `connect` resolves. */
+  /** Called before the other events, which may fire before `connect` resolves. */
   onOpen?(connection: ClientConnection): void
   onPacket(packet: Packet): void
   /** Called once when an established connection has ended; undefined after `close`. */

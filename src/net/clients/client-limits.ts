@@ -4,17 +4,17 @@ import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
 export interface ClientLimits {
   /** Largest frame of an authenticated client, sent or received. */
   readonly frameBytes: number
-  /** Largest frame, and limit of all bytes, before the authentication. */
+  /** The limit on both frame size and total bytes before authentication. */
   readonly greetingFrameBytes: number
   readonly greetingBytes: number
   /**
-   * Limits on connections and of unauthenticated ones. Above them, a connection is rejected with
+   * Limits on total and on unauthenticated connections. Above them, a connection is rejected with
    * TOO_MANY_CONNECTIONS.
    */
   readonly connections: number
   readonly greetings: number
   /**
-   * Limits on the connections from one address, and of new ones. Above them, a connection is
+   * Per-address limits on open connections and on the rate of new ones. Above them, a connection is
    * rejected with TOO_MANY_CONNECTIONS before any other work.
    */
   readonly connectionsPerAddress: number
@@ -25,10 +25,13 @@ export interface ClientLimits {
   readonly proxyProtocolFrom: readonly string[]
   /**
    * A connection is also rejected when its file descriptor reaches this number. The remaining
-   * descriptors are not for clients.
+   * descriptors are reserved for other uses.
    */
   readonly descriptors: number
-  /** Time from accept to `authenticated`. Then the connection ends with HANDSHAKE_TIMEOUT. */
+  /**
+   * Time from accept to `authenticated`. After that, the connection is closed with
+   * HANDSHAKE_TIMEOUT.
+   */
   readonly greetingTimeoutMs: number
   /**
    * Unsent bytes per connection above which PUSH is dropped. The client fetches the messages by its
@@ -45,11 +48,9 @@ export interface ClientLimits {
   readonly totalBacklogBytes: number
   /** Time for a closing connection to read its queued data. */
   readonly closingMs: number
-  /** Rate of the frames of one user; see `ClientPacer`. */
+  /** The per-user rate limit for frames; see `ClientPacer`. */
   readonly userBytesPerSecond: number
-  /**
-   * The budget of one user for requests to handlers, which that limit does not cover; 0 = no limit.
-   */
+  /** A separate per-user rate limit for handler requests; 0 = no limit. */
   readonly userRequestBytesPerSecond: number
 }
 

@@ -7,7 +7,10 @@ import type { Transport } from '../transports/transport.ts'
 import type { ClientOrigin } from './client-origins.ts'
 import type { PacedLink } from './client-pacer.ts'
 
-/** Invalid packets after which a connection is closed. One is forgiven after each `forgiveMs`. */
+/**
+ * The number of invalid packets after which a connection is closed. The count decreases by one
+ * every `forgiveMs`.
+ */
 const violationsMax = 100
 const forgiveMs = 1_000
 
@@ -31,7 +34,7 @@ export class ClientLink implements StreamOwner, PacedLink {
   state: 'greeting' | 'authenticated' | 'closing' = 'greeting'
   uid: string | undefined
   paused = false
-  /** The inputs before the sign-in and after the start of the close: see `unpaidInputsMax`. */
+  /** The number of inputs received before sign-in or while closing: see `unpaidInputsMax`. */
   unpaidInputs = 0
   /** Start of the current state. */
   sinceMs: number
@@ -41,7 +44,7 @@ export class ClientLink implements StreamOwner, PacedLink {
    * The transport of a client that uses long polling. Fault injection may wrap `stream.transport`.
    */
   polling: PollingTransport | undefined
-  /** When all invalid packets are forgiven. */
+  /** When the count of invalid packets will have decayed to zero. */
   #forgivenAtMs = 0
   readonly #host: ClientLinkHost
 

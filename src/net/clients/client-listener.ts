@@ -1,13 +1,13 @@
 /*
  * The network side of a gateway. It accepts TCP, TLS, WebSocket, long-polling and relayed
- * connections, and shows them all to the `Transfer` role as connection ids and packets. Anybody can
- * connect, so most of this file bounds what a peer can consume in each state of its link:
+ * connections, and presents them all to the `Transfer` role as connection ids and packets. Anybody
+ * can connect, so most of this file bounds what a peer can consume in each state of its link:
  *
  * - `greeting`, before a valid token: small frames, few inputs, a timeout, and a limited number of
  *   such links. `ClientOrigins` limits the connections from each address.
  * - `authenticated`: `ClientPacer` limits the input rate, and `ClientBacklogs` the unsent output. A
  *   slow reader first loses pushes, which heartbeats repair, and then its connection.
- * - `closing`: queued data gets `closingMs` to leave.
+ * - `closing`: queued data gets `closingMs` to drain.
  *
  * Invariants: a listener never reuses a connection id, and reports the close of each connection
  * that it has announced exactly once.
@@ -68,7 +68,7 @@ export interface ClientListenerOptions extends Instruments {
   readonly peers?: PollingPeers | undefined
   /** Defaults to a dedicated `setImmediate`. */
   readonly turnEnd?: TurnEnd
-  /** Without it, tenants have no common limit. */
+  /** Without it, tenants have no shared limit. */
   readonly tenantWork?: TenantWork | undefined
   /** Injects faults into connections. */
   readonly faults?: LinkFaults | undefined
@@ -327,7 +327,7 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
   }
 
   /**
-   * Takes a client that another gateway has accepted, and whose address it has counted. False
+   * Adopts a client that another gateway has accepted, and whose address it has counted. False
    * while this gateway has no open port.
    */
   adopt(stream: Duplex, scheme: ClientScheme, translate: Translate): boolean {
@@ -336,7 +336,7 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
     return true
   }
 
-  /** Takes a link on which another gateway forwards long-polling requests. */
+  /** Adopts a link on which another gateway forwards long-polling requests. */
   adoptPollingLink(stream: Duplex): void {
     this.#polling.acceptLink(stream)
   }
@@ -367,8 +367,8 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
   }
 
   /**
-   * Moves a connection from the count of its proxy to that of the client whom the request names.
-   * Returns false if it exceeds a limit of that client.
+   * Counts a connection against the client that the request identifies, instead of against its
+   * proxy. Returns false if it exceeds a limit of that client.
    */
   #countForClient(link: ClientLink, peer: string, request: IncomingMessage): boolean {
     const client = this.#origins.clientOf(peer, request)
@@ -479,7 +479,10 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
     socket.destroy()
   }
 
-  /** Evicts the oldest unauthenticated connection after `graceMs`, so idle ones lock nobody out. */
+  /**
+   * Evicts the oldest unauthenticated connection after `graceMs`, so that idle ones cannot lock
+   * clients out.
+   */
   #makeRoom(nowMs: number): void {
     const [oldest] = this.#greeting
     if (oldest === undefined || nowMs - oldest.sinceMs < graceMs) return

@@ -53,8 +53,8 @@ export class ClientOrigins {
   }
 
   /**
-   * The address that pays for a request. A proxy is exempt, but its clients are not, so this is the
-   * last entry of `X-Forwarded-For` that is not a proxy. Earlier entries may be forged.
+   * The address that is charged for a request. A proxy is exempt, but its clients are not, so this
+   * is the last entry of `X-Forwarded-For` that is not a proxy. Earlier entries may be forged.
    * @param peer the address from which the request has arrived.
    */
   clientOf(peer: string, { headers }: Pick<IncomingMessage, 'headers'>): string {
@@ -68,7 +68,7 @@ export class ClientOrigins {
     return client
   }
 
-  /** Counts a new connection; `leave` must follow. Undefined: it exceeds a limit. */
+  /** Counts a new connection; `leave` must follow. Undefined if it exceeds a limit. */
   enter(address: string): ClientOrigin | undefined {
     const network = networkOf(address)
     const exempt = this.isExempt(address)

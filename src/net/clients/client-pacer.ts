@@ -1,8 +1,9 @@
 /*
  * Rate-limits what clients send to a gateway, by backpressure. `ClientListener` charges each frame
- * to its user's token bucket (the limit `sentBytes`): its size, plus a fixed price for its kind.
+ * to its user's token bucket (the `sentBytes` limit): its size, plus a fixed price for its kind.
  * While the bucket is in debt, or the user has used up a share of this event-loop turn, the gateway
- * stops reading from the connection. The limit `tenantWork` pauses a tenant's connections alike.
+ * stops reading from the connection. The `tenantWork` limit pauses a tenant's connections in the
+ * same way.
  *
  * The pacer only delays frames, and never refuses one. All connections of a user share one bucket
  * and resume in turn, so more connections do not raise the user's rate.
@@ -37,8 +38,8 @@ const costsBytes: Partial<Record<KindName | 'piece', number>> = {
 /** This much work in the sets costs as much as one received byte. */
 const workPerByte = 32
 /**
- * Cost of the frames of one user in one event-loop turn. The last one may exceed it, and each
- * connection may have one more.
+ * The maximum cost of one user's frames in one event-loop turn. The last one may exceed it, and
+ * each connection may have one more.
  */
 const turnCostBytes = 1024
 /** The work that a tenant pays for each byte of a frame's cost, up to `frameCostBytes`. */
@@ -100,7 +101,7 @@ export class ClientPacer {
     this.#pause(link, budget, tenant)
   }
 
-  /** Stops reading until first the user, and then the tenant, has room again. */
+  /** Stops reading until first the user, and then the tenant, has capacity again. */
   #pause(link: PacedLink, budget: Budget, tenant: string): void {
     const resume = (): void => {
       link.paused = false

@@ -9,7 +9,10 @@ import { createToken, type VerifiedToken, verifyToken } from './token.ts'
 export interface TokenCluster {
   /** The accepted secrets. The first one signs. */
   readonly tokenKeys: { readonly value: readonly Buffer[] }
-  /** No back end signs with these secrets, so a token without an origin is also from a cluster. */
+  /**
+   * No back end signs with these secrets, so a token without an origin must also come from a
+   * cluster.
+   */
   readonly isOnlyIssuer?: boolean
   /** The caller of `readToken` checks `expiresAtMs`, which is 0 for an abandoned history. */
   readonly ignoresExpiry?: boolean
@@ -48,8 +51,9 @@ export function signToken(cluster: TokenCluster, token: NewToken): string {
 
 /**
  * The content of a token that this cluster accepts, or BAD_TOKEN, TOKEN_EXPIRED or NO_TABLE. An
- * ancestor that still runs knows of no later password, link or key. So a sign-in there counts only
- * if it precedes the backup. `credentialRefusal` decides whether the token still counts.
+ * ancestor cluster that is still running does not know about later passwords, links or keys. So a
+ * sign-in there is accepted only if it precedes the backup. `credentialRefusal` decides whether the
+ * token is still valid.
  */
 export function readToken(cluster: TokenCluster, token: string): VerifiedToken | ErrorCode {
   const { table } = cluster.table()

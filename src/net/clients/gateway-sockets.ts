@@ -9,7 +9,7 @@ import type { Transport } from '../transports/transport.ts'
 import { turnEnd } from '../turn-end.ts'
 import type { ClientTransports } from './client-connection.ts'
 
-/** Codes of certificates from authorities that Node.js does not know. */
+/** Error codes for certificates from CAs that Node.js does not trust. */
 const untrusted = new Set([
   'DEPTH_ZERO_SELF_SIGNED_CERT',
   'SELF_SIGNED_CERT_IN_CHAIN',
@@ -19,7 +19,7 @@ const untrusted = new Set([
 const authorityHint = ' (for a private CA, set NODE_EXTRA_CA_CERTS or the option `ca`)'
 
 const sharedTurn = new WriteTurn(turnEnd)
-/** All sockets read into it. A read through a stream allocates several times as much. */
+/** A read buffer shared by all sockets. A read through a stream allocates several times as much. */
 const readBuffer = Buffer.allocUnsafeSlow(64 * 1024)
 
 let lastTrust: { readonly ca: string; readonly context: SecureContext } | undefined
@@ -35,7 +35,7 @@ export function contextTrusting(ca: string | undefined): SecureContext | undefin
 
 /**
  * Connects clients in Node to `tcp://host:port` and `tls://host:port`.
- * @param ca PEM certificates of further authorities to trust.
+ * @param ca PEM certificates of additional authorities to trust.
  * @param localAddress returns the source address of the next connection.
  */
 export function gatewaySockets(ca?: string, localAddress?: () => string): ClientTransports {

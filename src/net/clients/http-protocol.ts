@@ -34,7 +34,7 @@ export interface HttpProtocolOptions {
   onRefused(): void
   /**
    * Takes over an idle connection whose request asks for another protocol. `socket` is the one that
-   * was passed to `serve`. Without this option, such a request is an ordinary one.
+   * was passed to `serve`. Without this option, such a request is handled like any other.
    */
   readonly onUpgrade?:
     | ((request: IncomingMessage, socket: Socket, head: Buffer) => void)
@@ -65,7 +65,7 @@ class BoundedRequest extends IncomingMessage {
 }
 
 /**
- * HTTP/1.1 for untrusted clients, and the only user of the server of `node:http`. Its parser reads
+ * HTTP/1.1 for untrusted clients, and the only user of the `node:http` server. Its parser reads
  * slices, and each connection has one request in progress and a deadline at all times. The caller
  * accepts, counts and decrypts the connections.
  */
@@ -117,7 +117,7 @@ export class HttpProtocol {
    * @param socket a TCP or TLS socket from which nothing has been read.
    */
   serve(socket: Socket, origin: ClientOrigin, activity?: HttpActivity): HttpConnection {
-    // A load balancer passes on the bytes of an attacker, although it has no budget of its own.
+    // A load balancer is exempt from rate limits, but may still forward an attacker's bytes.
     const input = origin.exempt ? sliced(socket) : this.#pacer.pace(socket, origin)
     const answer = this.#options.malformedAnswer ?? lateAnswer
     const connection = new HttpConnection(input, this.#timeouts, answer, activity)
@@ -186,7 +186,7 @@ export class HttpConnection {
     return true
   }
 
-  /** Ends the deadline before an upgrade. False if another request is in progress. */
+  /** Cancels the deadline before an upgrade. False if another request is in progress. */
   detach(): boolean {
     if (!this.isIdle || !this.socket.writable) return false
     clearTimeout(this.#deadline)
@@ -196,7 +196,7 @@ export class HttpConnection {
   /** Closes the connection of a client whose request is malformed or late. */
   fail(): void {
     const { socket } = this
-    // Browsers connect in advance, and would take this for the answer to their first request.
+    // Browsers connect in advance, and would mistake this for the response to their first request.
     const mayAnswer = socket.bytesRead > 0 && !this.#exchanges[0]?.response.headersSent
     if (socket.writable && mayAnswer) socket.write(this.#failureAnswer)
     // `end` would keep the descriptor until the client closes its side.
@@ -209,7 +209,7 @@ export class HttpConnection {
       if (request.complete) this.#after(responseMs - requestMs, () => this.socket.destroy())
       else this.fail()
     })
-    // The next handler must not run in the events `finish` or `socket`. Node emits them also from
+    // The next handler must not run inside a `finish` or `socket` event. Node emits them also from
     // the callback of a failed write, and a write at that point makes it finish a response twice.
     response.once('close', () => this.#next())
     this.#activity?.onRequest()

@@ -31,7 +31,10 @@ export interface HttpServerOptions
 
 /** Number of connections considered for eviction when a new one needs room. */
 const evictionCandidates = 32
-/** Time for the next request of a held connection. One message can end thousands of waits. */
+/**
+ * How long a held connection may take to send its next request. One message can complete thousands
+ * of long polls at once.
+ */
 const heldAfterMs = 5_000
 /** The cost of a document in addition to its bytes. */
 const documentPriceBytes = 16 * 1024
@@ -46,8 +49,8 @@ interface Connection {
 }
 
 /**
- * An HTTP or HTTPS server for untrusted clients. It admits connections, so that no group of
- * addresses can take all of them, and serves them with `HttpProtocol`.
+ * An HTTP or HTTPS server for untrusted clients. It applies admission control, so that no group of
+ * addresses can take all connections, and serves them with `HttpProtocol`.
  */
 export class HttpServer {
   /** Does not listen yet. */
@@ -100,7 +103,7 @@ export class HttpServer {
 
   /**
    * Charges the bytes of a response that needs no sign-in, such as a script of the chat page, to
-   * the address of its client. Call it before the response begins. Throws RATE_LIMITED.
+   * its client's address. Call it before the response begins. Throws RATE_LIMITED.
    */
   chargeDocument(response: ServerResponse): void {
     const { socket } = response.req
@@ -138,9 +141,9 @@ export class HttpServer {
   }
 
   /**
-   * The request in progress on this socket waits for up to this time before its response. Its
-   * connection is not among `limits.connections` while such requests follow each other, so it
-   * displaces no other one. The caller must limit these requests.
+   * Declares that this socket's current request may wait up to this long for its response. While
+   * such requests keep coming, the connection does not count towards `limits.connections`, so it
+   * evicts no other. The caller must limit these requests.
    */
   hold(socket: Socket, forMs: number): void {
     const connection = this.#connectionOf(socket)
@@ -151,7 +154,7 @@ export class HttpServer {
     connection.http.extend(forMs)
   }
 
-  /** Ends `hold`: the connection is among `limits.connections` again, or is closed. */
+  /** Ends `hold`: the connection counts towards `limits.connections` again, or is closed. */
   release(socket: Socket): void {
     const connection = this.#held.get(socket)
     if (connection === undefined) return
@@ -183,7 +186,7 @@ export class HttpServer {
     let most = 0
     let examined = 0
     for (const [socket, { origin }] of this.#connections) {
-      // A proxy has the connections of many clients.
+      // A proxy carries the connections of many clients.
       const weight = origin.exempt ? 1 : origin.connections
       if (weight > most) [selected, most] = [socket, weight]
       if (++examined === evictionCandidates) break

@@ -7,16 +7,21 @@ import type { ClientOrigin } from './client-origins.ts'
 
 /** The limits of one client address at one port. See docs/reference/limits.md. */
 export const parsingLimits = {
-  /** A parser gets this much at once. The parsers of Node cannot be interrupted. */
+  /** The most data passed to a parser at once, because Node's parsers cannot be interrupted. */
   sliceBytes: 2 * 1024,
   /** No further slice begins in an event loop turn after this time. */
   turnMs: 0.25,
   msPerSecond: 200,
-  /** A pause of the whole process must not stop an address for five times as long. */
+  /**
+   * Caps the charge, so that a process-wide pause does not block an address for five times as long.
+   */
   chargeMaxMs: 100
 } as const
 
-/** The connections of one address that have data. Their cost is their time, in milliseconds. */
+/**
+ * The connections of one address that have data. Their cost is their processing time, in
+ * milliseconds.
+ */
 class Turns {
   readonly #budget: () => Budget
   readonly #onIdle: () => void
@@ -36,7 +41,10 @@ class Turns {
     this.#schedule()
   }
 
-  /** The ticks and promises that a turn has caused run between the two, so their time counts. */
+  /**
+   * The `nextTick` callbacks and promises from a turn run between these two, so their time is
+   * counted.
+   */
   readonly #schedule = (): void => {
     setImmediate(this.#feed)
     setImmediate(this.#charge)
@@ -68,13 +76,13 @@ class Turns {
 }
 
 /**
- * Limits the time that the bytes of each client address take in the parsers of HTTP and HTTP/2, and
- * in the handlers up to their first wait. No user is known at that point, and Node parses all that
- * has arrived in one turn: thousands of requests, chunks or frames from each connection.
+ * Limits the time that each client address spends in the HTTP and HTTP/2 parsers, and in handlers
+ * up to their first await. No user is known at that point, and Node parses all that has arrived in
+ * one turn: thousands of requests, chunks or frames from each connection.
  */
 export class SocketPacer {
   readonly #limiter: Limiter
-  /** The turns of each address that has data or a debt. */
+  /** The turns of each address that has pending data or is over its budget. */
   readonly #turns = new Map<string, Turns>()
 
   constructor(metrics = noMetrics) {
@@ -82,7 +90,9 @@ export class SocketPacer {
     this.#limiter = new Limiter('parsing', env, parsingLimits.msPerSecond)
   }
 
-  /** Returns the stream that the parser must read. A proxy takes turns too, but has no rate. */
+  /**
+   * Returns the stream that the parser must read. A proxy takes turns too, but has no rate limit.
+   */
   pace(socket: Socket, { network, exempt }: ClientOrigin): Socket {
     const create = () =>
       new Turns(
@@ -102,12 +112,14 @@ export function sliced(socket: Socket): Socket {
   }) as unknown as Socket
 }
 
-/** Ends a stream of `pace` or `sliced`, and returns its socket with the data that is unread. */
+/** Unwraps a stream from `pace` or `sliced`, and returns its socket with any unread data. */
 export function unpaced(stream: Duplex): Socket {
   return stream instanceof PacedSocket ? stream.detach() : (stream as Socket)
 }
 
-/** Suspends the pacing of a connection that has shown an API key, whenever `isUnpaced` says so. */
+/**
+ * Suspends the pacing of a connection that has presented an API key, whenever `isUnpaced` says so.
+ */
 export function stopPacing(socket: Duplex, isUnpaced: () => boolean): void {
   if (socket instanceof PacedSocket) socket.isUnpaced = isUnpaced
 }
@@ -117,7 +129,8 @@ class PacedSocket extends Duplex {
   isUnpaced: (() => boolean) | undefined
   bytesWritten = 0
   /**
-   * The address of the client. A socket forgets it at a reset, while a handler may still need it.
+   * The client's address. Cached, because a socket loses it on reset while a handler may still need
+   * it.
    */
   readonly remoteAddress: string | undefined
   readonly #socket: Socket
@@ -133,7 +146,7 @@ class PacedSocket extends Duplex {
   })
 
   constructor(socket: Socket, enqueue: (socket: PacedSocket) => void) {
-    // Slices that collected here would reach the parser together.
+    // Slices buffered here would reach the parser all at once.
     super({ readableHighWaterMark: 1 })
     this.#socket = socket
     this.remoteAddress = socket.remoteAddress

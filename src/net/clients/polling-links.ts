@@ -1,5 +1,5 @@
 /*
- * Carries long-polling requests to the gateway that has their connection (ADR 299). One link
+ * Carries long-polling requests to the gateway that owns their connection (ADR 299). One link
  * between two gateways carries all their requests. A frame is the length of its data (32 bits), the
  * id of its request (32 bits), a code (16 bits), and the data.
  */
@@ -22,7 +22,7 @@ export const forwardedBytesMax = pollingHeadBytes + pollingDataBytes
 /** With this much unsent data, a link refuses further requests or responses. */
 const linkBacklogBytes = 16 * 1024 * 1024
 /**
- * Requests above `smallRequestBytes` are refused at this backlog already. Their secrets are not
+ * Requests above `smallRequestBytes` are refused at this lower backlog. Their secrets are not
  * checked yet, so anonymous uploads could otherwise displace the requests of users.
  */
 const uploadBacklogBytes = 4 * 1024 * 1024
@@ -50,7 +50,7 @@ export interface PollingPeers {
 
 /** The reply to a request that another gateway has accepted. */
 export interface ForwardedReply extends PollingReply {
-  /** Tells the forwarding gateway not to close the socket of the request for other clients. */
+  /** Tells the forwarding gateway not to evict the request's socket in favour of other clients. */
   hold(): void
 }
 
@@ -88,7 +88,7 @@ export class PollingLinks {
 
   /**
    * Starts with no links.
-   * @param serve gets the requests of other gateways; each has at least its head.
+   * @param serve handles requests from other gateways. Each includes at least its head.
    */
   constructor(
     peers: Pick<PollingPeers, 'dial'>,
@@ -187,7 +187,7 @@ export class PollingLinks {
     return link
   }
 
-  /** Closes the stream at a frame that is too large, and after a silence. */
+  /** Closes the stream on an oversized frame or an idle timeout. */
   #readFrames(stream: Duplex, onFrame: (id: number, code: number, data: Buffer) => void): void {
     const close = (): void => void stream.destroy()
     const timer = setTimeout(close, linkSilenceMs).unref()

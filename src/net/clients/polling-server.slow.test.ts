@@ -95,7 +95,7 @@ describe('a gateway with clients by long polling', () => {
     expect((await call('send', 10_000, bye)).status).toBe(400)
   })
 
-  // A load balancer takes a socket that closes without a response for a failure of the gateway.
+  // A load balancer treats a socket that closes without a response as a gateway failure.
   it('answers an upload that its retry has replaced', async () => {
     const { ports, open, kinds } = await start()
     const { bodyOf, call } = await open()

@@ -40,7 +40,10 @@ export interface PollingServerOptions {
     request: IncomingMessage,
     open: (charge: (sizeBytes: number) => void) => PollingTransport
   ): void
-  /** Takes a socket back. A proxy uses its idle connections for requests of any kind. */
+  /**
+   * Hands a socket back for a WebSocket upgrade. A proxy uses its idle connections for requests of
+   * any kind.
+   */
   upgrade(arrival: Arrival, request: IncomingMessage, socket: Socket, head: Buffer): void
   /** Returns ORIGIN_REFUSED if the request comes from a page that may not connect. */
   refusalOf(request: IncomingMessage): RingsetError | undefined
@@ -89,7 +92,7 @@ export class PollingServer {
       get connectionsPerAddress() {
         return 2 * limits.connectionsPerAddress
       },
-      /** The gateway has applied this limit when it accepted the socket. */
+      /** The gateway already applied this limit when it accepted the socket. */
       connectionsPerSecondPerAddress: 0
     }
     const onRefused = () => metrics.count('client_connections_refused_total')
@@ -101,7 +104,7 @@ export class PollingServer {
     )
   }
 
-  /** Open connections of clients, not sockets. */
+  /** The number of open client connections, as opposed to sockets. */
   get connections(): number {
     return this.#transports.size
   }
@@ -159,7 +162,7 @@ export class PollingServer {
   /**
    * Passes a request to the connection or the gateway that it names.
    * @param bytes the head of the request; without `body`, also its data.
-   * @param body has the data.
+   * @param body the stream that contains the data.
    */
   #route(response: ServerResponse, reply: PollingReply, bytes: Buffer, body?: Readable): void {
     const { req: request } = response
@@ -194,7 +197,8 @@ export class PollingServer {
     const { socket } = response.req
     if (socket.destroyed) return
     this.#options.metrics.count('client_polling_forwarded_total')
-    // The owner ends the waiting request of a connection at the next one, which limits the holds.
+    // The owning gateway completes a connection's pending request when the next one arrives, which
+    // bounds the number of holds.
     this.#links.forward(owner, bytes, reply, () => {
       this.#holders.delete(socket)
       this.#http.hold(socket, pollingWaitMs)
@@ -248,7 +252,7 @@ function isUpload(operation: number): boolean {
   return operation === pollingOperations.send || operation === pollingOperations.close
 }
 
-/** Passes a request to its connection. Returns whether a signed-in user asks for data with it. */
+/** Passes a request to its connection. Returns whether it is a signed-in user's poll for data. */
 function serve(
   transport: PollingTransport,
   bytes: Buffer,

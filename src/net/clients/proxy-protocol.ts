@@ -1,6 +1,6 @@
 /*
- * The PROXY protocol, versions 1 and 2, by which a load balancer passes on the address of its
- * client: https://www.haproxy.org/download/2.8/doc/proxy-protocol.txt
+ * The PROXY protocol, versions 1 and 2, by which a load balancer passes on its client's address:
+ * https://www.haproxy.org/download/2.8/doc/proxy-protocol.txt
  */
 import { isIP, type Socket, SocketAddress } from 'node:net'
 import { RingsetError } from '@ringset/core/base/errors.ts'
@@ -69,7 +69,8 @@ function parseBinary(bytes: Buffer): ProxyHeader | undefined {
 
 /**
  * The notation that sockets use, so that one address has one set of limits. The zone is removed: it
- * has a meaning only on the machine of the sender, and `SocketAddress` throws for some with a zone.
+ * has a meaning only on the machine of the sender, and `SocketAddress` throws for some addresses
+ * with a zone.
  */
 export function canonicalAddress(text: string): string {
   const address = text.split('%')[0]!
@@ -86,7 +87,10 @@ function invalid(reason: string): RingsetError {
 }
 
 export interface ProxyLimits {
-  /** Connections from these addresses and networks must begin with a header. No others may. */
+  /**
+   * Connections from these addresses and networks must begin with a header. Other connections must
+   * not send one.
+   */
   readonly proxyProtocolFrom: readonly string[]
   /** Limit on the connections whose header is incomplete. */
   readonly greetings: number
@@ -95,8 +99,9 @@ export interface ProxyLimits {
 }
 
 /**
- * Finds the address of the client of each new connection. A load balancer must send a header: if
- * that were optional, a client could evade the limits of one that sends none with its own header.
+ * Determines the client address of each new connection. A load balancer must send a header. If it
+ * were optional, a client behind a load balancer that sends none could forge its own to evade the
+ * limits.
  */
 export class ClientAddresses {
   readonly #limits: ProxyLimits
@@ -115,9 +120,9 @@ export class ClientAddresses {
   }
 
   /**
-   * Calls `onAddress` when the next byte of the socket is the first one of the client, which is
-   * before TLS. Closes the socket instead if its header is invalid or late.
-   * @param mayHaveHeader the peer is exempt from all limits, so a header can only add some.
+   * Calls `onAddress` once the header has been consumed, before the TLS handshake. Closes the
+   * socket instead if its header is invalid or late.
+   * @param mayHaveHeader the peer is exempt from all limits, so a header can only add limits.
    */
   find(socket: Socket, onAddress: (address: string) => void, mayHaveHeader = false): void {
     const peer = socket.remoteAddress ?? ''

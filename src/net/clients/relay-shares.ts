@@ -7,7 +7,7 @@ interface Share {
   readonly transient: Set<ClientLink>
 }
 
-/** Limits the connections of each relay at a gateway. A relay can state any client address. */
+/** Limits the connections of each relay at a gateway. A relay can claim any client address. */
 export class RelayShares {
   readonly #limits: ClientLimits
   readonly #byRelay = new Map<string, Share>()

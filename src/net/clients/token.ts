@@ -19,7 +19,7 @@ const layouts: Readonly<Record<number, string>> = {
 /** Tolerated amount by which an issuer's clock may be ahead. */
 const clockLeadMs = 30_000
 
-/** The origin of the tokens of the control interface. */
+/** The origin of tokens issued by the control interface. */
 export const operatorOrigin = 'operator'
 
 /** The origin of the tokens that a key gets from the server API. */
@@ -41,7 +41,7 @@ export interface VerifiedToken {
  *
  * @param issuedAtMs when the user was authenticated. A later sign-out revokes the token.
  * @param origin without dots: the sign-in method, `operatorOrigin` or `apiOrigin`. A back end that
- *   signs its own tokens states none.
+ *   signs its own tokens omits it.
  * @param clusterId limits the token to this cluster, and to those that are restored from it.
  * @param accountId limits the token to this account of the uid.
  */
@@ -99,7 +99,7 @@ export function verifyToken(
   const issuedAtMs = Number(issuedPart)
   const expiresAtMs = Number(expiryPart)
   if (nowMs >= expiresAtMs && !ignoresExpiry) return 'TOKEN_EXPIRED'
-  // A sign-out revokes by the issue time.
+  // A sign-out revokes tokens by their issue time.
   if (issuedAtMs > nowMs + clockLeadMs) return 'BAD_TOKEN'
   // As after an expiry, the client gets another token, or signs in again.
   if (clusterId && !family.includes(clusterId))
@@ -118,7 +118,7 @@ function mac(secret: Buffer | string, claim: string): string {
   return createHmac('sha256', secret).update(`ringset token ${claim}`).digest('base64url')
 }
 
-/** Opens the console in demo mode. */
+/** The secret that unlocks the console in demo mode. */
 export function consoleSecret(clusterSecret: Buffer): string {
   return createHmac('sha256', clusterSecret).update('ringset console').digest('hex').slice(0, 32)
 }
@@ -128,7 +128,7 @@ export function createApiKey(): string {
   return `rsk_${randomBytes(32).toString('base64url')}`
 }
 
-/** A key has 256 random bits, so a fast hash protects it. */
+/** A key has 256 random bits, so a fast hash is sufficient. */
 export function hashOfApiKey(key: string): string {
   return createHash('sha256').update(key).digest('hex')
 }

@@ -9,7 +9,7 @@ import type { Identity } from '../tls/credential.ts'
 import { SocketTransport } from '../transports/socket-transport.ts'
 import type { Transport, TransportOwner } from '../transports/transport.ts'
 
-/** Detects a detour of which both ends have vanished. */
+/** Detects a detour whose two ends have both disappeared. */
 const keepAliveMs = 30_000
 /** After one end has closed, the other has this time to read the remaining data. */
 const closingMs = 1_000
@@ -70,7 +70,10 @@ export class DetourForwarder {
     )
   }
 
-  /** The detours that back ends use. Nodes report their own, and a young one may be a trial. */
+  /**
+   * The detours that back ends use. Nodes report their own, and a recently opened one may be a
+   * trial.
+   */
   ofBackends(): { name: string; host: string; target: string }[] {
     const beforeMs = this.#host.nowMs() - this.#host.limits.handshakeTimeoutMs
     return [...this.#clients]

@@ -3,18 +3,18 @@ import { overdueMs } from '@ringset/core/protocol/paths/path-selector.ts'
 
 /** The `sequence` of these pings. `RoundTrips` and `LinkWindow` use lower numbers. */
 export const progressPing = 2 ** 31 + 1
-/** A ping is resent after this time, because a peer with a full queue drops its answer. */
+/** A ping is resent after this time, because a peer with a full queue drops its response. */
 const pingLostMs = 10_000
-/** A longer handshake shows a slow process, not a long distance. */
+/** A longer handshake indicates a slow process, not a long distance. */
 const roundTripMaxMs = 1_000
 
 /**
  * Measures whether the packets of a link arrive. Incoming data does not prove that: only one
  * direction may work, or a few bytes may trickle through. So a ping follows the packets on the same
- * connection, and its answer confirms them all. An idle link sends none.
+ * connection, and its response confirms them all. An idle link sends none.
  */
 export class LinkProgress {
-  /** The shortest round trip, at first that of the handshake. */
+  /** The shortest round trip, initially that of the handshake. */
   roundTripMs = roundTripMaxMs
   #hasTraffic = false
   #pingedAtMs: number | undefined

@@ -22,7 +22,7 @@ import type { DialedOrigin, PeerLink } from '../peers/peer-link.ts'
 import type { PeerProcess } from '../peers/peer-process.ts'
 import { closeOnError } from '../transports/socket-transport.ts'
 
-/** The timeout of the handshakes of a stream, for each hop. */
+/** The per-hop handshake timeout for a stream. */
 const streamTimeoutMs = 2_000
 /** Streams must leave room for links at the forwarding node. */
 const detouredStreamsMax = 128
@@ -47,9 +47,9 @@ export interface PathsHost {
 /** Runs a `PathSelector` for each node of the routing table, with sockets as its trials. */
 export class PeerPaths {
   readonly #host: PathsHost
-  /** By node id; only for nodes whose link has had a problem. */
+  /** Keyed by node id; only for nodes whose link has had a problem. */
   readonly #selectors = new Map<string, PathSelector>()
-  /** By node id. */
+  /** Keyed by node id. */
   readonly #directStreams = new Map<string, Set<TLSSocket>>()
   #detouredStreams = 0
   /** The nodes without a link whose machine did not answer the last connection attempt. */

@@ -30,7 +30,7 @@ export interface DialOptions<S extends Socket> {
 export class DialError extends Error {
   /** The system's error code for the first address. */
   readonly code: string | undefined
-  /** Nothing listens on the port: all addresses are up to date, and all have refused. */
+  /** Nothing listens on the port: all addresses are up to date, and all refused the connection. */
   readonly isRefused: boolean
 
   constructor(errors: readonly NodeJS.ErrnoException[], isStale: boolean) {
@@ -53,8 +53,8 @@ export async function dial<S extends Socket>(to: HostPort, options: DialOptions<
 }
 
 /**
- * Makes later connections try the other addresses of a host first, for a minute. For a server that
- * accepts connections but does not serve them.
+ * Makes later connections try the other addresses of a host first, for a minute. Use it for a
+ * server that accepts connections but does not serve them.
  * @param to an IP address and a port.
  * @returns a function that reverts this.
  */
@@ -66,7 +66,10 @@ export function avoid({ host, port }: HostPort): () => void {
   return () => void avoided.delete(key)
 }
 
-/** Alternates the address families, and otherwise keeps the resolver's order. Avoided ones last. */
+/**
+ * Alternates the address families, and otherwise keeps the resolver's order. Avoided addresses come
+ * last.
+ */
 function ordered(addresses: readonly LookupAddress[], port: number): HostPort[] {
   const expiredAtMs = performance.now() - avoidMs
   return addresses

@@ -28,7 +28,10 @@ export class HostNames {
     this.#query = query
   }
 
-  /** The first query for a name has only the resolver's timeout, and rejects with its error. */
+  /**
+   * The first query for a name is limited only by the resolver's timeout, and rejects with its
+   * error.
+   */
   async resolve(name: string): Promise<Resolved> {
     const answer = this.#answer(name)
     const known = this.#known.get(name)

@@ -22,7 +22,7 @@ export const freeLine: LinePlan = {
 /** Clock and random numbers for fault injection; real ones or those of a test. */
 export interface FaultPorts {
   nowMs(): number
-  /** From 0 to less than 1. */
+  /** Returns a number in [0, 1). */
   random(): number
   /** Calls `run` once. Returns a function that cancels it. */
   after(ms: number, run: () => void): () => void
@@ -133,7 +133,10 @@ export class DelayLine {
     this.bytes = 0
   }
 
-  /** Data that is not sent yet gets the new rate. Otherwise a fault would outlast its repair. */
+  /**
+   * Applies the new rate to data that has not been sent yet. Otherwise a fault would outlast its
+   * repair.
+   */
   #changeRate(bytesPerSecond: number): void {
     const nowMs = this.#ports.nowMs()
     const factor = bytesPerSecond === 0 ? 0 : this.#plan.bytesPerSecond / bytesPerSecond

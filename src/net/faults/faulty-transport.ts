@@ -15,7 +15,7 @@ export class FaultyTransport implements Transport, TransportOwner {
   /** Bytes received before incoming data was cut; undefined while data arrives. */
   #heardBytes: number | undefined
   #changing = false
-  /** The connection has closed, but the cut hides even that from this side. */
+  /** The connection has closed, but the cut keeps this side from noticing. */
   #closedUnheard = false
   #destroyed = false
 

@@ -213,7 +213,7 @@ class Line {
     return this
   }
 
-  /** Data that has arrived after sufficient time. */
+  /** The data that arrives, given enough time. */
   all(): string[] {
     this.time.advance(1_000_000)
     return this.arrived

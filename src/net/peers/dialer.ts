@@ -13,7 +13,7 @@ import type { PeerProcess } from './peer-process.ts'
 const firstDelayMs = 20
 /**
  * First delay after a refused connection. The process has exited, and a new one takes at least this
- * time to start and then connects itself.
+ * time to start and then initiates the connection itself.
  */
 const refusedDelayMs = 250
 const lastDelayMs = 1_000
@@ -57,7 +57,10 @@ export interface Waiting {
   readonly sent: Packet
 }
 
-/** The network of a dialer. It calls `Dialer.closed` at the end of each attempt or connection. */
+/**
+ * The network that owns a dialer. It calls `Dialer.closed` at the end of each attempt or
+ * connection.
+ */
 interface DialerHost {
   readonly random: Random
   connect(dialer: Dialer, signal: AbortSignal): Promise<TLSSocket>
@@ -128,7 +131,7 @@ export class Dialer {
     if (this.#timer === undefined) this.dialNow()
   }
 
-  /** Like `dial`, but without the delay. For new information about the address. */
+  /** Like `dial`, but without the delay. Use it when there is new information about the address. */
   dialNow(): void {
     if (this.#attempt !== undefined || this.#stopped) return
     clearTimeout(this.#timer)
@@ -177,7 +180,7 @@ export class Dialer {
   }
 }
 
-/** The dialers of a network by address. All endpoints of an address share one. */
+/** A network's dialers, keyed by address. All endpoints of an address share one. */
 export class DialerBook {
   readonly #host: DialerHost
   readonly #byAddress = new Map<string, Dialer>()

@@ -68,7 +68,7 @@ export class EndpointTable {
     this.#onPeer(endpoint.id, false, refused)
   }
 
-  /** Reports endpoints as down that were lost longer than `lostMs` ago. */
+  /** Reports endpoints as down if they were lost more than `lostMs` ago. */
   sweep(nowMs: number, lostMs: number): void {
     for (const endpoint of this.#lost) {
       if (nowMs - endpoint.lostAtMs > lostMs) this.down(endpoint, false)

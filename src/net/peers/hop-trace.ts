@@ -1,7 +1,7 @@
 import { errorCodeOf } from '@ringset/core/base/error-codes/error-codes.ts'
 import { noSlot, type Packet } from '@ringset/core/protocol/packets/packet.ts'
 
-/** A newer routing table that has come with a packet. */
+/** A newer routing table that arrived with a packet. */
 export interface TableArrival {
   readonly epoch: number
   /** The node that has sent it. */
@@ -30,9 +30,12 @@ export interface Hop {
 
 const hopsMax = 500
 
-/** Records the packets of one session that arrive at a process, and the answers to its own. */
+/**
+ * Records the packets of one session that arrive at a process, and the responses to the process's
+ * own requests.
+ */
 export class HopTrace {
-  /** The first `hopsMax`. */
+  /** The first `hopsMax` hops. */
   readonly hops: Hop[] = []
   readonly #session: string
   readonly #requests = new Set<string>()
@@ -77,7 +80,9 @@ export class HopTrace {
   }
 }
 
-/** The wall clock with fractions of a millisecond, unless it was set since the process began. */
+/**
+ * The wall clock with fractions of a millisecond, unless it was adjusted since the process began.
+ */
 export function preciseWallMs(): number {
   const preciseMs = performance.timeOrigin + performance.now()
   const wallMs = Date.now()

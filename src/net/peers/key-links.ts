@@ -16,7 +16,7 @@ const keyLinksMax = { ofKey: 512, share: 1 / 2 } as const
 
 /**
  * The links of the instances that have an API key instead of a certificate. They can only serve
- * handlers, whereas a `backend` certificate reads all messages and cannot be revoked alone.
+ * handlers, whereas a `backend` certificate reads all messages and cannot be revoked individually.
  */
 export class KeyLinks {
   /** With this context, a link carries the outline of the routing table instead of the table. */
@@ -48,7 +48,7 @@ export class KeyLinks {
   }
 
   /**
-   * Opens the link of an instance that has shown an API key. Throws API_KEY_INVALID,
+   * Opens the link of an instance that has presented an API key. Throws API_KEY_INVALID,
    * API_KEY_EXPIRED, SCOPE_MISSING, NO_TABLE and OVERLOADED.
    */
   open(key: string, create: (peer: Principal) => PeerLink): PeerLink {

@@ -13,7 +13,7 @@ export interface PeerLimits {
   readonly waitingBytes: number
   /** Limit on queued packets between endpoints of this process. */
   readonly localPackets: number
-  /** Limits on accepted connections and of unauthenticated ones. */
+  /** Limits on accepted connections and on unauthenticated ones. */
   readonly acceptedLinks: number
   readonly handshakes: number
   /** Limit on the detours that this process forwards for others. */

@@ -16,7 +16,7 @@ afterEach(() => {
   for (const socket of sockets.splice(0)) socket.destroy()
 })
 
-/** Both ends of one open link. Their clocks stand still, and no ping is answered. */
+/** Both ends of one open link. Their clocks are frozen, and no ping is answered. */
 async function openLink(nowMs: number): Promise<PeerLink> {
   const keeper = new FakeTableKeeper()
   const hostOf = (bootId: number): LinkHost => ({

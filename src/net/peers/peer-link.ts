@@ -38,7 +38,7 @@ import {
  */
 export type LinkPurpose = 'node' | 'logic-client'
 
-/** The network of a link. */
+/** The network that owns a link. */
 export interface LinkHost {
   readonly nodeId: string
   readonly bootId: number
@@ -84,7 +84,7 @@ interface AcceptedOrigin {
 
 export type LinkOrigin = DialedOrigin | AcceptedOrigin
 
-/** Several full IP packets. */
+/** Large enough to fill several IP packets. */
 const probePadding = Buffer.alloc(4_096)
 /** Fits a HELLO of 255 endpoints of 128 bytes, and a WELCOME with 1,000 hints. */
 const helloLimitBytes = 48 * 1024
@@ -187,7 +187,7 @@ export class PeerLink implements StreamOwner, ProcessLink {
     return this.dialed || this.purpose === 'node'
   }
 
-  /** Sends a packet of the link itself, without a table. */
+  /** Sends a link-level packet, without a table. */
   sendBare(bare: Packet): void {
     const { frameBytes } = this.#host.limits
     this.stream.send(bare, linkIndex, linkIndex, this.#host.view(), frameBytes)
@@ -285,7 +285,7 @@ export class PeerLink implements StreamOwner, ProcessLink {
       this.destroy()
     } else {
       const lagMs = Math.max(this.#host.lagMs(), this.process?.lagMs ?? 0)
-      // After a stall of this process, the answer may be waiting in the socket.
+      // After a stall of this process, the response may be waiting in the socket.
       this.isStalled = graceMs === 0 && this.#progress.isStalled(nowMs, lagMs)
       this.stream.flush()
       this.#keepAlive(nowMs, limits)
@@ -293,7 +293,7 @@ export class PeerLink implements StreamOwner, ProcessLink {
   }
 
   #isSilent(nowMs: number, limits: PeerLimits): boolean {
-    // The peer may share the starved machine of this process, and not have noticed it yet.
+    // The peer may be on the same overloaded machine, and may not have measured the lag yet.
     const { process } = this
     const lagMs = Math.max(this.#host.lagMs(), process?.lagMs ?? 0, process?.queueMs ?? 0)
     const timeoutMs = this.isInstance ? limits.instanceTimeoutMs : limits.linkTimeoutMs
@@ -303,7 +303,7 @@ export class PeerLink implements StreamOwner, ProcessLink {
   }
 
   /**
-   * Shows the peer that this process runs, and with what delays. All links are due at the same
+   * Tells the peer that this process is alive, and reports its lag. All links are due at the same
    * times, so that a process receives many packets in one turn.
    */
   #keepAlive(nowMs: number, limits: PeerLimits): void {
@@ -323,7 +323,7 @@ export class PeerLink implements StreamOwner, ProcessLink {
     this.#sentAtMs = nowMs
     this.#statedDelaysMs = delaysMs
     this.#use?.shown(this.#host.view())
-    // The peer does the same, so no answer is needed.
+    // The peer does the same, so no response is needed.
     this.process?.sendPong(this)
   }
 

@@ -328,7 +328,7 @@ export class PeerNetwork implements LinkHost {
     return Math.max(this.lagMs(), this.peerLagMs(id))
   }
 
-  /** The `RecurringLag` that the process of an endpoint has stated last. */
+  /** The `RecurringLag` last reported by an endpoint's process. */
   peerLagMs(id: EndpointId): number {
     return this.#endpoints.get(id)?.process?.lagMs ?? 0
   }
@@ -436,7 +436,7 @@ export class PeerNetwork implements LinkHost {
     if (link.dialed) this.#options.onDial?.(link.remote, undefined)
     link.process = this.#join(link)
     link.process.carrier.onEpoch(link.shownEpoch)
-    // With a table, the first answer brings a delta, which is shorter than a requested table.
+    // With a table, the first response carries a delta, which is shorter than a requested table.
     if (this.purpose === 'logic-client' && this.keeper.view().epoch === 0) {
       this.#receiver.catchUp(link.process, link)
     }
@@ -625,7 +625,7 @@ export class PeerNetwork implements LinkHost {
   }
 }
 
-/** Whether a new link ends an older one to the same process. Otherwise both may stay. */
+/** Whether a new link replaces an older one to the same process. Otherwise both may stay. */
 function replaces(link: PeerLink, older: ProcessLink): boolean {
   // Only a `PathSelector` switches between the direct path and a detour.
   if ((link.via === '') !== (older.via === '')) return link.isProbed

@@ -29,9 +29,9 @@ export interface SendContext {
   lagMs(): number
 }
 
-/** The number of the pings of a `LinkWindow`. Those of `RoundTrips` count from 1. */
+/** The sequence number of `LinkWindow` pings. `RoundTrips` pings are numbered from 1. */
 const windowProbe = 2 ** 31
-/** The largest value of the header's `deadlineMs`, in which LINK_PONG states the lag. */
+/** The largest value of the header's `deadlineMs`, in which LINK_PONG reports the lag. */
 const lagMaxMs = 0xffff
 
 /** A connection, as its process uses it. */
@@ -76,9 +76,9 @@ export class PeerProcess {
   readonly carrier: TableCarrier
   readonly roundTrips = new RoundTrips()
   sending: ProcessLink
-  /** The recurring lag that the other process has stated last. */
+  /** The recurring lag last reported by the other process. */
   lagMs = 0
-  /** The queueing delay that the other process has last stated for its link to this one. */
+  /** The queueing delay that the other process last reported for its link to this one. */
   #statedQueueMs = 0
   /** The window of the sending link; undefined until a transfer has asked for it. */
   #window: { readonly link: ProcessLink; readonly window: LinkWindow } | undefined
@@ -110,8 +110,8 @@ export class PeerProcess {
 
   /**
    * Another process has connected under the same node id. Returns true if this one has certainly
-   * been running since: it has sent data too late to have been in transit. Otherwise its links are
-   * closed unless it responds.
+   * been running since: its data arrived too late to have been in transit already. Otherwise its
+   * links are closed unless it responds.
    */
   outlives(bootId: number, nowMs: number): boolean {
     const before = this.#rival?.bootId === bootId ? this.#rival : undefined
@@ -153,7 +153,7 @@ export class PeerProcess {
     return Math.max(this.ownQueueMs, this.#statedQueueMs)
   }
 
-  /** Sends a keepalive, or with a `sequence` the answer to a LINK_PING. */
+  /** Sends a keepalive, or with a `sequence` the response to a LINK_PING. */
   sendPong(link: ProcessLink, sequence = 0): void {
     const deadlineMs = Math.min(this.#context.lagMs(), lagMaxMs)
     this.sendOwn(packet('LINK_PONG', {}, { sequence, deadlineMs, term: this.ownQueueMs }), link)
@@ -169,7 +169,7 @@ export class PeerProcess {
     }
   }
 
-  /** Sends a packet of the link itself. */
+  /** Sends a link-level packet. */
   sendOwn(own: Packet, link = this.sending): boolean {
     return this.send(own, linkIndex, linkIndex, link)
   }

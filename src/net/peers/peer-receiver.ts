@@ -25,12 +25,12 @@ const clientKinds: ReadonlySet<KindName> = new Set([...requestsWith('clients'), 
 
 /** Whether a logic client may send a packet. @param role the role of its `Principal`. */
 function maySend(role: string, { kind, payload }: Packet): boolean {
-  // The gateway checks the key. An operator needs none, because an operator can create any.
+  // The gateway checks the key. Operators need no key, because they could create any key.
   if (kind === 'OFFER') return payload.key !== '' || role === 'admin' || role === 'node'
   if (role === 'instance') return instanceKinds.has(kind)
   if (kind === 'RECORDS_READ') return mayUseRecord(role, 'read', payload.key)
   if (kind !== 'RECORDS_WRITE') return clientKinds.has(kind)
-  // An empty write would displace the ids by which retries of other writes are recognised.
+  // An empty write would evict the ids by which retries of other writes are recognised.
   const { changes } = payload
   return changes.length > 0 && changes.every(({ key }) => mayUseRecord(role, 'write', key))
 }
@@ -48,8 +48,8 @@ export interface ReceiverContext {
 }
 
 /**
- * Handles the frames of an open link: first the stamp and the table, then packets of the link
- * itself, then packets for endpoints.
+ * Handles the frames of an open link: first the stamp and the table, then link-level packets, then
+ * packets for endpoints.
  */
 export class PeerReceiver {
   readonly #context: ReceiverContext

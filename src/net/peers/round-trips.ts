@@ -1,4 +1,6 @@
-/** An estimate is the lowest of this many samples, so that a busy process does not count as far. */
+/**
+ * An estimate is the lowest of this many samples, so that a busy process does not appear distant.
+ */
 const samplesMin = 5
 const samplesMax = 10
 /** Probes are frequent while there is no estimate, or the last sample is above `nearMs`. */

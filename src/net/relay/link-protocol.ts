@@ -26,7 +26,7 @@ export const headers = {
 
 /** Per-client flow control window in each direction. When full, only that sender blocks. */
 const streamWindowBytes = 256 * 1024
-/** Bytes of all clients that may be on their way. Node frees this window on arrival. */
+/** The limit on in-flight bytes across all clients. Node frees this window on arrival. */
 export const linkWindowBytes = 16 * 1024 * 1024
 const streamsPerLink = 100_000
 
@@ -40,7 +40,7 @@ export const sessionOptions = {
   maxSessionMemory: 1_024
 }
 
-/** What a relay states about a client. */
+/** What a relay reports about a client. */
 export interface RelayedClient {
   /** Id of the relay that has accepted the client. */
   readonly relay: string
@@ -67,7 +67,7 @@ export function decodeClient(header: unknown): RelayedClient | undefined {
   return { relay, address: canonicalAddress(address), origin, gateway, gatewayAddress }
 }
 
-/** All that a relay knows of its cluster. It connects clients to these gateways only. */
+/** Everything that a relay knows about its cluster. It connects clients to these gateways only. */
 export interface Directory {
   /** The epoch of the routing table that it was built from. */
   readonly epoch: number
@@ -82,7 +82,7 @@ export interface ListedGateway {
   readonly link: string
   /** Its addresses for clients. */
   readonly addresses: readonly string[]
-  /** Among the gateways that share an address, those without this mark get the clients. */
+  /** Among the gateways that share an address, those without this flag are preferred. */
   readonly isSpare: boolean
 }
 

@@ -26,7 +26,7 @@ export interface RelayLinkOptions {
   behind(): readonly string[]
   /** A heartbeat was answered, with the version of the directory of the other side. */
   onHeartbeat(epoch: number, etag: string): void
-  /** Called once, unless `close` came first. */
+  /** Called once, unless `close` was called first. */
   onFailed(reason: string): void
 }
 
@@ -41,7 +41,7 @@ export class RelayLink {
   roundTripMs = 0
   readonly #options: RelayLinkOptions
   readonly #socket: TLSSocket
-  /** By the id of their stream. */
+  /** Keyed by the id of their stream. */
   readonly #clients = new Map<number, Transport>()
   #session: ClientHttp2Session | undefined
   #timer: NodeJS.Timeout | undefined

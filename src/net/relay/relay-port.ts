@@ -40,7 +40,7 @@ export interface RelayPortOptions {
   onClient(client: RelayedClient, transport: Transport, linked: string): boolean
 }
 
-/** The use of a port by one relay. */
+/** One relay's usage of a port. */
 export interface RelayUse {
   /** Its own links, and those of a second relay that it is linked to. */
   readonly links: number
@@ -95,7 +95,7 @@ export class RelayPort {
     })
   }
 
-  /** Resolves with the used port. Rejects with a `listenFailure`. */
+  /** Resolves with the bound port. Rejects with a `listenFailure`. */
   listen(at: HostPort): Promise<HostPort> {
     return this.#listener.listen(at)
   }

@@ -15,13 +15,16 @@ export type ApiCalls = {
   readonly [Name in MethodName]: (request: Given<ApiRequest<Name>>) => Promise<ApiResponse<Name>>
 }
 
-/** A caller of the server API without a key. It may do everything. */
+/** A caller of the server API without a key. It has all permissions. */
 export interface ApiOperator {
   /** For the audit log. */
   readonly name: string
   /** Set if the caller is a user with a role. */
   readonly uid?: string | undefined
-  /** It may not replace the link of a reset, or of an account with a role. */
+  /**
+   * If set, the caller may not replace a password reset link, or the link of an account with a
+   * role.
+   */
   readonly isOnChatPage?: boolean
   readonly via: 'control' | 'console'
   /** False for the certificate of a node. */

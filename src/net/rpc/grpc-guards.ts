@@ -5,7 +5,7 @@ import { ignoreError } from '../transports/socket-transport.ts'
 
 const pingIntervalMs = 10_000
 const pingTimeoutMs = 20_000
-/** A client that answers the pings is never silent for longer. */
+/** A client that answers the pings is never silent for longer than this. */
 const silenceMs = pingIntervalMs + pingTimeoutMs
 /** Time for the client to read the last frames, which a reset could discard. */
 const lingerMs = 2_000
@@ -19,7 +19,7 @@ export const keepaliveOptions = {
 /**
  * Prepares a connection for a gRPC `Server` with `keepaliveOptions`, and returns it. The connection
  * is closed soon after its session has ended it, or when no data has been read for the time of a
- * ping and its answer.
+ * ping and its response.
  *
  * Node's HTTP/2 session cannot be relied on for this. It stops reading after some HTTP/2 errors and
  * during a write, so it misses a reset. Even its `destroy` waits for that write, which never ends
@@ -28,7 +28,7 @@ export const keepaliveOptions = {
 export function closingWhenDead(socket: Socket): Socket {
   let { bytesRead } = socket
   let silentMs = 0
-  // The intervals are counted, so that a pause of this process is not taken for silence.
+  // The intervals are counted, so that a pause of this process is not mistaken for silence.
   const timer = setInterval(() => {
     silentMs = socket.bytesRead === bytesRead ? silentMs + pingIntervalMs : 0
     bytesRead = socket.bytesRead
@@ -55,7 +55,7 @@ const handlerNames = ['_channelzHandler', '_streamHandler']
  * Node reports a stream one tick after its headers, and the client may have reset it by then. The
  * library answers an unknown method or content type without a check, which throws and crashes the
  * process. It has no option or event before that point, so this replaces private methods.
- * @param admits gets the decoded size of the headers of each call, before the library converts
+ * @param admits receives the decoded size of the headers of each call, before the library converts
  * them. A few bytes can refer to a large header many times. False drops the call.
  */
 export function droppingEndedStreams<Server extends object>(

@@ -41,7 +41,7 @@ export type Fields = Readonly<Record<string, unknown>>
 export type InputOf<M extends { input: DescMessage }> = Plain<MessageShape<M['input']>>
 export type OutputOf<M extends { output: DescMessage }> = Plain<MessageShape<M['output']>>
 
-/** A field with any JSON value. Only a whole request or answer may have one, not its parts. */
+/** A field with any JSON value. Allowed only at the top level of a request or response. */
 export const isValue = (field: DescField): boolean =>
   field.message?.typeName === ValueSchema.typeName
 

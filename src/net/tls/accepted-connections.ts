@@ -1,4 +1,4 @@
-/** An older unauthenticated connection is closed when a new one needs its place. */
+/** An older unauthenticated connection is closed when a new one needs room. */
 const graceMs = 200
 
 /** Limits the accepted connections of a listener, and the unauthenticated ones among them. */

@@ -11,7 +11,10 @@ import { keyExchangeGroups } from '../key-exchange.ts'
 export const credentialRoles = ['node', 'admin', 'backend', 'relay'] as const
 export type CredentialRole = (typeof credentialRoles)[number]
 
-/** A host name in the certificates of all nodes, for proxies that have several as one upstream. */
+/**
+ * A host name in the certificates of all nodes, for proxies that treat several nodes as one
+ * upstream.
+ */
 export const nodeServerName = 'node.ringset.internal'
 
 /** The subject of a certificate. Addresses are not part of it, so a node may move. */
@@ -22,7 +25,7 @@ export interface Identity {
   readonly name: string
 }
 
-/** The other end of a link. `instance`: it has shown an API key, whose hash is the `name`. */
+/** The other end of a link. `instance`: it has presented an API key, whose hash is the `name`. */
 export type Principal = Identity | { readonly role: 'instance'; readonly name: string }
 
 /** The credential that a handler instance uses instead of a certificate. */
@@ -33,7 +36,7 @@ export interface KeyCredential {
 }
 
 /**
- * Joins an API key with the certificates of the trusted authorities. Throws BAD_CREDENTIAL.
+ * Combines an API key with the certificates of the trusted authorities. Throws BAD_CREDENTIAL.
  * @param source names the text in errors.
  */
 export function keyCredential(apiKey: string, text: string, source = 'the CA'): KeyCredential {
@@ -117,7 +120,7 @@ function parse(text: string): Credential {
   return { ...identity, certificate, issuer, authorities, expiresAtMs, settings, context }
 }
 
-/** The blocks whose label ends with `label`, each with a line end. */
+/** The blocks whose label ends with `label`, each with a trailing newline. */
 export function pemBlocks(text: string, label: 'CERTIFICATE' | 'PRIVATE KEY'): string[] {
   const block = new RegExp(`-----BEGIN [A-Z ]*${label}-----[^-]+-----END [A-Z ]+-----`, 'g')
   return (text.match(block) ?? []).map(found => `${found}\n`)

@@ -18,8 +18,8 @@ export const detourSuffix = '.detour.ringset.internal'
 export const keyProtocol = 'ringset-key'
 
 /**
- * Options of `tls.connect` for a port of a node. The server must show the certificate of a node
- * from a trusted authority. Its address is not compared: see ADR 90.
+ * Options of `tls.connect` for a port of a node. The server must present the certificate of a node
+ * from a trusted authority. Its address is not verified: see ADR 90.
  *
  * @param nodeId the expected node; empty: any.
  * @param role `relay` if the server is a relay instead.
@@ -53,7 +53,7 @@ const notTrusted = /^(CERT_|UNABLE_TO_|INVALID_(CA|PURPOSE)|PATH_LENGTH)|SELF_SI
 
 /**
  * Why the handshake of an outgoing connection failed. Undefined for network errors.
- * @param error of the socket.
+ * @param error the socket error.
  */
 export function handshakeError(error: Error | null, port: PortKind): RingsetError | undefined {
   if (error === null || error instanceof RingsetError) return error ?? undefined
@@ -65,13 +65,13 @@ export function handshakeError(error: Error | null, port: PortKind): RingsetErro
   return new RingsetError('UNAUTHENTICATED', `its certificate ${distrustOf(code)}`, {}, error)
 }
 
-/** BAD_FRAME if a connection has ended because its data was changed on the way. */
+/** BAD_FRAME if a connection has ended because its data was modified in transit. */
 export function recordError(error: NodeJS.ErrnoException | null): RingsetError | undefined {
   if (!error?.code?.startsWith('ERR_SSL_')) return undefined
   return new RingsetError('BAD_FRAME', `invalid TLS record (${error.code})`, {}, error)
 }
 
-/** Completes "the certificate …". @param code of OpenSSL. */
+/** Completes the sentence "the certificate …". @param code the OpenSSL error code. */
 export function distrustOf(code: string): string {
   if (code === 'CERT_HAS_EXPIRED') return 'has expired'
   if (code === 'CERT_NOT_YET_VALID') return 'is not valid yet; check for clock skew'

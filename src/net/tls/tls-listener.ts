@@ -24,7 +24,7 @@ import {
 export interface TlsListenerOptions {
   readonly port: PortKind
   readonly credential: Current<Credential>
-  /** Limits on all connections and of unauthenticated ones. */
+  /** Limits on total and on unauthenticated connections. */
   readonly connections: number
   readonly handshakes: number
   /** An unauthenticated connection is closed after this time. */
@@ -65,7 +65,7 @@ interface Connection {
   /** Set when the client is authenticated. */
   certificate?: X509Certificate
   isForwarded?: boolean
-  /** The client has shown a valid API key. */
+  /** The client has presented a valid API key. */
   hasKey?: boolean
 }
 
@@ -83,7 +83,7 @@ export class TlsListener {
   readonly #tls: TlsServer
   readonly #accepted: AcceptedConnections<Socket>
   readonly #failures: FailureLog
-  /** By `endsOf`. */
+  /** Keyed by `endsOf`. */
   readonly #connections = new Map<string, Connection>()
 
   constructor(options: TlsListenerOptions) {
@@ -100,7 +100,7 @@ export class TlsListener {
         ...(options.onKey ? [keyProtocol] : [])
       ],
       requestCert: true,
-      // `#identify` refuses them, so that the client learns the reason.
+      // `#identify` rejects invalid certificates itself, so that the client learns the reason.
       rejectUnauthorized: false
     })
     this.#tls.on('secureConnection', socket => this.#admit(socket))
@@ -111,7 +111,7 @@ export class TlsListener {
     options.credential.onChange(() => this.#useNewCredential())
   }
 
-  /** Resolves with the used port. Rejects with a `listenFailure`. */
+  /** Resolves with the bound port. Rejects with a `listenFailure`. */
   listen(at: HostPort): Promise<HostPort> {
     return listenOn(this.#server, at, this.#options.log)
   }
@@ -169,7 +169,7 @@ export class TlsListener {
     tcp.once('data', (first: Buffer) => this.#begin(tcp, first))
   }
 
-  /** A client without TLS learns in its own protocol that it has the wrong port. */
+  /** A client without TLS is told in its own protocol that it has the wrong port. */
   #begin(tcp: Socket, first: Buffer): void {
     if (first[0] === handshakeRecord) {
       tcp.pause().unshift(first)
@@ -270,7 +270,8 @@ export class TlsListener {
   }
 
   #logRefusal({ remoteAddress = '', remotePort = 0 }: Socket, code: string, reason: string): void {
-    // A line for each reason, so that a port scan does not hide the expired certificate of a node.
+    // Log each reason separately, so that a port scan does not hide the expired certificate of a
+    // node.
     this.#failures.warn(reason, { code, reason, address: hostPort(remoteAddress, remotePort) })
   }
 }

@@ -1,6 +1,9 @@
 import { constants, deflate } from 'node:zlib'
 
-/** Smaller messages are not compressed: it saves less than 4 KiB for 0.2 ms of the event loop. */
+/**
+ * Smaller messages are not compressed: that would spend 0.2 ms of event loop time to save less than
+ * 4 KiB.
+ */
 const compressedMinBytes = 8 * 1024
 const waitMs = 50
 
@@ -19,8 +22,9 @@ export class MessageCompressor {
 
   /**
    * Returns undefined if the message is sent as it is: it is small, or another one is being
-   * compressed. Otherwise `done` receives it later and once: in the zlib format, or as a copy if
-   * that is not larger, if it takes too long, or after a call of the returned function.
+   * compressed. Otherwise `done` receives it exactly once, asynchronously: in the zlib format, or
+   * as a copy if that is not larger, if it takes too long, or after a call of the returned
+   * function.
    */
   start(message: Buffer, done: (result: Buffer) => void): (() => void) | undefined {
     if (this.#busy || message.length < compressedMinBytes) return undefined
@@ -43,7 +47,8 @@ export class MessageCompressor {
     }
     deflate(copy, options, (error, compressed) => {
       this.#busy = false
-      // The result is a part of a buffer as large as the message, which might wait for the client.
+      // Copy the result: it is a view of a message-sized buffer, which a slow client would keep in
+      // memory.
       finish(error === null ? Buffer.from(compressed) : copy)
     })
     return skip

@@ -5,8 +5,8 @@
 
 export const pollingContentType = 'application/octet-stream'
 /**
- * A GET has its request in this header, in hexadecimal. Proxies such as Squid keep their connection
- * only for requests without a body, and they log URLs.
+ * A GET carries its request in this header, in hexadecimal. Proxies such as Squid keep their
+ * connection only for requests without a body, and they log URLs.
  */
 export const pollingHeader = 'ringset-polling'
 /** The URL of a GET has this parameter, which distinguishes it from the upgrade to WebSocket. */
@@ -15,7 +15,7 @@ export const pollingParameter = 'poll'
 /** The first byte of a request. */
 export const pollingOperations = { open: 1, receive: 2, send: 3, close: 4, exchange: 5 } as const
 
-/** Statuses of the gateway, apart from 200. */
+/** The gateway's status codes other than 200. */
 export const pollingStatuses = { invalid: 400, unknown: 404, ended: 410, unreachable: 502 } as const
 
 export const secretBytes = 16
@@ -27,8 +27,8 @@ export const exchangeFieldsBytes = offsetBytes + 1
 /** Limit on the data in a GET. Most proxies accept headers of 8 KiB. */
 export const pollingHeaderDataBytes = 1_024
 /**
- * Data in one request or response. A proxy passes it on only as a whole, which must not take so
- * long on a slow link that the connection seems to be lost.
+ * Maximum data per request or response. A proxy forwards it only when it is complete, and on a slow
+ * link that must not take so long that the connection appears lost.
  */
 export const pollingDataBytes = 65_536
 /** The gateway answers `receive` after this time at the latest. Many proxies wait for 30 s. */
@@ -43,7 +43,7 @@ export interface PollingHead {
   readonly offset: number
 }
 
-/** The body of a request. */
+/** A request's body. */
 export function encodePollingRequest(
   { operation, secret, offset }: PollingHead,
   data: readonly Uint8Array[] = []

@@ -24,18 +24,19 @@ const abortedPollMs = 3_000
 /** Cost of a request in the user's budget, in addition to its frames. */
 const requestCostBytes = 1_024
 /**
- * A client that only listens gets one response in this time, after a burst. A response costs much
- * more than the messages in it, and a WebSocket acknowledges a busy group as often.
+ * After an initial burst, a client that only listens gets one response per this interval. A
+ * response costs much more than the messages in it, and a WebSocket acknowledges a busy group as
+ * often.
  */
 const pushIntervalMs = 500
 const pushBurst = 4
-/** This amount of data is worth a response at any time. */
+/** This much data is always sent immediately. */
 const promptBytes = 16 * 1024
 
 export interface PollingPorts {
   /** Charges data that does not become a frame to the user's budget. */
   charge(sizeBytes: number): void
-  /** Reports the end of the connection once, before the owner learns of it. */
+  /** Reports that the connection has closed once, before the owner learns of it. */
   onClosed(): void
 }
 
@@ -43,7 +44,7 @@ export interface PollingPorts {
 interface Upload {
   readonly body: Readable
   readonly reply: PollingReply
-  /** The position of the upload's next byte in the sequence of all bytes of the client. */
+  /** The position of the upload's next byte in the client's byte stream. */
   offset: number
 }
 
@@ -56,8 +57,8 @@ interface Poll {
 }
 
 /**
- * The accepting side of a long-polling connection. Each direction is one sequence of bytes, and
- * each request states its offset in it, so that a retry has no further effect.
+ * The accepting side of a long-polling connection. Each direction is a byte stream, and each
+ * request carries its offset, which makes retries idempotent.
  */
 export class PollingTransport implements Transport {
   owner!: TransportOwner
@@ -79,7 +80,7 @@ export class PollingTransport implements Transport {
   /** Whether `#timer` ends the waiting request as soon as the rate of responses allows it. */
   #isDelaying = false
   #upload: Upload | undefined
-  /** Ends the waiting `receive`, or else the connection. */
+  /** Completes the pending `receive` or, if there is none, closes the connection. */
   #timer: NodeJS.Timeout | undefined
 
   constructor(ports: PollingPorts) {
@@ -91,7 +92,7 @@ export class PollingTransport implements Transport {
     this.#answer(reply, secret)
   }
 
-  /** Answers when there are bytes from `offset` on. It confirms those before. */
+  /** Responds once there is data at `offset`. The request also acknowledges all earlier bytes. */
   receive(reply: PollingReply, offset: number): void {
     this.#await({ reply, isExchange: false }, offset, pollingWaitMs)
   }
@@ -112,7 +113,7 @@ export class PollingTransport implements Transport {
   }
 
   /**
-   * Delivers the rest of the body, without the bytes that have arrived before. Answers when the
+   * Delivers the rest of the body, skipping bytes that were already received. Answers when the
    * owner has read all of it.
    */
   send(body: Readable, reply: PollingReply, offset: number, isLast: boolean): void {
@@ -133,7 +134,9 @@ export class PollingTransport implements Transport {
     this.#read()
   }
 
-  /** The next written bytes are an answer for which the client waits, so they are not delayed. */
+  /**
+   * The next written bytes are a response that the client is waiting for, so they are not delayed.
+   */
   hurry(): void {
     this.#restedAtMs = 0
   }
@@ -159,7 +162,10 @@ export class PollingTransport implements Transport {
     this.isAuthenticated = true
   }
 
-  /** `bytes` are copied: they may be a small part of a large buffer, and wait for long. */
+  /**
+   * `bytes` are copied: they may be a small part of a large buffer, and may be queued for a long
+   * time.
+   */
   write(bytes: Buffer): void {
     this.#unconfirmed.push(Buffer.from(bytes))
     this.pendingBytes += bytes.length
@@ -181,7 +187,7 @@ export class PollingTransport implements Transport {
     this.#abortUpload(pollingStatuses.ended)
     this.#unconfirmed.length = 0
     this.#ports.onClosed()
-    // As with a socket, the owner is not called from its own call.
+    // As with a socket, the owner is never called back synchronously.
     process.nextTick(() => this.owner.closed())
   }
 
@@ -224,7 +230,7 @@ export class PollingTransport implements Transport {
   }
 
   #await(poll: Poll, offset: number, waitMs: number): void {
-    // A proxy may deliver a request that the client has given up and retried.
+    // A proxy may deliver a request that the client has abandoned and retried.
     if (offset < this.#confirmedBytes || offset > this.#answeredBytes) {
       poll.reply.send(pollingStatuses.invalid)
       return
@@ -254,7 +260,7 @@ export class PollingTransport implements Transport {
       if (this.#state === 'ending') this.destroy()
       return
     }
-    // A client without a budget must not download the same bytes again and again.
+    // A client that has exhausted its budget must not keep downloading the same bytes.
     if (!this.#reading && this.#answeredBytes > this.#confirmedBytes) return
     const delayMs = this.#restedAtMs - (pushBurst - 1) * pushIntervalMs - performance.now()
     if (delayMs <= 0 || this.pendingBytes >= promptBytes || this.#state === 'ending') {

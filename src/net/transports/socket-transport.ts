@@ -8,7 +8,9 @@ export class SocketTransport implements Transport {
   owner!: TransportOwner
   readonly #socket: Socket
   readonly #slackBytes: number
-  /** False while the operating system has accepted all writes, as it mostly does at once. */
+  /**
+   * False while the operating system has accepted all writes, which it usually does immediately.
+   */
   #mayHavePending = true
 
   /** @param slackBytes the socket is not `full` with this many unwritten bytes. */

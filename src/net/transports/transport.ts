@@ -34,8 +34,8 @@ export interface Transport {
   /** The error that closed the connection, if any. */
   readonly error: Error | null
   /**
-   * The owner is ready for events. For transports of clients that can get data together with their
-   * handshake, before they have an owner: they hold all events until this call.
+   * The owner is ready for events. Client transports can receive data along with the handshake,
+   * before they have an owner. They hold all events until this call.
    */
   start?(): void
   /**

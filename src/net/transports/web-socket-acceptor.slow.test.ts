@@ -118,7 +118,7 @@ describe('a web page', () => {
     expect(error.message).toContain('403')
     await until('closed', () => under.closed.length === 1)
     expect(under.counts.get('client_origins_refused_total')).toBe(1)
-    // Programs have no origin.
+    // Non-browser clients send no origin.
     dial(under).write(frameOf(connectPacket))
     await until('connected', () => under.received.length === 2)
   })
@@ -310,7 +310,8 @@ describe('the port for WebSocket', () => {
     // They cost more than the user's token bucket holds, which is refilled by the clock.
     for (let i = 0; i < 100; i++) sendOne(peer.webSocket!)
     peer.write(send(1))
-    // Client and gateway share the event loop: in fewer turns, the gateway has read all frames.
+    // Client and gateway share the event loop: this many turns are enough for the gateway to read
+    // all frames.
     for (let turns = 0; turns < 1_000; turns++) await setImmediate()
     expect(under.received).toHaveLength(1)
     await until('the message after them', () => {

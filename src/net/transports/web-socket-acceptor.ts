@@ -28,7 +28,7 @@ export interface WebSocketOptions {
   readonly messageBytes: number
   /** Limit on all messages of an unauthenticated client. */
   readonly unauthenticatedBytes: number
-  /** Undefined: the origin is not checked. */
+  /** Undefined if the origin is not checked. */
   readonly pages: AllowedPages | undefined
   readonly log: Log
   readonly metrics: Metrics
@@ -59,7 +59,7 @@ export class WebSocketAcceptor {
       clientTracking: false,
       maxPayload: options.messageBytes,
       maxFragments: fragmentsMin + Math.ceil(options.messageBytes / fragmentBytes),
-      // One frame per event loop turn: thousands of pings fit into one piece of data.
+      // One frame per event loop turn: thousands of pings fit into one chunk.
       allowSynchronousEvents: false,
       autoPong: false
     })
@@ -82,7 +82,7 @@ export class WebSocketAcceptor {
   /**
    * Reads the first request of a connection, and returns its transport.
    * @param socket a new connection, over TCP or TLS.
-   * @param origin the origin of the client, whose budget pays for the parser.
+   * @param origin the origin of the client, whose budget is charged for parsing.
    */
   accept(
     socket: Socket,

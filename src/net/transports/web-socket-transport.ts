@@ -7,13 +7,13 @@ import type { Transport, TransportOwner } from './transport.ts'
 
 const noBytes = Buffer.alloc(0)
 /**
- * When more bytes wait for a message that is being compressed, it is sent as it is. Otherwise the
- * client would seem to read slowly.
+ * If more than this is queued behind a message that is being compressed, it is sent uncompressed.
+ * Otherwise the client would seem to read slowly.
  */
 const queueBytes = 32 * 1024
 /**
  * Limit on the messages, control frames and socket reads of a client that has not signed in. Each
- * takes an event loop turn, and there is no user yet who would pay for it.
+ * takes an event loop turn, and there is no user yet to charge it to.
  */
 const earlyEventsMax = 32
 /** Limit on the fragments of each of these messages. The library reports no event for them. */
@@ -36,8 +36,8 @@ interface CompressionQueue {
 
 /**
  * The accepting side of a WebSocket. It exists from the start of the connection, so that the limits
- * of unauthenticated connections also apply to the HTTP request. A refusal waits for the WebSocket:
- * browsers do not show the response to a failed request.
+ * of unauthenticated connections also apply to the HTTP request. A refusal is deferred until the
+ * WebSocket is open: browsers do not show the response to a failed request.
  */
 export class WebSocketTransport implements Transport {
   owner!: TransportOwner
