@@ -6,9 +6,9 @@ const sharedBelowBytes = 4096
 const slabBytes = 64 * 1024
 
 /**
- * Copies small, long-lived buffers into separate slabs. Node cuts small buffers from a shared pool,
- * and each of them keeps its whole pool in memory: a thousand of them can cost eight kilobytes
- * each. Here consecutive buffers share a slab, which is freed with the last of them.
+ * Copies small, long-lived buffers into separate slabs. Node slices small buffers from a shared
+ * pool, and each of them keeps its whole pool in memory: a thousand of them can cost eight
+ * kilobytes each. Here consecutive buffers share a slab, which is freed with the last of them.
  */
 export class ByteArena {
   #slab = Buffer.alloc(0)

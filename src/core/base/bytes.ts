@@ -117,7 +117,7 @@ export class ByteWriter {
     putU48(this.#target, at, value)
   }
 
-  /** Unsigned LEB128 of a safe integer: 7 bits a byte, low bits first. */
+  /** Unsigned LEB128 of a safe integer: 7 bits per byte, low bits first. */
   varint(value: number): void {
     if (this.#length + varintBytesMax > this.#target.length) this.#grow(varintBytesMax)
     const target = this.#target
@@ -317,7 +317,7 @@ export class ByteReader {
     return this.raw(length)
   }
 
-  /** varint length and a view of the bytes. @param limitBytes longer is BAD_PACKET. */
+  /** varint length and a view of the bytes. @param limitBytes a longer value throws BAD_PACKET. */
   bytes(limitBytes: number): Buffer {
     const length = this.varint()
     if (length > limitBytes) {
@@ -332,7 +332,7 @@ export class ByteReader {
   /**
    * varint length and UTF-8. Invalid UTF-8 is refused: it would change when it is written again,
    * could exceed its limit, and would then be unreadable.
-   * @param limitBytes longer is BAD_PACKET.
+   * @param limitBytes a longer value throws BAD_PACKET.
    */
   string(limitBytes: number): string {
     const length = this.varint()

@@ -235,7 +235,7 @@ type StructOf<S> = { [K in Exclude<keyof S, OptionalIn<S>>]: ValueOf<S[K]> } & {
  * Named fields, in the order written here; the names are not transmitted.
  *
  * @param name for layouts that several kinds share
- * @param codec a faster one than the one derived from the fields
+ * @param codec a faster codec to use instead of the derived one
  */
 export function struct<const S extends Record<string, Field<never> | Field<unknown>>>(
   shape: S,
@@ -283,7 +283,7 @@ export function struct<const S extends Record<string, Field<never> | Field<unkno
   }
 }
 
-/** A structure that can grow wherever it is nested. */
+/** A structure that can gain fields even when nested. */
 export interface RecordField<T> extends Field<T> {
   /** The fields without the length, for a value that is the whole payload of a packet. */
   readonly body: Field<T>

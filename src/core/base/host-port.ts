@@ -1,4 +1,4 @@
-/** `host:port`; an IPv6 address comes in brackets. */
+/** `host:port`; an IPv6 address is enclosed in brackets. */
 export function hostPort(host: string, port: number): string {
   return `${host.includes(':') ? `[${host}]` : host}:${port}`
 }
@@ -35,7 +35,7 @@ export function preferringTcp(addresses: readonly string[]): readonly string[] {
     : addresses.filter(address => !isWebSocket(address))
 }
 
-/** @param address of a gateway. */
+/** @param address a gateway address. */
 export function schemeOf(address: string): ClientScheme {
   return address.slice(0, address.indexOf(':')) as ClientScheme
 }

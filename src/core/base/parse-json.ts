@@ -38,7 +38,7 @@ function digitsOf(number: string): string {
 
 /**
  * Whether a JSON number keeps its value as a double. A fraction may also have more digits than its
- * double needs, as `%.17g` of C writes it. A long integer would come back with an exponent, which
+ * double needs, as C's `%.17g` produces. A long integer would come back with an exponent, which
  * other languages read as a fraction.
  */
 function isExact(literal: string): boolean {
@@ -65,7 +65,7 @@ function* partsOf(whole: unknown): Generator<[key: string | undefined, value: un
 
 /**
  * Like `JSON.parse`, but it also throws a SyntaxError where that would lose data: for a number that
- * a double cannot hold, and for a key that an object has twice (RFC 7493, sections 2.2 and 2.3).
+ * a double cannot hold, and for a duplicate key (RFC 7493, sections 2.2 and 2.3).
  */
 export function parseExactJson(json: string): unknown {
   const value = JSON.parse(json)

@@ -8,9 +8,9 @@ export interface PendingEntry extends WheelEntry {
 }
 
 /**
- * Requests that wait for an answer, by sequence, each with a wake-up time. Optimised for the usual
- * case that an answer arrives before the first, common timeout: such an entry has a place in a ring
- * and allocates nothing.
+ * Requests that wait for a response, by sequence, each with a wake-up time. Optimised for the usual
+ * case that a response arrives before the first, common timeout: such an entry is stored in a ring
+ * buffer and allocates nothing.
  */
 export class PendingTable<T extends PendingEntry> {
   #size = 0
@@ -88,7 +88,7 @@ export class PendingTable<T extends PendingEntry> {
     return true
   }
 
-  /** Calls `due` for each entry whose time has come; it stays in the table until it is deleted. */
+  /** Calls `due` for each entry that is due; it stays in the table until it is deleted. */
   advance(nowMs: number, due: (entry: T) => void): void {
     while (this.#oldest <= this.#newest) {
       const entry = this.#young[this.#oldest % ringSize]

@@ -19,7 +19,7 @@ export interface PlatformBytes {
   isUtf8(bytes: Uint8Array): boolean
 }
 
-/** The used part of the module `buffer`, which is several times faster for short texts. */
+/** The parts that we use of the `buffer` module, which is several times faster for short texts. */
 interface BufferModule {
   readonly Buffer: {
     readonly [Symbol.species]: new (memory: ArrayBufferLike, at: number, size: number) => Buffer

@@ -7,8 +7,8 @@ export interface Clock {
   /** Monotonic milliseconds since an arbitrary start; fractions allowed. */
   nowMs(): number
   /**
-   * Wall-clock milliseconds since 1970; may jump. For people and log entries, never for decisions
-   * between nodes.
+   * Wall-clock milliseconds since 1970; may jump. Use it for display and log entries, never for
+   * decisions between nodes.
    */
   wallMs(): number
 }
@@ -59,7 +59,7 @@ export interface Metrics {
   /** One observation of a distribution (batch sizes, milliseconds). */
   observe(name: string, value: number): void
   /**
-   * A rate limit has acted on a request.
+   * Records that a rate limit delayed or refused a request.
    * @param caller empty if it must not be named.
    */
   limited(limit: LimitLabel, caller: string, action: LimitAction): void

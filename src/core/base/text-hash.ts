@@ -12,7 +12,10 @@ const leadBits = [0, 0xc0, 0xe0, 0xf0]
 
 const withByte = (state: number, byte: number): number => Math.imul(state ^ byte, 0x01000193)
 
-/** The state after the UTF-8 bytes of `text`. A buffer for a short text would take much longer. */
+/**
+ * The state after the UTF-8 bytes of `text`. Allocating a buffer would be much slower for short
+ * strings.
+ */
 export function extendHash(state: number, text: string): number {
   let h = state
   for (let i = 0; i < text.length; i++) {

@@ -12,7 +12,7 @@ const compactionMin = 4_096
 /**
  * Hashed timing wheel (Varghese, Lauck 1987): O(1) to set, move and cancel, driven by ticks. A
  * moved or cancelled entry leaves an invalid reference, which is dropped when its bucket is due.
- * Such references keep their entries in memory, so they are also dropped when they become many.
+ * Such references keep their entries in memory, so they are also dropped when too many accumulate.
  */
 export class TimerWheel<T extends WheelEntry> {
   readonly #buckets: T[][] = []
@@ -62,7 +62,7 @@ export class TimerWheel<T extends WheelEntry> {
     entry.wakeTick = -1
   }
 
-  /** Calls `due` once for each entry whose time has come; `due` may schedule it again. */
+  /** Calls `due` once for each entry that is due; `due` may schedule it again. */
   advance(nowMs: number, due: (entry: T) => void): void {
     const target = Math.floor(nowMs / this.#tickMs)
     const count = this.#buckets.length

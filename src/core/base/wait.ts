@@ -1,4 +1,7 @@
-/* Waiting in real time. For retries use `p-retry`, and for batches `p-map`. Roles have ticks. */
+/*
+ * Helpers for waiting in real time. For retries use `p-retry`, and for batches `p-map`. Roles use
+ * ticks instead.
+ */
 
 export interface WaitOptions {
   /** Default: no limit. */

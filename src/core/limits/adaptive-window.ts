@@ -44,7 +44,7 @@ export class Baseline {
 }
 
 /**
- * A limit that finds an unknown capacity by trial. As in TCP (RFC 5681), its size doubles in each
+ * A limit that finds an unknown capacity by probing. As in TCP (RFC 5681), its size doubles in each
  * round until the first congestion (slow start). After that it grows slowly, and shrinks by a
  * factor on congestion. The owner defines a round and detects congestion. It must leave out the
  * latency of external systems, which a smaller window would not reduce.

@@ -1,6 +1,6 @@
 /*
- * What one caller may still use of one rate limit. A `Limiter` (limiter.ts) creates a budget for
- * each caller, and serves its queue.
+ * One caller's remaining allowance under one rate limit. A `Limiter` (limiter.ts) creates a budget
+ * for each caller, and serves its queue.
  *
  * A rate alone does not protect other callers: a burst within the rate can still block the event
  * loop or fill the memory. So a budget limits up to four things:
@@ -59,7 +59,7 @@ export interface Waiter {
   readonly cost: number
   /**
    * A waiter with this method decides itself whether it needs a seat or memory, and later waiters
-   * pass it while it returns false. A waiter without it waits for a free seat.
+   * overtake it while it returns false. A waiter without it waits for a free seat.
    */
   isReady?(): boolean
   /** Starts the work after it has left the queue. It must charge its own cost, and may requeue. */
@@ -160,7 +160,7 @@ export class Budget {
     return this.#waiting.length > 0
   }
 
-  /** Whether work of the caller is in progress or waits. */
+  /** Whether the caller has running or queued work. */
   get isBusy(): boolean {
     return this.#usedSeats > 0 || this.#heldBytes > 0 || this.hasWaiters
   }
@@ -239,7 +239,8 @@ export class Budget {
     const nowMs = this.#bucket.atMs
     const waitMs = this.waitMsAfter(this.#waitingCost)
     if (waitMs <= waitMaxMs) return 0
-    // Each refused request gets its own time: if all retried together, most would be refused again.
+    // Each refused request gets its own retry time: if all retried together, most would be refused
+    // again.
     const atMs = Math.max(this.#nextRetryAtMs, nowMs + waitMs - waitMaxMs)
     this.#nextRetryAtMs = atMs + (expectedCost * 1_000) / perSecond
     this.report('refused')
@@ -252,7 +253,7 @@ export class Budget {
     return this.#owner.refusal(retryAfterMs)
   }
 
-  /** Tells operators that the limit has acted on this caller. */
+  /** Reports to operators that this caller hit the limit. */
   report(action: LimitAction): void {
     this.#owner.report(this, action)
   }
@@ -279,7 +280,7 @@ export class Budget {
     return true
   }
 
-  /** Whether a waiter before this rank could start now. New work must not pass it. */
+  /** Whether a waiter before this rank could start now. New work must not overtake it. */
   hasReadyBefore(rank: number): boolean {
     return this.#waiting.some(waiter => waiter.rank < rank && (waiter.isReady?.() ?? this.hasSeat))
   }

@@ -2,8 +2,8 @@ import type { RoutingTable, TransferEntry } from '#protocol/table/table.ts'
 import { isDrained } from '#protocol/table/zones.ts'
 
 /**
- * The ranks of gateways, best first. A stopped gateway has one too: the table may be old, and the
- * gateway may run again.
+ * The ranks of gateways, best first. A stopped gateway has a rank too: the table may be old, and
+ * the gateway may run again.
  */
 export const gatewayRanks = {
   regular: 0,

@@ -1,4 +1,4 @@
-/** The interface of rate limits, concurrency limits, and the ranking of gateways. */
+/** The public interface for rate limits, concurrency limits, and the ranking of gateways. */
 
 export { AdaptiveWindow } from './adaptive-window.ts'
 export { type Budget, type Waiter, waitMaxMs } from './budget.ts'

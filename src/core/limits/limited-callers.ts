@@ -10,7 +10,7 @@ const namedMax = 5
 /** Placeholder for a caller whose name may contain a secret, and must not appear in reports. */
 export const hiddenCaller = ''
 
-/** How often one limit has acted recently, and on whom. */
+/** How often a limit was hit recently, and by which callers. */
 export interface LimitUse {
   readonly limit: string
   /**
@@ -20,7 +20,7 @@ export interface LimitUse {
   readonly setting: string
   readonly delayed: number
   readonly refused: number
-  /** The callers on whom the limit has acted, the most frequent one first. */
+  /** The callers that hit the limit, most frequent first. */
   readonly callers: string[]
 }
 
@@ -28,7 +28,7 @@ type Actions = Record<LimitAction, number>
 type Period = Map<string, Actions & { readonly callers: Map<string, number> }>
 
 /**
- * Remembers on whom the limits of one process have acted. The memory is bounded: a new caller
+ * Tracks which callers have hit the limits of one process. The memory is bounded: a new caller
  * replaces the one with the lowest count and inherits it, which keeps every frequent caller
  * (Space-Saving: Metwally, Agrawal and El Abbadi, 2005).
  */
@@ -45,7 +45,7 @@ export class LimitedCallers {
     this.#nowMs = nowMs
   }
 
-  /** Counts one action of a limit on a caller. A `hiddenCaller` counts only in the totals. */
+  /** Records that a caller hit a limit. A `hiddenCaller` counts only in the totals. */
   add(label: LimitLabel, caller: string, action: LimitAction): void {
     const limit = label.name
     this.#labels.set(limit, label)
@@ -68,7 +68,7 @@ export class LimitedCallers {
     callers.set(caller, (count ?? 0) + 1)
   }
 
-  /** The limits that have acted in the last one to two periods. */
+  /** The limits that were hit in the last one to two periods. */
   report(): LimitUse[] {
     this.#advance()
     return [...new Set([...this.#earlier.keys(), ...this.#present.keys()])].map(limit => {

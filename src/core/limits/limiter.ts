@@ -26,7 +26,7 @@ import { Budget, type BudgetOwner, type Pacing } from './budget.ts'
 import { type FeatureLimit, type LimitName, limitTable } from './limit-table.ts'
 import { hiddenCaller } from './limited-callers.ts'
 
-/** From this many budgets on, idle ones are evicted even if their buckets are not full. */
+/** Once there are this many budgets, idle ones are evicted even if their buckets are not full. */
 const budgetsMax = 100_000
 /** How often queued work is checked again while it waits for tokens or for its next turn. */
 const retryMs = 5
@@ -48,7 +48,7 @@ export function limiterEnv(parts: {
 
 export interface LimiterOptions extends Pacing {
   /**
-   * Runs a function after a time; for 0, in the next event loop turn. Without it, an owner whose
+   * Runs a function after a delay; for 0, in the next event loop turn. Without it, an owner whose
    * work waits must call `tick`.
    */
   schedule?(run: () => void, afterMs: number): void
@@ -114,7 +114,7 @@ export class Limiter {
    * The budget of a caller, up to date. An unused budget may be forgotten, so do not keep one
    * beyond the current turn unless it has a seat or a waiter.
    * @param caller its length must be bounded. Reports show only its first line.
-   * @param amount replaces that of the limiter, for a caller whose work never waits.
+   * @param amount overrides the limiter's amount, for a caller whose work never waits.
    */
   of(caller: string, amount = present(this.#amount)): Budget {
     const known = this.#budgets.get(caller)
@@ -138,7 +138,7 @@ export class Limiter {
     return this.#budgets.size
   }
 
-  /** Begins the next turn, and starts the waiting work that has room in it. */
+  /** Begins the next turn, and starts the waiting work that fits in it. */
   tick(): void {
     const { schedule, metric } = this.#options
     if (this.#owner.turn !== undefined) this.#owner.turn++

@@ -4,11 +4,11 @@ import { LinkWindow, windowBytesMin } from './link-window.ts'
 interface Path {
   readonly bytesPerSecond: number
   readonly roundTripMs: number
-  /** Each answer is this late, and the processes know it. */
+  /** Each response is this late, and the processes know it. */
   readonly lagMs?: number
 }
 
-/** A link on which `transfers` send one piece each, and then wait for all answers. */
+/** A link on which `transfers` send one piece each, and then wait for all responses. */
 class Link {
   readonly window = new LinkWindow()
   nowMs = 0

@@ -14,9 +14,9 @@ const linkRule: WindowRule = {
 }
 /** Queueing delays: the window grows below `low`, and above `high` it is cut to fit `target`. */
 const delaysMs = { low: 100, target: 200, high: 300 }
-/** A probe follows this many bytes, or an eighth of the window if that is more. */
+/** A probe is sent after this many bytes, or an eighth of the window if that is more. */
 const probeEveryBytes = 16 * 1024
-/** A probe counts as lost after this time. A full queue may have dropped it or its answer. */
+/** A probe counts as lost after this time. A full queue may have dropped it or its response. */
 const probeLostMs = 30_000
 /** The time constant of the average of the sent bytes. */
 const recentMs = 1_000
@@ -24,7 +24,7 @@ const recentMs = 1_000
 const congestedProbes = 8
 const congestedMs = 30_000
 
-/** What a link carried while data waited for it. */
+/** A link's traffic statistics while it was congested. */
 export interface Congestion {
   readonly bytesPerSecond: number
   /** The mean time that packets waited behind other data. */
@@ -83,9 +83,9 @@ export class LinkWindow {
   }
 
   /**
-   * The answer to the probe has arrived.
+   * The response to the probe has arrived.
    * @param lagMs the part of a round trip that the two processes may have spent waiting for a CPU.
-   * Smaller pieces would not shorten it.
+   * Smaller chunks would not shorten it.
    */
   answered(sentBytes: number, nowMs: number, lagMs: number): void {
     const probe = this.#probe
@@ -150,7 +150,7 @@ export class LinkWindow {
     episode.delayMs += delayMs
     if (++episode.probes < congestedProbes) return
     this.#episode = next
-    // If a transfer pauses between its pieces, the link was busy only while the probes waited.
+    // If a transfer pauses between its chunks, the link was busy only while the probes waited.
     const busyMs = Math.min(atMs - episode.fromMs, episode.delayMs)
     const bytesPerSecond = (1_000 * (sentBytes - episode.fromBytes)) / busyMs
     this.#congestion = { atMs, bytesPerSecond, delayMs: episode.delayMs / episode.probes }

@@ -3,7 +3,7 @@ import { Prng } from '#base/prng.ts'
 import { type Sender, SetLoad } from './set-load.ts'
 
 const tickMs = 10
-/** The set answers in batches, as group commit makes it do. */
+/** The set answers in batches, as it does with group commit. */
 const batchMs = 40
 
 interface User extends Sender {
@@ -77,7 +77,7 @@ class QueueModel {
     this.#unanswered++
   }
 
-  /** Returns false after a refusal. A user gives up a message that is unsent after 2 s. */
+  /** Returns false after a refusal. A user gives up on a message that is unsent after 2 s. */
   #send(user: User): boolean {
     const nowMs = this.#nowMs
     if (nowMs < user.retryAtMs) return true

@@ -1,12 +1,13 @@
 /*
  * Distinguishes an overloaded set from a busy one. A long queue alone proves nothing: callers who
- * wait for their answers form a *standing* queue, whose length is their number. Refusing them only
- * adds retries. Arrivals above the capacity form a *growing* queue, which only refusals can stop.
+ * wait for their responses form a *standing* queue, whose length is their number. Refusing them
+ * only adds retries. Arrivals above the capacity form a *growing* queue, which only refusals can
+ * stop.
  *
  * So the detector watches the high-water mark of the queue. A standing queue sets it once, and a
- * growing queue raises it again and again, however slowly. Once messages are refused, the queue no
- * longer shows the load. The overload therefore ends by the *demand*: an estimate of the length
- * that the queue would have without refusals.
+ * growing queue raises it repeatedly, however slowly. Once messages are refused, the queue no
+ * longer shows the load. The end of an overload is therefore determined by the *demand*: an
+ * estimate of the length that the queue would have without refusals.
  */
 
 /** A gateway queues a burst of this many requests to all sets, however slow they are. */
@@ -77,7 +78,7 @@ export class OverloadDetector {
     this.#isOverloaded = isTooLong || this.#rises >= risesForOverload
   }
 
-  /** A connection was refused, and stays away for this long. */
+  /** A connection was refused, and backs off for this long. */
   paused(pauseMs: number): void {
     this.#period.pausedMs += pauseMs
   }
@@ -92,8 +93,9 @@ export class OverloadDetector {
     period.userMs += passedMs * this.#queue.users
     if (period.lengthMs < demandPeriodMs) return
     this.#period = emptyPeriod()
-    // Users who wait for their answers have one request. If the admitted users have more, they are
-    // working off a backlog, of which the slow start of their clients shows only a part.
+    // Users who wait for their responses have one request in flight. If the admitted users have
+    // more, they are working off a backlog, of which the slow start of their clients shows only a
+    // part.
     const requestsPerUser = period.userMs > 0 ? period.requestMs / period.userMs : 1
     const heldPerUser = requestsPerUser ** 2
     const demand = (period.requestMs + period.pausedMs * heldPerUser) / period.lengthMs

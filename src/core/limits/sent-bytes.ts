@@ -15,7 +15,7 @@ export interface SentRates {
 
 /**
  * Limits the bytes that each user sends. Requests to handlers use a separate allowance first, and
- * count against the limit `sentBytes` only when that is used up.
+ * count against the `sentBytes` limit only when that is used up.
  */
 export class SentBytes {
   readonly #sent: Limiter
@@ -33,7 +33,7 @@ export class SentBytes {
     return this.#sent.of(uid)
   }
 
-  /** Charges a request to a handler to the allowance. False: the caller must charge `of(uid)`. */
+  /** Charges a request to a handler to the allowance. False if the caller must charge `of(uid)`. */
   takeAllowance(uid: string, costBytes: number): boolean {
     const allowance = this.#allowances.of(uid)
     if (!allowance.hasRoom) return false

@@ -8,7 +8,7 @@ import { type Sender, SetLoad } from './set-load.ts'
 
 const stored = { msgid: 1, duplicate: false, atMs: 1 }
 
-/** A gateway with 200 users, who write to a set whose answers the test controls. */
+/** A gateway with 200 users, who write to a set whose responses the test controls. */
 class LoadedGateway extends TransferHarness {
   readonly users: { connId: number; uid: string; session: string }[] = []
   readonly unanswered: ReturnType<typeof this.take<'APPEND'>> = []
@@ -23,7 +23,7 @@ class LoadedGateway extends TransferHarness {
     }
   }
 
-  /** One whose home is the gateway's set. */
+  /** Returns a session whose home is the gateway's set. */
   #sessionOf(uid: string): string {
     for (let i = 0; ; i++) {
       for (const session of [p2pSession(uid, `a${i}`), p2pSession(uid, `z${i}`)]) {

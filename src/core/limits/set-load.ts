@@ -22,17 +22,19 @@ const shortQueue = 64
 const countedPerUser = 32
 /** Answers per millisecond, before any were measured. */
 const firstCapacity = 5
-/** The first measurement replaces that guess when it covers this time and these answers. */
+/** The first measurement replaces that guess when it covers this time and these responses. */
 const firstSampleAnswers = 16
 const firstSampleMs = 100
-/** Time constant of the moving average of the capacity. */
+/** Time constant of the capacity's moving average. */
 const averageMs = 1_000
 /**
- * A set without an answer for this number of ticks, and for its usual round trip, is unavailable,
+ * A set without a response for this number of ticks, and for its usual round trip, is unavailable,
  * not overloaded. Ticks do not count the time in which this process was too busy to read answers.
  */
 const silentTicksMax = 10
-/** An overloaded set may stall this long. Taking that for an outage would admit the whole flood. */
+/**
+ * An overloaded set may stall this long. Mistaking that for an outage would admit the whole flood.
+ */
 const stallMaxMs = 2_000
 /** A refused connection waits this long, and twice as long if it is then refused again. */
 const firstPauseMs = 125
@@ -55,12 +57,12 @@ export interface Sender {
 /**
  * Load shedding at a gateway: estimates the queueing delay of one set, and decides which requests
  * to admit. As the delay grows, signals such as typing are dropped first, then reads are deferred.
- * Messages queue up until `OverloadDetector` finds an overload. Then the messages of as many users
- * are refused as it takes to keep the queue short.
+ * Messages queue up until `OverloadDetector` finds an overload. Then just enough users have their
+ * messages refused to keep the queue short.
  *
- * The delay follows from Little's law: unanswered requests divided by the rate of answers. This
- * covers all queues on the way, and increases before any answer is late. The mean time spent in the
- * operator's hook is subtracted, because refusing requests would not shorten it.
+ * The delay follows from Little's law: unanswered requests divided by the rate of responses. This
+ * covers all queues on the way, and increases before any response is late. The mean time spent in
+ * the operator's hook is subtracted, because refusing requests would not shorten it.
  */
 export class SetLoad implements ObservedQueue {
   readonly roundTrip = new RoundTrip()
@@ -79,7 +81,7 @@ export class SetLoad implements ObservedQueue {
   /** The totals of the first `averageMs` with such a queue. */
   #measuredMs = 0
   #measuredAnswers = 0
-  /** The number of answers since the last tick. */
+  /** The number of responses since the last tick. */
   #answers = 0
   /** The moving average of the time for which requests wait for the hook. */
   #hookMs = 0
@@ -90,7 +92,7 @@ export class SetLoad implements ObservedQueue {
   /** The end of the schedule over which the retries of refused connections are spread. */
   #nextRetryAtMs = 0
 
-  /** @param allLoads those of all sets at this gateway. */
+  /** @param allLoads the loads of all sets at this gateway. */
   constructor(nowMs: number, allLoads: readonly SetLoad[] = []) {
     this.#allLoads = allLoads
     this.#tickedAtMs = nowMs
@@ -181,7 +183,7 @@ export class SetLoad implements ObservedQueue {
 
   /**
    * The set has answered any attempt.
-   * @param hookMs for how long the request has waited for the hook.
+   * @param hookMs how long the request waited for the hook.
    */
   answered(hookMs = 0): void {
     this.#hookMs += (hookMs - this.#hookMs) / shortQueue

@@ -8,7 +8,7 @@ const heldPerFreePlace = 4
  */
 export class SharedPool {
   readonly #capacity: () => number
-  /** By tenant. */
+  /** Keyed by tenant. */
   readonly #held = new Map<string | undefined, number>()
   #used = 0
 

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { lateMarginMs, SignInWindow, signInRule } from './sign-in-window.ts'
 
 interface Set {
-  /** The time of a sign-in that waits in no queue. */
+  /** The latency of a sign-in without queueing. */
   readonly usualMs: number
   readonly perSecond: number
 }

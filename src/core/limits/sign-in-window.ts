@@ -9,14 +9,14 @@ export const signInRule = {
   decrease: 0.7,
   roundsToAdopt: 4
 } as const satisfies WindowRule
-/** An answer is late if it takes longer than this multiple of the baseline, plus the margin. */
+/** A response is late if it takes longer than this multiple of the baseline, plus the margin. */
 const lateFactor = 1.5
 export const lateMarginMs = 15
 const baselinePeriodMs = 60_000
 /** After a late message, sign-ins proceed one at a time for at most this long. */
 const pauseMs = 250
 
-/** Whether an answer is late. @param margins how many times the margin is allowed. */
+/** Whether a response is late. @param margins how many times the margin is allowed. */
 const isLate = (tookMs: number, { latencyMs }: Baseline, margins = 1): boolean =>
   tookMs > lateFactor * latencyMs + margins * lateMarginMs
 
@@ -26,8 +26,8 @@ const isLate = (tookMs: number, { latencyMs }: Baseline, margins = 1): boolean =
  *
  * The window follows the latency, as in TCP Vegas (Brakmo and Peterson, 1995): it grows while
  * sign-ins take their usual time, and shrinks when they take longer. The set then works at its
- * capacity, with short queues. A distant set or a slow disk has a long usual time, and gets a large
- * window.
+ * capacity, with short queues. A distant set or a slow disk has a high baseline latency, and gets a
+ * large window.
  */
 export class SignInWindow {
   readonly #window = new AdaptiveWindow(signInRule)
@@ -53,7 +53,7 @@ export class SignInWindow {
 
   /**
    * The set has acknowledged a message.
-   * @param tookMs without the time for which it has waited for a hook.
+   * @param tookMs the latency, excluding time spent waiting for a hook.
    */
   messageAnswered(tookMs: number, nowMs: number): void {
     this.#messages.add(tookMs, nowMs)
@@ -62,7 +62,7 @@ export class SignInWindow {
 
   /**
    * Records the latency of a sign-in.
-   * @param hasQueue further sign-ins wait, so a larger window would be used.
+   * @param hasQueue whether more sign-ins are waiting, so that a larger window would be used.
    */
   signInAnswered(tookMs: number, nowMs: number, hasQueue: boolean): void {
     this.#signIns.add(tookMs, nowMs)

@@ -19,7 +19,7 @@ export class TenantReads {
 
   /**
    * Starts a read now, or when earlier ones of its tenant have ended.
-   * @param start gets a function that it must call once, at the end of the read.
+   * @param start receives a function that it must call once, at the end of the read.
    */
   run(tenant: string, start: (end: () => void) => void): void {
     if (tenant === noTenant || !this.#work?.rate) {

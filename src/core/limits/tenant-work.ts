@@ -14,7 +14,7 @@
  * Invariants:
  * - A tenant that has the process to itself has no limit.
  * - The rate is never below `limits.workBytesPerSecondPerTenant`.
- * - The budget of a tenant only delays work. It refuses none.
+ * - A tenant's budget only delays work, and never refuses it.
  *
  * `ClientPacer` holds back the connections of a gateway, and `CallWork` the steps of HTTP calls.
  */
@@ -43,7 +43,7 @@ const rateRule: WindowRule = {
 const turnCostBytes = 32 * 1024
 /** A tenant counts as active for this long after its last work. */
 const activeMs = 5_000
-/** The rate changes once in this time. */
+/** The interval between rate adjustments. */
 const roundMs = 100
 /** The interval of the timer whose lateness shows how long the event loop was blocked. */
 const probeMs = 4
@@ -57,7 +57,7 @@ export interface TenantWorkOptions {
   guaranteedRate(): number
   /** The id of a user's tenant, or `noTenant`. */
   tenantOf(uid: string): string
-  /** Runs a function after a time; for 0, in the next event loop turn. */
+  /** Runs a function after a delay; for 0, in the next event loop turn. */
   schedule(run: () => void, afterMs: number): void
 }
 
@@ -66,7 +66,7 @@ interface Activity {
   lastAtMs: number
 }
 
-/** The limit `tenantWork` of one process. An API key without a tenant counts as a tenant. */
+/** The `tenantWork` limit of one process. An API key without a tenant counts as a tenant. */
 export class TenantWork {
   readonly tenantOf: (uid: string) => string
   readonly #env: LimiterEnv

@@ -85,7 +85,7 @@ export class Announcer {
   }
 
   /**
-   * True when `packet` was the answer to the current announcement, or to an earlier one; it needs
+   * True when `packet` was the response to the current announcement, or to an earlier one; it needs
    * no other handling then.
    */
   onPacket(packet: Packet): boolean {

@@ -49,7 +49,7 @@ export function optional<T>(rule: Rule<T>, fallback?: T): Rule<T | undefined> {
 export function text(limitBytes: number): Rule<string> {
   return (value, name) => {
     if (typeof value !== 'string' || value === '') throw invalid(name, 'a non-empty string', value)
-    // Half of a surrogate pair has no UTF-8 form. Encoding would replace it silently.
+    // A lone surrogate has no UTF-8 form. Encoding would replace it silently.
     if (!value.isWellFormed()) throw invalid(name, 'well-formed Unicode', value)
     if (platformBytes.encodedLength(value) > limitBytes) {
       throw invalid(name, `at most ${limitBytes} bytes of UTF-8`, value)

@@ -1,5 +1,5 @@
 /*
- * Spreads the routing table by piggybacking it on ordinary traffic. Each frame shows the *epoch*
+ * Spreads the routing table by piggybacking it on ordinary traffic. Each frame carries the *epoch*
  * (version) of its sender's table. A process that sees an older epoch attaches its table, or the
  * difference, to its next packet on that link. One that sees a newer epoch but gets no table asks
  * with TABLE_PULL. `TableKeeper` holds the tables; see docs/internals/routing-table.md.

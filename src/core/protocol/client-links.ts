@@ -15,7 +15,7 @@ export interface ClientLinks {
   send(connId: number, packet: Packet): boolean
   /**
    * Before this call the driver accepts only small frames and few bytes. Each call charges one
-   * CONNECT to `caller`, which then pays for the traffic of the connection.
+   * CONNECT to `caller`, which then is charged for the traffic of the connection.
    */
   authenticated(connId: number, caller: string): void
   /** Charges the caller for the work a message caused in the sets. The driver may throttle it. */

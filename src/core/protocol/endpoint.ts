@@ -20,12 +20,10 @@ export const directoryEndpoint = (nodeId: string): EndpointId => `directory/${no
 /** Sends push notifications. Each node with an entry point has one. */
 export const pushEndpoint = (nodeId: string): EndpointId => `push/${nodeId}`
 
-/**
- * Whether an endpoint id stands for an HTTP endpoint with handlers. Only a gateway has such names.
- */
+/** Whether an endpoint id denotes an HTTP endpoint with handlers. Only a gateway has such names. */
 export const isHttpEndpoint = (id: EndpointId): boolean => id.startsWith('endpoint/')
 
-/** A role in a plan of processes. */
+/** A role in a process layout. */
 export type PlannedRole =
   | { readonly role: 'router'; readonly set: string; readonly replica: number }
   | { readonly role: 'arbiter'; readonly replica: number }

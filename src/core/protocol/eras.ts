@@ -13,7 +13,7 @@ export const eraMessages = 2 ** 32
 
 /**
  * `type` of the first message of a new era, and of the replacement for a lost message. Its `from`
- * is empty, which no user's can be.
+ * is empty, which is never a valid uid.
  */
 export const breakType = 3
 
@@ -68,7 +68,7 @@ export function isBreak({ from, type }: Message): boolean {
   return type === breakType && from === ''
 }
 
-/** Whether a break stands for lost messages within an era. A refill may bring them back. */
+/** Whether a break stands for lost messages within an era. A refill may restore them. */
 export function isGap(message: Message): boolean {
   return isBreak(message) && message.msgid % eraMessages !== 0
 }
@@ -110,8 +110,8 @@ export function messagesIn({ from, to }: { readonly from: number; readonly to: n
 }
 
 /**
- * Whether two messages with one msgid are from two histories. A recall or a timer erases the body
- * of a message, but keeps its time.
+ * Whether two messages with the same msgid come from different histories. A recall or a timer
+ * erases the body of a message, but keeps its time.
  */
 export function differ(a: Message, b: Message): boolean {
   if (isGap(a) || isGap(b)) return false

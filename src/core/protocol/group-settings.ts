@@ -1,6 +1,6 @@
 /*
- * The settings of a group. Packets, commands, rows, SDK validation and CLI options are derived from
- * this file: see "Add a group setting" in docs/internals/extending.md.
+ * A group's settings. Packets, commands, rows, SDK validation and CLI options are derived from this
+ * file: see "Add a group setting" in docs/internals/extending.md.
  */
 
 import { oldestLevel } from './table/feature-level.ts'
@@ -37,7 +37,7 @@ export interface GroupSettings {
   readonly status: 'active' | 'archived'
 }
 
-/** A setting whose value is one of a few words. */
+/** An enum-valued setting. */
 export type GroupChoice = Exclude<keyof GroupSettings, 'title' | 'description'>
 
 /** The values of each choice, the default first. They never change after a release. */

@@ -1,7 +1,7 @@
 import { RingsetError } from '#base/errors.ts'
 import { messageTypes } from './content/message-check.ts'
 
-/** What a user wants to send. Hooks see only the kinds that carry the user's own words. */
+/** What a user wants to send. Hooks see only the kinds that carry user-written content. */
 export interface HookedMessage {
   readonly kind: 'message' | 'edit' | 'reaction' | 'room'
   /** The id of the session, or the name of the room. */

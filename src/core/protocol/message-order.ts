@@ -40,7 +40,7 @@ function writeOrder(w: ByteWriter, value: Record<keyof typeof fields, number>): 
 
 /**
  * Ordering metadata for one sender's messages to one session (ADR 70). A message is *open* until
- * the sender has its result or gives it up.
+ * the sender has its result or gives up on it.
  *
  * - `stream`: a random id of one run of the sender.
  * - `position`: above 0, and above that of all earlier messages of the stream to the session.

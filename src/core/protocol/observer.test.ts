@@ -26,7 +26,7 @@ class Harness {
     }
   }
 
-  /** The nodes probed since the last call, and the answers: `heard` or the code of an ERROR. */
+  /** The nodes probed since the last call, and the responses: `heard` or the code of an ERROR. */
   look(): { probed: string[]; answers: (boolean[] | string)[] } {
     const sent = this.env.take()
     return {

@@ -8,7 +8,7 @@ import { isDrainedService } from './table/zones.ts'
 
 /** How long a refused connection proves that a process is down. Later, it may have restarted. */
 const refusalCountsMs = 5_000
-/** Share of the caller's timeout that is used; the rest is for the answer. */
+/** The fraction of the caller's timeout spent on probing. The rest is left for the response. */
 const timeoutShare = 0.8
 const defaultDeadlineMs = 500
 /** Maximum number of concurrent probe requests; more are refused with OVERLOADED. */
@@ -33,7 +33,7 @@ interface Probe {
 /**
  * Probes other processes on behalf of the arbiters. Each node has one observer. It sends fresh
  * probes for each request rather than trusting old evidence or an idle link. It also reports its
- * node if that has joined a drained zone.
+ * node if the node has joined a drained zone.
  */
 export class Observer implements Role {
   readonly #env: RoleEnv
@@ -123,7 +123,10 @@ export class Observer implements Role {
     return true
   }
 
-  /** Only a node itself is sure to know its zone: the configurations of others may be older. */
+  /**
+   * Only the node itself reliably knows its zone, because other nodes may have older
+   * configurations.
+   */
   #reportZone(): void {
     const view = this.#env.table()
     const zone = this.#description?.zone

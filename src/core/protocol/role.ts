@@ -20,8 +20,8 @@ export interface RoleEnv extends Clock {
   readonly metrics: Metrics
   /**
    * Sends without waiting. False when the packet was certainly dropped (no known address, or the
-   * link's bounded queue is full). True guarantees nothing: a caller that needs an answer waits for
-   * it with a deadline. The link fills in epoch and clusterTag.
+   * link's bounded queue is full). True guarantees nothing: a caller that needs a response waits
+   * for it with a deadline. The link fills in epoch and clusterTag.
    */
   send(to: EndpointId, packet: Packet): boolean
   /** The process's newest routing table; `epoch` 0 while none is known. */
@@ -40,7 +40,10 @@ export interface RoleEnv extends Clock {
   windowBytes(to: EndpointId): number
   /** The longer `RecurringLag` of this process and that of `peer`. */
   lagMs(peer: EndpointId): number
-  /** The `TenantWork` of the process. It may make the driver read a tenant's connections later. */
+  /**
+   * The `TenantWork` of the process. It may make the driver delay reading from a tenant's
+   * connections.
+   */
   readonly tenantWork?: {
     readonly rate: number
     tenantOf(uid: string): string
@@ -80,8 +83,8 @@ export interface Role {
   onTable(): void
   flush(): void
   /**
-   * Starts a graceful shutdown: hand over leadership, accept no more work. Returns true once
-   * nothing is left to do (called in each tick).
+   * Starts a graceful shutdown: transfer leadership, accept no more work. Returns true once nothing
+   * is left to do (called in each tick).
    */
   stopping(): boolean
 }

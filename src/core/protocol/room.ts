@@ -8,7 +8,7 @@ export const leastCostBytes = 512
 /** Estimated size of a message without its body. */
 const overheadBytes = 64
 
-/** Throws BAD_ROOM unless the name is a valid uid. Its slot is the home of the room. */
+/** Throws BAD_ROOM unless the name is a valid uid. Its slot is the room's home. */
 export function checkRoom(room: string): void {
   if (!isUid(room)) throw new RingsetError('BAD_ROOM', undefined, { room: room.slice(0, 80) })
 }

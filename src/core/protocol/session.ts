@@ -7,8 +7,8 @@ import { hardLimits } from './packets/layouts.ts'
 const controlCharacters = /[\u0000-\u001f\u007f-\u009f]/
 
 /**
- * Throws BAD_UID unless `uid` is 1 to 64 bytes of UTF-8 without control characters. Half of a
- * surrogate pair has no UTF-8 form: it would be replaced, and two uids would become equal.
+ * Throws BAD_UID unless `uid` is 1 to 64 bytes of UTF-8 without control characters. A lone
+ * surrogate has no UTF-8 form: it would be replaced, and two uids would become equal.
  */
 export function checkUid(uid: string): void {
   if (!isUid(uid)) throw new RingsetError('BAD_UID', undefined, { uid: String(uid).slice(0, 80) })
@@ -29,7 +29,7 @@ export function isUid(uid: string): boolean {
 /**
  * A parsed session id. The slot of `routingKey`, a uid or group id, is the session's home. For two
  * users it is one of them, selected by a hash of the pair, so that a user with many sessions does
- * not bring them all to one set.
+ * not concentrate them all in one set.
  */
 export type SessionParts = { readonly routingKey: string } & (
   | { readonly type: 'p2p'; readonly members: readonly [string, string] }
@@ -139,7 +139,7 @@ function homeOfPair(session: string, a: string, b: string): string | undefined {
   return crc32OfString(session) % 2 === 0 ? a : b
 }
 
-/** Escapes `%` and `/`, so that the result can be a part of a path. */
+/** Escapes `%` and `/`, so that the result can be part of a path. */
 export function escapeUid(uid: string): string {
   return uid.replaceAll('%', '%25').replaceAll('/', '%2F')
 }

@@ -2,9 +2,9 @@ import { crc32OfString } from '#base/crc32.ts'
 
 /**
  * The sessions that a list of cursors covers. 0: only the listed ones. 1: all sessions of the user.
- * From 2 on one part of them, numbered as in a binary heap: 2 and 3 are the halves, 4 and 5 those
- * of 2, and so on. The bits after the highest bit of a share are the first bits of the CRC-32 of
- * its session ids.
+ * 2 and above: a subset, numbered as in a binary heap: 2 and 3 are the halves, 4 and 5 those of 2,
+ * and so on. The bits after the highest bit of a share are the first bits of the CRC-32 of its
+ * session ids.
  */
 export const wholeShare = 1
 export const shareMax = 0x7fff_ffff

@@ -4,7 +4,7 @@ import { TickPlan } from './tick-plan.ts'
 
 const tickMs = 20
 
-/** A role that tolerates this many skipped ticks, less one. */
+/** A role that tolerates this many skipped ticks, minus one. */
 function rolesWith(ticksToNext: () => number): Role[] {
   return [
     {

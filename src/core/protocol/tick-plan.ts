@@ -45,7 +45,7 @@ export class TickPlan {
   /** Ticks before `dueMs` are skipped. */
   pausing = false
 
-  /** @param announceMs the interval of announcements, which need whole ticks. */
+  /** @param announceMs the interval of announcements, which need full ticks. */
   constructor(tickMs: number, announceMs: number) {
     this.#tickMs = tickMs
     this.#wholeTickMs = announceMs >= 2 * wholeTickMs ? wholeTickMs : tickMs
@@ -70,7 +70,7 @@ export class TickPlan {
 
   /**
    * Call it once for each tick. True: all roles get `tick`. False: only `tickRaft` is due. All idle
-   * processes of a machine have their whole ticks at the same times.
+   * processes of a machine run their full ticks at the same times.
    */
   isWhole(nowMs: number): boolean {
     const period = Math.floor((nowMs + this.#tickMs / 2) / this.#wholeTickMs)
@@ -113,7 +113,7 @@ export class TickPlan {
       hasReplica ||= role.ticksToNext !== undefined
       ticks = Math.min(ticks, role.ticksToNext?.() ?? ticks)
     }
-    // Only Raft uses the ticks between whole ones. A timer may fire a little early.
+    // Only Raft uses the ticks between full ones. A timer may fire a little early.
     const periodMs = this.#wholeTickMs
     if (!hasReplica && periodMs > this.#tickMs) {
       return periodMs + this.#tickMs / 2 - ((nowMs + this.#tickMs / 2) % periodMs)

@@ -31,8 +31,9 @@ const scanBytes = 1 << 20
 /** Starts an election, because of the election timer or an explicit call. */
 export function campaign(state: RaftState): void {
   if (!mayCampaign(state)) {
-    // `elapsed` is not reset, because it measures the silence of the leader: a reset would make
-    // this replica protect a leader from which it has had no message (see `hasActiveLeader`).
+    // `elapsed` is not reset, because it measures how long the leader has been silent: a reset
+    // would make this replica protect a leader from which it has had no message (see
+    // `hasActiveLeader`).
     state.timeoutTicks = state.elapsed + state.config.recampaignTicks
     return
   }
@@ -40,7 +41,7 @@ export function campaign(state: RaftState): void {
 }
 
 /**
- * The leader asks this replica to take over: no pre-vote, and voters grant the vote although they
+ * The leader asks this replica to take over: no pre-vote, and voters grant the vote even if they
  * have a leader.
  */
 export function handleTimeoutNow(state: RaftState): void {
@@ -234,8 +235,8 @@ export function handleVoteRequest(state: RaftState, request: VoteRequest): boole
   const commitTerm = state.log.term(commit) ?? 0
   if (isPreVote) {
     const answer = { type: 'preVoteAnswer', from, to, term, granted, commit, commitTerm } as const
-    // If this replica's real vote still waits for the disk, queue the answer behind it. That vote
-    // may decide the current election, which makes a further term unnecessary.
+    // If this replica's real vote still waits for the disk, queue the response behind it. That vote
+    // may decide the current election, which makes an additional term unnecessary.
     if (state.voteSequence === 0) state.send(answer)
     else state.sendDurable(answer)
     if (granted) yieldPreVote(state, request)
@@ -265,7 +266,7 @@ function replacesCandidate({ config, role, term }: RaftState, request: VoteReque
 
 /**
  * Two pre-candidates that grant each other's request would split the vote, so the one with the
- * higher id ends its round. It does so once per term: the other one may be unable to win.
+ * higher id abandons its round. It does so once per term: the other one may be unable to win.
  */
 function yieldPreVote(state: RaftState, { from, term }: VoteRequest): void {
   if (state.role !== 'preCandidate' || from > state.id || term <= state.yieldedTerm) return
@@ -311,7 +312,7 @@ export function handleVoteAnswer(state: RaftState, answer: VoteAnswer): void {
 /**
  * The leader is known to have stopped: vote for others immediately, and campaign after
  * `afterTicks`. A message from the leader reverses this. A replica that detected it earlier may
- * have sent its pre-vote already; it gets the answer now, and time to use it.
+ * have sent its pre-vote already; it gets the response now, and time to use it.
  */
 export function forgetLeader(state: RaftState, afterTicks: number): void {
   if (state.role !== 'follower') return

@@ -25,9 +25,10 @@ const forgetAfterMs = 10_000
 const drainedTimeoutFactor = 3
 
 /**
- * Moves the leadership out of the zones that an operator has drained. A drained leader hands over.
- * If it is too slow even for that, a follower outside the zone forces an election. Drained replicas
- * still vote, and lead if no other replica can. Safety does not depend on any of this.
+ * Moves leadership out of the zones that an operator has drained. A drained leader transfers
+ * leadership. If it is too slow even for that, a follower outside the zone forces an election.
+ * Drained replicas still vote, and lead if no other replica can. Safety does not depend on any of
+ * this.
  */
 export class Evacuation {
   readonly #ports: EvacuationPorts

@@ -53,8 +53,8 @@ export function violatedAppendRule(
 }
 
 /**
- * Records that the log matches the leader's up to an index. The answer is sent later
- * (`flushAnswer`), so that all appends of one turn get one answer, with the last index.
+ * Records that the log matches the leader's up to an index. The response is sent later
+ * (`flushAnswer`), so that all appends of one turn get one response, with the last index.
  */
 function recordAccepted(state: RaftState, to: ReplicaId, index: number): void {
   assert(index <= state.log.lastIndex, 'a follower acknowledges only entries in its log')

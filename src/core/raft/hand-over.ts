@@ -15,7 +15,7 @@ import type { RaftState } from './state.ts'
 import type { ReplicaId } from './types.ts'
 
 /**
- * Hands leadership over to `to` once it has the whole log (§3.10). Proposals are refused until the
+ * Transfers leadership to `to` once it has the whole log (§3.10). Proposals are refused until the
  * hand-over is complete or has timed out.
  */
 export function startHandOver(state: RaftState, to: ReplicaId): Refusal | undefined {
@@ -64,11 +64,11 @@ export function bestSuccessor(state: RaftState): Progress | undefined {
 const hungChecksMax = 16
 
 /**
- * Hands over leadership if the leader's disk hangs. Such a leader cannot answer requests, but its
- * heartbeats prevent elections. This runs once per check-quorum interval.
- * The disk is stuck if it lacked committed entries at the last check and has stored none since. An
- * equally slow successor would not help, so the followers must also have committed a new entry
- * within one interval, unless the disk has been stuck for more than `hungChecksMax` checks.
+ * Transfers leadership if the leader's disk hangs. Such a leader cannot answer requests, but its
+ * heartbeats prevent elections. This runs once per check-quorum interval. The disk is stuck if it
+ * lacked committed entries at the last check and has stored none since. An equally slow successor
+ * would not help, so the followers must also have committed a new entry within one interval, unless
+ * the disk has been stuck for more than `hungChecksMax` checks.
  */
 export function leaveHungDisk(state: RaftState): void {
   const { stableIndex, commit, lastIndex } = state.log
@@ -85,8 +85,8 @@ export function leaveHungDisk(state: RaftState): void {
 }
 
 /**
- * A leader without answers from a majority steps down. Its heartbeats may still arrive and may have
- * prevented elections, so it immediately requests the best successor to campaign. If that replica
+ * A leader without responses from a majority steps down. Its heartbeats may still arrive and may
+ * have prevented elections, so it immediately asks the best successor to campaign. If that replica
  * is unreachable, the others campaign when they miss heartbeats.
  */
 export function stepDown(state: RaftState): void {

@@ -17,7 +17,7 @@ interface LogWrite {
 }
 
 /**
- * The log of a replica: the entries in the store, and the tail that the store has not received yet.
+ * A replica's log: the entries in the store, and the tail that the store has not received yet.
  *
  * An entry passes three watermarks. `stableIndex`: it is durable on this disk. `commit`: it is
  * durable on a majority, which need not include this replica. `handed`: it has been passed to the

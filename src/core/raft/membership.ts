@@ -63,9 +63,7 @@ export function leaveJoint(state: RaftState): void {
   appendMembership(state, { voters, outgoing: noVoters, learners })
 }
 
-/**
- * Puts a membership in force, because its entry was applied or a snapshot with it was installed.
- */
+/** Activates a membership, because its entry was applied or a snapshot with it was installed. */
 export function membershipApplied(state: RaftState, membership: Membership): void {
   state.useMembership(membership)
   if (state.role !== 'leader') return

@@ -13,7 +13,7 @@ describe('a follower whose log is unknown to the leader', () => {
     group.start(id)
     let sentBytes = 0
     let appends = 0
-    // From the first entries on no append arrives, as on a slow link, because heartbeats overtake
+    // Drop all appends but let heartbeats through, as on a slow link where heartbeats overtake
     // them.
     group.lose = message => {
       if (message.type !== 'append' || message.to !== id) return false

@@ -4,7 +4,7 @@ import type { ReplicaId } from './types.ts'
 /**
  * The appends that the leader has sent to one follower, and that the follower has not acknowledged.
  *
- * In the state `replicate` the leader does not wait for an answer before it sends the next append.
+ * In the state `replicate` the leader does not wait for a response before it sends the next append.
  * This window limits how far it may get ahead, in messages and in bytes, so that a slow follower
  * cannot fill the memory of the leader or its link. The window is a ring of (last index, bytes),
  * oldest first.
@@ -43,8 +43,8 @@ export class Inflight {
   }
 
   /**
-   * Records an append that ends at `lastIndex`. The caller must have checked `full`, because a
-   * further append would overwrite the oldest one in the ring, and must add the appends in the
+   * Records an append that ends at `lastIndex`. The caller must have checked `full`, because an
+   * additional append would overwrite the oldest one in the ring, and must add the appends in the
    * order of their indexes.
    */
   add(lastIndex: number, sizeBytes: number): void {
@@ -122,9 +122,9 @@ export class Progress {
    */
   probeSent = false
   /**
-   * The leader owes the member an append, even one without entries. The answer to a heartbeat sets
-   * this if the member lacks entries that were sent. If those were lost, the member rejects the new
-   * append, and the leader sends them again.
+   * The leader must send the member an append, even one without entries. The response to a
+   * heartbeat sets this if the member lacks entries that were sent. If those were lost, the member
+   * rejects the new append, and the leader sends them again.
    */
   verify = false
   /** The member has sent a message in this term, within the check-quorum interval. */
@@ -140,7 +140,7 @@ export class Progress {
    */
   spare = false
   /**
-   * The last entry that was sent before the latest heartbeat. If the answer to that heartbeat
+   * The last entry that was sent before the latest heartbeat. If the response to that heartbeat
    * arrives while `match` is lower, an append may have been lost.
    */
   sentBeforeHeartbeat = 0
@@ -260,7 +260,7 @@ export class Progress {
    * `rejected`. The next append begins earlier.
    * @param hint the last index that may match. It lets the leader skip a whole run of conflicting
    * entries.
-   * @returns false if the answer is stale: the index is known to match, or the answer does not
+   * @returns false if the response is stale: the index is known to match, or the response does not
    * belong to the outstanding probe.
    */
   rejectedAt(rejected: number, hint: number): boolean {

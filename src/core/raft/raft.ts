@@ -225,7 +225,7 @@ export class Raft implements RaftCore {
   }
 
   /**
-   * Refuses a request from an older term. The answer carries the current term, without which the
+   * Refuses a request from an older term. The response carries the current term, without which the
    * sender could neither win an election nor learn that it is deposed.
    */
   #answerOldTerm(state: RaftState, message: RaftMessage): void {

@@ -27,8 +27,8 @@ export interface ConfirmedRead {
 /**
  * ReadIndex (§6.4) by rounds: reads that arrive together share the leader's next round number,
  * which its heartbeats carry. Answers to round r from a majority confirm all reads of rounds ≤ r.
- * The leader chooses the number and never repeats it within a term, so a late answer to an earlier
- * round cannot confirm a later read.
+ * The leader chooses the number and never repeats it within a term, so a late response to an
+ * earlier round cannot confirm a later read.
  */
 export class Reads {
   #round = 0

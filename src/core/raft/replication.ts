@@ -221,7 +221,7 @@ function distrust(state: RaftState, member: Progress): void {
   state.pumpDue = true
 }
 
-/** Marks the member as alive, and starts or ends its quarantine according to its answer. */
+/** Marks the member as alive, and starts or ends its quarantine according to its response. */
 function recordAnswer(state: RaftState, member: Progress, quarantined: boolean): void {
   member.markActive()
   if (quarantined && !member.quarantined) {
@@ -324,7 +324,7 @@ export function handleHeartbeatAnswer(
   member.damaged = answer.damaged === true
   const expected = state.config.thrifty ? member.sentBeforeHeartbeat : state.log.lastIndex
   if (member.state !== 'snapshot' && (member.match < expected || member.state === 'probe')) {
-    // An append or its answer was lost, or is still in transit: an empty append behind it finds
+    // An append or its response may be lost or still in transit, so send an empty append to find
     // out. Appends with entries would pile up on a slow link, because heartbeats overtake them.
     member.verify = true
     state.pumpDue = true
@@ -352,7 +352,7 @@ export function reportSnapshot(
   const member = state.progress.get(peer)
   if (state.role !== 'leader' || member?.state !== 'snapshot') return
   if (ok && index <= state.log.lastIndex) {
-    // Only the answer to an append, which waits for the member's disk, changes `match`.
+    // Only the response to an append, which waits for the member's disk, changes `match`.
     member.becomeProbe(index + 1)
     state.pumpDue = true
   } else {

@@ -58,7 +58,7 @@ interface DiskCheck {
   readonly stableIndex: number
   readonly lastIndex: number
   /**
-   * The number of checks in a row at which the other replicas had more entries than this same
+   * The number of checks in a row in which the other replicas had more entries than this same
    * `stableIndex`.
    */
   readonly behindChecks: number
@@ -167,13 +167,13 @@ export class RaftState {
   /** Up to this index the log is known to match that of this term's leader. */
   verifiedIndex = 0
   /**
-   * The leader of an accepted append that is not answered yet: one answer covers all appends of a
+   * The leader of an accepted append that is not answered yet: one response covers all appends of a
    * turn. 0 = none.
    */
   answerTo: ReplicaId = 0
   answerIndex = 0
   /**
-   * The newest answer that waits or waited for the disk: while it waits, it need not be repeated.
+   * The newest response that waits or waited for the disk: while it waits, it need not be repeated.
    */
   gatedAnswer: MessageOf<'appendAnswer'> | undefined
   confirmed: ConfirmedRead[] = []

@@ -130,7 +130,7 @@ export type RaftMessage =
   | ({
       type: 'readIndex'
       token: number
-      /** The sender may also have lost its term and vote: none of its answers count. */
+      /** The sender may also have lost its term and vote: none of its responses count. */
       amnesiac: boolean
     } & Addressed)
   | ({ type: 'readIndexAnswer'; token: number; index: number } & Addressed)

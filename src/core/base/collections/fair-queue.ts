@@ -1,10 +1,10 @@
 import { SmallMap } from './small-map.ts'
 
-/** The place of an item in a `FairQueue`. */
+/** The position of an item in a `FairQueue`. */
 export interface Queued<T> {
   readonly item: T
   readonly cost: number
-  /** Undefined after the item has left. */
+  /** Undefined after the item has left the queue. */
   flow: Flow<T> | undefined
   previous: Queued<T> | undefined
   next: Queued<T> | undefined
@@ -110,7 +110,7 @@ export class FairQueue<T> {
     return flow.first!.item
   }
 
-  /** A new flow has the last turn. */
+  /** A new flow is served last. */
   #addFlow(key: string): Flow<T> {
     const flow = new Flow<T>(key, this.#quantum)
     this.#flows.set(key, flow)

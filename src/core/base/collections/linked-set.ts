@@ -1,4 +1,4 @@
-/** The place of an item in a `LinkedSet`. An item has one for each set that it can be in. */
+/** An item's node in a `LinkedSet`. An item has one for each set that it can be in. */
 export class Link<T> {
   readonly item: T
   isListed = false
@@ -11,8 +11,8 @@ export class Link<T> {
 }
 
 /**
- * A set in the order of insertion, as an intrusive doubly linked list. No operation allocates. A
- * `Set` or an array that is filled and emptied for each message allocates its table each time.
+ * An insertion-ordered set, implemented as an intrusive doubly linked list. No operation allocates.
+ * A `Set` or an array that is filled and emptied for each message allocates its table each time.
  */
 export class LinkedSet<T> {
   #first: Link<T> | undefined

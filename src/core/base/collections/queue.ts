@@ -2,7 +2,7 @@
 const keptPlaces = 4_096
 
 /**
- * First in, first out, for the work of a turn. Unlike an array that is emptied or replaced, it
+ * A FIFO queue for the work of one event loop turn. Unlike an array that is emptied or replaced, it
  * allocates nothing once it has grown.
  */
 export class Queue<T extends {}> {

@@ -1,6 +1,6 @@
 import { platformBytes } from '../platform-bytes.ts'
 
-/** Ids of users, devices, sessions and sets are mostly shorter. */
+/** User, device, session and set ids are usually shorter than this. */
 const textBytesMax = 48
 const places = 8_192
 

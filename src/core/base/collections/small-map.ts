@@ -1,8 +1,8 @@
 /**
  * A map optimized for holding a single short-lived entry. A `Map` allocates a new table whenever it
  * becomes empty, and its old tables keep deleted entries from being collected. Here the oldest
- * entry needs no table, and the table of the others is freed with the last of them. Entries are in
- * the order of their insertion. Neither keys nor values may be undefined.
+ * entry needs no table, and the table of the others is freed with the last of them. Entries are
+ * kept in insertion order. Neither keys nor values may be undefined.
  */
 export class SmallMap<K extends {}, V extends {}> {
   #size = 0

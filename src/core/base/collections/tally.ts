@@ -3,7 +3,7 @@ const zerosKept = 1_024
 
 /**
  * A count for each key, such as the unanswered requests of a user. A key stays while its count is
- * 0, because it usually returns, and a `Map` allocates for deletions. Such keys are removed
+ * 0, because it usually is used again, and a `Map` allocates for deletions. Such keys are removed
  * together when they are the majority.
  */
 export class Tally {

@@ -6,8 +6,7 @@ export const backoffMs = (failures: number, firstMs: number, maxMs: number): num
   Math.min(firstMs * 2 ** Math.min(failures, 32), maxMs)
 
 /**
- * Between half of a delay and all of it, so that callers that failed together do not retry
- * together.
+ * Returns 50% to 100% of a delay, so that callers that failed together do not retry together.
  * @param random uniform in [0, 1).
  */
 export const withJitter = (delayMs: number, random: number): number => delayMs * (0.5 + random / 2)

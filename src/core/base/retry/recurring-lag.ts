@@ -13,7 +13,7 @@ export class RecurringLag {
   #seconds: { readonly second: number; lateMs: number }[] = []
   #lagMs = 0
 
-  /** A timer of the process was late. */
+  /** Records that a timer fired late. */
   late(nowMs: number, lateMs: number): void {
     if (lateMs <= negligibleMs) return
     const second = Math.floor(nowMs / 1_000)

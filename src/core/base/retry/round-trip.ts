@@ -2,7 +2,7 @@
 const alpha = 1 / 8
 const beta = 1 / 4
 
-/** Estimates the time until an answer from measured round trips, as in RFC 6298. */
+/** Estimates the time until a response from measured round trips, as in RFC 6298. */
 export class RoundTrip {
   /** Undefined before the first sample. */
   #meanMs: number | undefined
@@ -13,7 +13,7 @@ export class RoundTrip {
     return this.#meanMs ?? 0
   }
 
-  /** Only for a request that was sent once: otherwise the answer may belong to either attempt. */
+  /** Only for a request that was sent once: otherwise the response may belong to either attempt. */
   sample(tookMs: number): void {
     if (this.#meanMs === undefined) {
       this.#meanMs = tookMs
@@ -25,8 +25,8 @@ export class RoundTrip {
   }
 
   /**
-   * The time after which an answer is overdue. It is at least twice the mean, because the answers
-   * of one batch have equal round trips and hide the deviation between batches.
+   * The time after which a response is overdue. It is at least twice the mean, because the
+   * responses of one batch have equal round trips and hide the deviation between batches.
    */
   timeoutMs(minMs: number, maxMs: number): number {
     const { meanMs } = this

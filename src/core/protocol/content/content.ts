@@ -101,7 +101,7 @@ export function encodeBody(given: unknown, name: string, as?: (typeof sentTypes)
   const checked = contentFields(given, name)
   const uids = checked.mentions?.length ? [...new Set(checked.mentions)] : undefined
   const files = checked.files?.length ? checked.files : undefined
-  // Clients that do not know threads show a reply to the root.
+  // Clients that do not support threads show it as a reply to the root.
   const replyTo = checked.replyTo ?? checked.thread
   const parts = definedEntries({ ...checked, mentions: uids, replyTo, files })
   if (parts.length === 1) return encodeBody(checked.text, name)

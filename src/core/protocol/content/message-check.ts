@@ -11,7 +11,7 @@ export const messageTypes = { text: 0, bytes: 1, url: 2, structured: 4 } as cons
 
 /**
  * Throws BAD_PACKET for a type that users may not send, and for a text or URL that is not UTF-8. A
- * receiver with a strict decoder would fail at such a message and never get beyond it.
+ * receiver with a strict decoder would fail on such a message and never get past it.
  */
 export function checkContent(type: number, body: Buffer): void {
   if (type === messageTypes.bytes || type === messageTypes.structured) return
@@ -25,8 +25,8 @@ export function checkContent(type: number, body: Buffer): void {
 
 /**
  * Checks a message that a user or a back end sends. Throws UNSUPPORTED_MESSAGE for a kind or a
- * field that only routers or later releases make, BAD_UID for a mention, and BAD_PACKET for content
- * that does not fit its kind.
+ * field that only routers or later releases create, BAD_UID for a mention, and BAD_PACKET for
+ * content that does not fit its kind.
  */
 export function checkMessage(message: Pick<Message, 'type' | 'header' | 'body'>): void {
   const { type, header, body } = message

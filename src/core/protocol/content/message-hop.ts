@@ -14,12 +14,12 @@ export interface MessageHop {
   readonly from: string
   readonly to: string
   readonly kind: string
-  /** The idempotency id, which an answer shares with its request. */
+  /** The idempotency id, which a response shares with its request. */
   readonly id: string
   /** The epoch of the sender's routing table. */
   readonly epoch: number
   readonly term: number
-  /** The session of the message. An answer has none. */
+  /** The session of the message. A response has none. */
   readonly session?: string
   /** The number with which the body of a test message begins, such as `17` or `m17`. */
   readonly label?: string | undefined
@@ -39,7 +39,7 @@ export const hopFolderVariable = 'RINGSET_HOP_FOLDER'
 type Place = Pick<MessageHop, 'atMs' | 'node' | 'from' | 'to'>
 type Details = Omit<MessageHop, keyof Place | 'kind' | 'id' | 'epoch' | 'term'>
 
-/** One hop for each message of the packet, or for an answer; none for all other packets. */
+/** One hop for each message of the packet, or for a response; none for all other packets. */
 export function messageHops(place: Place, packet: Packet): MessageHop[] {
   const { kind, bootId, sequence, epoch, term } = packet
   return detailsOf(packet).map(details => {

@@ -9,7 +9,7 @@ const typeNames = new Map<number, MessageType>(
   Object.entries(typeNumbers).map(([name, number]) => [number, name as MessageType])
 )
 
-/** The types that an application can give to a string or to bytes. */
+/** The types that an application can assign to a string or to bytes. */
 export const sentTypes = ['text', 'bytes', 'url'] as const
 
 export function typeName(number: number): MessageType {

@@ -5,8 +5,8 @@ import { hardLimits, type Message, message, uid } from '../packets/layouts.ts'
 import { isContent, isSummary, messageKinds, plainHeader } from '../packets/message-header.ts'
 
 /**
- * The body of a message of the kind `summary`, which stands for the messages after its
- * `clientMsgId`, up to its own msgid. Only passive devices get one (ADR 244).
+ * The body of a `summary` message, which stands for the messages after its `clientMsgId`, up to its
+ * own msgid. Only passive devices get one (ADR 244).
  *
  * - `covers`: `activity`: only joins, leaves and reactions of other users. `listed`: any messages.
  *   `unlisted`: the same, but both lists are empty, and the read state follows with PONG.
@@ -62,7 +62,10 @@ export function omitsContent(received: Message): boolean {
   return (summaryIn(received)?.covers ?? 'activity') !== 'activity'
 }
 
-/** The users whose devices get a message of a large group even if they do not show the group. */
+/**
+ * The users whose devices receive a message of a large group even if they are not displaying the
+ * group.
+ */
 export function usersConcerned(stored: Message): readonly string[] {
   const { from, header, body } = stored
   if (isContent(stored)) return [from, ...(header?.mentions ?? [])]

@@ -24,7 +24,7 @@ export const guestKinds = {
   /**
    * Asks the set of a user which of these conversations and users are within the user's scope. The
    * response filters the requested names by permission: `readable` and `writable` conversations,
-   * and users with a `visible` profile. The answer does not depend on whether a name outside the
+   * and users with a `visible` profile. The response does not depend on whether a name outside the
    * scope exists. For a user who is not a guest, it contains all names.
    */
   ...request(

@@ -17,14 +17,14 @@ export type GuestScope = PayloadOf<'GUEST_SCOPE_OK'>
 /**
  * The permission that a guest's request requires. `own`: nothing, because it concerns only the
  * guest's own data. `readable` and `writable`: its conversation must be in that list of the scope.
- * Undefined: it is refused.
+ * Undefined if it is refused.
  */
 type Need = 'own' | 'readable' | 'writable' | undefined
 
 /** Users can recall their own messages even after the conversation is closed to new ones. */
 const ofMessage = ({ header }: Pick<PayloadOf<'APPEND'>, 'header'>): Need =>
   header?.kind === messageKinds.recall ? 'readable' : 'writable'
-/** An empty session stands for all conversations of the user. */
+/** An empty session means all conversations of the user. */
 const ofOneOrAll = ({ session }: { session: string }): Need => (session ? 'readable' : 'own')
 
 const rules: { readonly [K in KindName]?: Need | ((payload: PayloadOf<K>) => Need) } = {
@@ -89,7 +89,7 @@ export const scopeRefusal = (session: string): ErrorCode =>
 
 /**
  * Restricts a request to the guest's scope, or returns an error.
- * @param scope the answer to the `scopeQuestion` of this request.
+ * @param scope the response to the `scopeQuestion` of this request.
  */
 export function withinScope(uid: string, request: Packet, scope: GuestScope): Packet | ErrorCode {
   if (!scope.isGuest) return request

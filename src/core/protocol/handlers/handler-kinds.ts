@@ -50,8 +50,8 @@ export const isHandlerReason = (given: string): boolean =>
  * How an instance must treat an attempt of a request.
  * - `once`: the client has chosen no key, and no earlier attempt can have reached a handler.
  * - `recover`: an earlier attempt may have. The instance only looks up its result.
- * - `keyed`: `id` is the application's idempotency key. The instance runs the handler unless it
- *   knows it.
+ * - `keyed`: `id` is the application's idempotency key. The instance runs the handler unless it has
+ *   seen that key.
  */
 const modes = ['once', 'recover', 'keyed'] as const
 
@@ -68,7 +68,7 @@ const acceptances = ['any', 'knownUser', 'knownRequest'] as const
  * - `busy`: nothing was done, for one of the `causes`.
  * - `stranger`: the instance declines, and has not served the user recently.
  * - `forgotten`: the instance does not know the request, and may not begin it.
- * - `reused`: the key belongs to a request with other data.
+ * - `reused`: the key belongs to a request with different data.
  * - `malformed`: the data is not JSON, exceeds its limits, or would change when it is parsed.
  */
 const outcomes = [
@@ -86,7 +86,7 @@ const outcomes = [
  * The cause of an outcome.
  * - `user`, with `busy`: the user has as many running handlers as one user may have.
  * - `full`, with `busy`: the instance is at capacity. Another one may take the request.
- * - `later`, with `busy`: the handler has said that it has done nothing, or earlier ones hang.
+ * - `later`, with `busy`: the handler reported that it did nothing, or earlier runs are hung.
  * - `later`, with `failed`: a proxy has answered for an HTTP endpoint, so the result is not kept.
  * - `lost`, with `failed`: the same, and the endpoint has then failed its health check.
  * - `lost`, with `forgotten`: the connection to an HTTP endpoint was closed during the request.
@@ -105,7 +105,7 @@ const report = record({
   failures: uint(),
   /** The number of runs with `isGuest`. It returns to 0 when their results are forgotten. */
   guests: uint(),
-  /** The highest `peers` among the last answers of the instance's gateways. */
+  /** The highest `peers` among the last responses of the instance's gateways. */
   peers: uint()
 })
 
@@ -170,13 +170,13 @@ export const handlerKinds = {
     })
   ),
   /**
-   * After the answer to an offer with `isStopping`, each HANDLE has `knownRequest`. `peers`: the
+   * After the response to an offer with `isStopping`, each HANDLE has `knownRequest`. `peers`: the
    * instances that serve the first name of the offer at this gateway.
    */
   OFFER_OK: kind(43, struct({ peers: added(uint(), 0) })),
   /** A gateway periodically reports the stable-version changes it needs to the arbiters. */
   STABLE_REPORT: kind(156, struct({ changes: stableChanges })),
-  /** The leading arbiter asks each gateway whether the version `from` of each change is gone. */
+  /** The arbiter leader asks each gateway whether the version `from` of each change is gone. */
   STABLE_CHECK: kind(158, struct({ changes: stableChanges })),
   STABLE_CHECK_OK: kind(159, struct({ hasEnded: list(bool(), stableChangesMax) }))
 } as const

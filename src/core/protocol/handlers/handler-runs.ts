@@ -19,7 +19,7 @@ export interface EndpointFacts {
   readonly isBlocked: boolean
 }
 
-/** An instance repeats its offer at this interval. */
+/** An instance resends its offer at this interval. */
 export const offerMs = 500
 
 /** Maximum attempts waiting on one handler run. The oldest have usually been abandoned. */
@@ -131,7 +131,7 @@ export class HandlerRuns {
     if (data === undefined) return plainResult('malformed')
     const nowMs = this.#ports.nowMs()
     this.#users.touch(uid, nowMs)
-    // An application that retries a request may encode the same value in another way.
+    // An application that retries a request may encode the same value differently.
     const content = isKeyed ? JSON.stringify(withSortedKeys(data)) : request.data
     const digest = this.#ports.digestOf(content)
     if (earlier !== undefined) {
@@ -179,9 +179,7 @@ export class HandlerRuns {
   }
 }
 
-/**
- * Parses the data of a request; undefined if it would not arrive unchanged, or exceeds its limits.
- */
+/** Parses a request's data; undefined if it would not arrive unchanged, or exceeds its limits. */
 function parsed(data: Buffer): unknown {
   try {
     return exactValue(data, dataShape)

@@ -5,7 +5,10 @@ import { handlerLimits } from './handler-kinds.ts'
 
 /* The data of a request and the result of a handler arrive unchanged, or are refused. */
 
-/** Users choose the data, so its values are limited. A result comes from the operator's code. */
+/**
+ * Request data is user-supplied, so its number of values is limited. A result comes from the
+ * operator's code.
+ */
 export const dataShape: ShapeLimits = { values: handlerLimits.values, depth: handlerLimits.depth }
 export const resultShape: ShapeLimits = { ...dataShape, values: Number.POSITIVE_INFINITY }
 
@@ -34,8 +37,8 @@ function isJsonValue(value: unknown): boolean {
 }
 
 /**
- * The value of JSON in UTF-8. Throws REQUEST_TOO_LARGE, and a SyntaxError for bytes that are not
- * JSON or whose value would change: see `parseExactJson`.
+ * Parses UTF-8 JSON. Throws REQUEST_TOO_LARGE, and a SyntaxError for bytes that are not JSON or
+ * whose value would change: see `parseExactJson`.
  */
 export function exactValue(bytes: Buffer, shape: ShapeLimits): unknown {
   const text = platformBytes.decode(bytes, 0, bytes.length)

@@ -10,7 +10,7 @@ const entryBytes = 400
 
 /** A finished request. */
 export interface Kept {
-  /** A hash of the data of the request. */
+  /** A hash of the request's data. */
   readonly digest: string
   readonly result: PayloadOf<'HANDLE_OK'>
 }
@@ -43,7 +43,7 @@ const sizeOfUser = ({ keyed, others }: User): number =>
 
 /**
  * The users whom an instance has served recently, and their results. Each user has separate
- * results, so a user can neither read nor displace those of another.
+ * results, so a user can neither read nor evict another user's.
  */
 export class ServedUsers {
   /** Users by uid, in LRU order. */

@@ -29,9 +29,10 @@ const users = list(uid, 1_000)
 const addedUsers = added(optional(users), undefined)
 
 /**
- * A thread as one member sees it. `latest`, `atMs`: of the newest reply on the routers; 0 for none.
- * `unread`, `mentions`: 0 unless the member follows it. `version`: see THREAD_MARK.
- * `broadcasts`, `broadcastMentions`: the parts of both counts that the main timeline counts too.
+ * A thread as one member sees it. `latest`, `atMs`: the msgid and time of the newest reply on the
+ * routers; 0 if there is none. `unread`, `mentions`: 0 unless the member follows it. `version`: see
+ * THREAD_MARK. `broadcasts`, `broadcastMentions`: the parts of both counts that the main timeline
+ * counts too.
  */
 export const threadState = record(
   {
@@ -55,8 +56,8 @@ export type ThreadState = ValueOf<typeof threadState>
 export const conversationKinds = {
   /**
    * Changes the user's own settings of a conversation. Has no effect if `version` is not the
-   * current one, so that a delayed duplicate cannot undo a later change. The answer has the state
-   * that is stored now. Logic clients may not send it, because a logic sends RESTRICT afterwards.
+   * current one, so that a delayed duplicate cannot undo a later change. The response contains the
+   * resulting state. Logic clients may not send it, because a logic sends RESTRICT afterwards.
    */
   ...request(
     'SETTINGS',
@@ -80,8 +81,8 @@ export const conversationKinds = {
     fromUsers
   ),
   /**
-   * The pinned messages as of the msgid `asOf`, in ascending order. `messages`: the first of them,
-   * as many as fit into a page.
+   * The pinned messages as of the msgid `asOf`, in ascending order. `messages`: as many of them as
+   * fit in a page.
    */
   ...request(
     'PINS',

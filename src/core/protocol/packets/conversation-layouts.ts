@@ -31,13 +31,13 @@ export const conversationLimits = {
   listedAtOnce: 200,
   /** Maximum threads in a user's thread list. */
   listedThreads: 1_000,
-  /** Users whom one user has blocked. */
+  /** Maximum blocked users per user. */
   blockedUsers: 1_000,
-  /** Conversations for which one user has settings. */
+  /** Maximum conversations with settings per user. */
   settings: 100_000
 } as const
 
-/** The same as in layouts.ts, which imports this file. */
+/** Duplicated from layouts.ts, which imports this file. */
 const uid = text(64)
 export const emoji = text(conversationLimits.emojiBytes)
 
@@ -54,7 +54,7 @@ const reaction = record({
  * of its last edit. After a recall it is an empty text.
  *
  * - `asOf`: msgid of the newest amendment that is included. Apply only later ones to this message,
- *   but a recall in any case.
+ *   but always apply a recall.
  * - `editedAtMs`, `recalledAtMs`: wall clock; 0 if that has not happened.
  * - `reactions`: in the order of their first use.
  */
@@ -74,7 +74,8 @@ export type MessageStatus = ValueOf<typeof messageStatus>
 /**
  * The thread of a reply: see docs/reference/rules.md.
  * - `broadcast`: the main timeline shows the reply too.
- * - `author`: of the root, if only the archive has that. Set by the home set; otherwise empty.
+ * - `author`: the root's author, if the root is only in the archive. Set by the home set; otherwise
+ *   empty.
  */
 export const threadLink = record({ root: uint(), broadcast: bool(), author: uid }, 'threadLink')
 export type ThreadLink = ValueOf<typeof threadLink>
@@ -160,7 +161,7 @@ export type ConversationPatch = ValueOf<typeof conversationPatch>
 
 /**
  * `request`: a conversation that another user begins from now on is a request, until this user
- * accepts or answers it.
+ * accepts or replies to it.
  */
 export const firstMessage = oneOf(['allow', 'request'])
 /**

@@ -57,13 +57,13 @@ const eventFact = variant({
 })
 export type EventFact = ValueOf<typeof eventFact>
 
-/** `atMs` never decreases within a slot. `era`: of the slot when the event was added. */
+/** `atMs` never decreases within a slot. `era`: the slot's era when the event was added. */
 const plainItem = struct({ atMs: uint(), era: uint(), fact: eventFact }, 'journalItem')
 
 /**
  * An event in the journal. `branch` is that of the log entry that added the event; none before
- * version 2.2.0. The branch keeps event ids unique when a set starts from older data and uses its
- * positions again.
+ * version 2.2.0. The branch keeps event ids unique when a set starts from older data and reuses
+ * positions.
  */
 export type JournalItem = ValueOf<typeof plainItem> & { branch?: number | undefined }
 
@@ -88,7 +88,7 @@ export const journalItem: Field<JournalItem> = {
  * An item of the journal of a slot, with the stored message that it refers to.
  * - `position`: counts the items of the slot from 1. 0 for a message that a scan has found.
  * - `message`: as it is stored now; none if it has been deleted.
- * - `notification`: of a `push`, as it is now; none if it is no longer wanted.
+ * - `notification`: the current notification for a `push`; none if it is no longer wanted.
  * - `archivedFrom`: in a scan, instead of a message: the archive must have the messages from this
  *   one up to `msgid` of the fact.
  */
@@ -140,7 +140,7 @@ const reason = text(eventLimits.reasonBytes)
 
 /**
  * The outcome of an event that was not delivered normally.
- * - `refused`: by the receiver, for its content.
+ * - `refused`: the receiver rejected its content.
  * - `missed`: the receiver got it without its message, which had been deleted.
  * - `resent`: it had been dead-lettered, and the receiver has it now.
  */
@@ -163,8 +163,8 @@ const fromNodes = { clients: false, gateways: false, users: false, waits: true }
 /** Requests to the leader of a set for its events; see docs/build/events.md. */
 export const eventKinds = {
   /**
-   * Acquires or renews the lease to export to a sink. `error`: of the last attempt. `warning`: of
-   * the last check of the receiver.
+   * Acquires or renews the lease to export to a sink. `error`: the error from the last attempt.
+   * `warning`: the warning from the last check of the receiver.
    */
   ...request(
     'EVENTS_LEASE',
@@ -178,8 +178,9 @@ export const eventKinds = {
     fromNodes
   ),
   /**
-   * Stores `delivered`, which is `progress` of the previous answer, and returns the next events of
-   * the slots whose number modulo `lanes` is `lane`. `resent`: those that had been dead-lettered.
+   * Stores `delivered`, which is `progress` of the previous response, and returns the next events
+   * of the slots whose number modulo `lanes` is `lane`. `resent`: those that had been
+   * dead-lettered.
    */
   ...request(
     'EVENTS_PULL',
@@ -207,8 +208,8 @@ export const eventKinds = {
     fromNodes
   ),
   /**
-   * Seeks a sink in each slot to the event at its position, or for position 0 with the first one
-   * from `fromMs` on. The response lists the slots of this set, for which it was done.
+   * Seeks a sink in each slot to the event at its position, or for position 0 to the first one from
+   * `fromMs` on. The response lists the slots of this set, for which it was done.
    */
   ...request(
     'EVENTS_REPLAY',
@@ -218,7 +219,7 @@ export const eventKinds = {
     fromNodes
   ),
   /**
-   * Acts on the dead-lettered events at these positions; 0 stands for all of a slot. The response
+   * Acts on the dead-lettered events at these positions; 0 means all events in a slot. The response
    * contains the slots of this set, the number of such events in them, and the first of these.
    */
   ...request(

@@ -24,9 +24,10 @@ const fewUsers = list(uid, groupLimits.readByMembers)
  */
 export const groupKinds = {
   /**
-   * `id`: random, and the same in each retry. `msgid`: of the event, or the newest one if nothing
-   * has `changed`; 0 if the user may not read that message. `digest`: present if `id` stands for
-   * an idempotency key. The sender hashes the change itself, because a logic may rewrite it.
+   * `id`: random, and the same in each retry. `msgid`: the event's msgid, or the newest one if
+   * nothing has `changed`; 0 if the user may not read that message. `digest`: present if `id`
+   * stands for an idempotency key. The sender hashes the change itself, because a logic may rewrite
+   * it.
    */
   ...request(
     'GROUP_CHANGE',
@@ -42,8 +43,8 @@ export const groupKinds = {
     fromUsers
   ),
   /**
-   * `invite`: lets a user who is not a member see a closed group. `isGuest`: the answer has neither
-   * the invitation nor the requests to join. Gateways set it for a guest.
+   * `invite`: lets a user who is not a member see a closed group. `isGuest`: the response contains
+   * neither the invitation nor the requests to join. Gateways set it for a guest.
    */
   ...request(
     'GROUP_INFO',
@@ -70,8 +71,7 @@ export const groupKinds = {
     fromUsers
   ),
   /**
-   * Which of the members who got a message have read it. A logic answers it with the help of
-   * GROUP_READERS.
+   * Which of the members who got a message have read it. A logic answers it using GROUP_READERS.
    */
   ...request(
     'READ_BY',
@@ -80,7 +80,7 @@ export const groupKinds = {
     struct({ read: fewUsers, unread: fewUsers }),
     fromUsers
   ),
-  /** The same for some members, all of one set. */
+  /** The same query for a subset of members, all in one set. */
   ...request(
     'GROUP_READERS',
     136,

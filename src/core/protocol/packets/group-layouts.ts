@@ -46,11 +46,11 @@ export const groupLimits = {
   missedMessages: 1_000,
   /** Unread mentions that a passive device gets when it catches up. */
   missedMentions: 20,
-  /** Items of one INTEREST. */
+  /** Maximum items per INTEREST. */
   reportedInterests: 1_000
 } as const
 
-/** The same as in layouts.ts, which imports this file. */
+/** Duplicated from layouts.ts, which imports this file. */
 const uid = text(64)
 const title = text(groupLimits.titleBytes)
 const description = text(groupLimits.descriptionBytes)
@@ -203,10 +203,10 @@ export const blankChange: Omit<GroupChange, 'action'> = {
 }
 
 /**
- * The body of a message of the kind `membership`. Its sender made the change; the sender is empty
- * for a back end. `uids` and `settings` have only what has changed. `owner` and `title` are those
- * after the change: the group passes to another member when its owner leaves, and has no owner
- * after it is dissolved.
+ * The body of a `membership` message. Its sender made the change; the sender is empty for a back
+ * end. `uids` and `settings` have only what has changed. `owner` and `title` are those after the
+ * change: the group passes to another member when its owner leaves, and has no owner after it is
+ * dissolved.
  */
 export const groupEvent = record(
   { action: oneOf(groupActions, 'update'), ...changeFields, owner: uid, title },
@@ -214,7 +214,7 @@ export const groupEvent = record(
 )
 export type GroupEvent = ValueOf<typeof groupEvent>
 
-/** @param isLarge the group is large after the event. One byte after the record says so. */
+/** @param isLarge the group is large after the event. One byte after the record records this. */
 export function encodeGroupEvent(event: GroupEvent, isLarge = false): Buffer {
   const writer = new ByteWriter(256)
   groupEvent.write(writer, event)
@@ -261,7 +261,8 @@ export type GroupMember = ValueOf<typeof groupMember>
 export const memberClasses = ['all', 'admins', 'bots'] as const
 
 /**
- * Selects members. `prefix`: of the uid, case-insensitive. `uids`: only these, unless it is empty.
+ * Selects members. `prefix`: a uid prefix, case-insensitive. `uids`: only these, unless it is
+ * empty.
  */
 export const memberFilter = record(
   { prefix: uid, uids: list(uid, groupLimits.changeUsers), only: oneOf(memberClasses) },

@@ -6,7 +6,7 @@ import { roomPublication } from './room-kinds.ts'
 const fromLogics = { clients: false, gateways: false, users: false, waits: true } as const
 
 /**
- * Read-only checks that a logic makes before running a hook. The answer is the error that the
+ * Read-only checks that a logic makes before running a hook. The response is the error that the
  * message would get, or else says whether an earlier attempt has `stored` it.
  */
 export const hookKinds = {

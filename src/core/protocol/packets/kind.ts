@@ -13,7 +13,7 @@ export interface Kind<T> {
 export interface RequestRules {
   /** Logic clients may send it. They know the cluster's secret, but belong to no node. */
   readonly clients: boolean
-  /** Gateways send it to a logic, which checks it and sends it on. It has a `uid`. */
+  /** Gateways send it to a logic, which checks it and forwards it. It has a `uid`. */
   readonly gateways: boolean
   /** Chat clients may send it to their gateway, with their own `uid`. */
   readonly users: boolean
@@ -25,7 +25,7 @@ export interface RoutedKind<T, R extends RequestRules> extends Kind<T> {
   readonly rules: R
 }
 
-/** The frame states the length of a payload, so a record does not repeat it there. */
+/** The frame already encodes the length of a payload, so a record does not repeat it there. */
 function bodyOf<T>(payload: Field<T> | RecordField<T>): Field<T> {
   return 'body' in payload ? payload.body : payload
 }
@@ -35,7 +35,8 @@ export function kind<T>(number: number, payload: Field<T>): Kind<T> {
 }
 
 /**
- * A request to a router group, and its answer: `NAME` and `NAME_OK`, whose number is the next one.
+ * A request to a router group, and its response: `NAME` and `NAME_OK`, whose number is the next
+ * one.
  */
 export function request<N extends string, T, A, const R extends RequestRules>(
   name: N,

@@ -103,8 +103,8 @@ const share = uintTo(shareMax)
 const secretIds = list(text(16), 4)
 
 /**
- * All packet kinds: number on the wire (never re-used) and payload layout. The answer to a request
- * is the kind with the suffix `_OK`, or ERROR; it echoes the request's (bootId, sequence).
+ * All packet kinds: number on the wire (never re-used) and payload layout. The response to a
+ * request is the kind with the suffix `_OK`, or ERROR; it echoes the request's (bootId, sequence).
  */
 export const kinds = {
   // Any link
@@ -193,7 +193,7 @@ export const kinds = {
    * `intervalMs`: maximum time until the next PING. `share`: the sessions for which the cursor list
    * is complete. `fromNewest`: for sessions without a cursor, or with cursor 0, the device needs
    * only future messages. `position`: requests the changes since this position. `periodic`: this is
-   * a routine heartbeat, so its answer may be delayed.
+   * a routine heartbeat, so its response may be delayed.
    */
   PING: kind(
     23,
@@ -209,8 +209,8 @@ export const kinds = {
     })
   ),
   /**
-   * Ends the answer to PING; missing messages came before it as PUSH. `more`: ask again, there are
-   * more messages than fit in one answer.
+   * Ends the response to PING; missing messages came before it as PUSH. `more`: ask again, there
+   * are more messages than fit in one response.
    */
   PONG: kind(24, struct({ serverTimeMs: uint(), more: bool(), ...changeFields, startMs })),
   HISTORY: kind(25, struct({ session, from: uint(), limit: uint() })),
@@ -220,7 +220,7 @@ export const kinds = {
    * if it caused the refusal of CONNECT; otherwise 0.
    */
   KICK: kind(27, struct({ ...eviction, reason: oneOf(kickReasons, 'kicked'), connSeq: uint() })),
-  /** `addresses`: other gateways, if there are any. */
+  /** `addresses`: other gateways, if any. */
   RECONNECT: kind(28, struct({ withinMs: uint(), addresses })),
   /** The first packet to a relay: gateways that it may connect the client to, best first. */
   RELAY: kind(102, struct({ addresses })),
@@ -247,7 +247,7 @@ export const kinds = {
   NOTICE: kind(32, notice),
   /**
    * Subscribes the connection to the presence of these users, and ends its previous subscription.
-   * The answer has the visibility of the connection's own user.
+   * The response contains the visibility of the connection's own user.
    */
   WATCH: kind(33, struct({ uids: watched })),
   WATCH_OK: kind(34, visibility),
@@ -315,7 +315,7 @@ export const kinds = {
       )
     })
   ),
-  /** A newer connection replaced this one, or an operator ended it. */
+  /** A newer connection replaced this one, or an operator closed it. */
   EVICT: kind(89, struct({ transferBootId: id48(), connId: uint(), ...eviction })),
 
   // Router and router, arbiter and arbiter
@@ -360,7 +360,7 @@ export const kinds = {
       /** Base state sent ahead of the messages, for sessions whose requested messages expired. */
       bases: optional(list(record({ session, base }), hardLimits.listItems)),
       /**
-       * The slots that an answer to `sizes` or `plain` covers. `isHeld`: the slot cannot move yet.
+       * The slots that a response to `sizes` or `plain` covers. `isHeld`: the slot cannot move yet.
        */
       slots: optional(
         list(
@@ -431,7 +431,7 @@ export const kinds = {
     })
   ),
   MOVE_REPORT_OK: kind(115, empty),
-  /** A related cluster owns a store. `knownEpoch`: of the table before the store was read. */
+  /** A related cluster owns a store. `knownEpoch`: the table's epoch before the store was read. */
   TAKEOVER_REPORT: kind(148, struct({ knownEpoch: uint() })),
   /** The node of this observer is in a drained zone, but the table does not list it there. */
   ZONE_REPORT: kind(219, struct({ zone: text(64) })),

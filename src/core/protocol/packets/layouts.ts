@@ -131,7 +131,7 @@ const wantedFrom = added(optional(uint()), undefined)
 /**
  * Consecutive messages of one session in ascending order.
  * - `first`: the oldest msgid that is still stored. `latest`: the newest.
- * - `wantedFrom`: only in the answer to a heartbeat. Earlier messages were not intended for the
+ * - `wantedFrom`: only in the response to a heartbeat. Earlier messages were not intended for the
  *   device. If it is below `first`, the device has missed the messages between the two.
  */
 export const page = record(
@@ -150,7 +150,7 @@ const historyFields = {
 const archivedTo = added(optional(uint()), undefined)
 
 /**
- * The answer to a read. `stale`: it comes from a copy, which may lack the newest messages.
+ * The response to a read. `stale`: it comes from a copy, which may lack the newest messages.
  * `readable`: for a member of a group, the messages that the member may read, in ascending order.
  * The page omits the others. `archivedTo`: a read of the messages up to this one needs the archive.
  */
@@ -180,7 +180,7 @@ export const leaderHint = record({ setId: name, replicaId: u8(), term: uint() },
 export type LeaderHint = ValueOf<typeof leaderHint>
 
 /**
- * A session as one of its members sees it. `unread`: number of messages of others above `readTo`,
+ * A session as one of its members sees it. `unread`: number of messages from others above `readTo`,
  * up to `latest`. `mentions`: in a group, how many of them mention the user.
  */
 export const readState = record(
@@ -196,7 +196,7 @@ export const readState = record(
     settings: added(optional(conversationSettings), undefined),
     /** True if the other member started the session and the user has not accepted it yet. */
     isRequest: added(optional(bool()), undefined),
-    /** Changes when the user's threads in a group change, except by a further reply. */
+    /** Changes when the user's threads in a group change, except by an additional reply. */
     threadsVersion: added(optional(uint()), undefined),
     /** Undefined until the user sets a default notification level. */
     userLevel: added(optional(userLevel), undefined)
@@ -253,7 +253,7 @@ const signal = record({ session, from: uid, name: text(hardLimits.signalNameByte
 export type Signal = ValueOf<typeof signal>
 
 /**
- * What has changed for the devices of a user. `reads`: the whole state of each session, so that an
+ * What has changed for a user's devices. `reads`: the whole state of each session, so that an
  * earlier notice is not needed.
  */
 export const notice = record(
@@ -303,8 +303,8 @@ export const device = record({ deviceId, class: reportedClass }, 'device')
 export type Device = ValueOf<typeof device>
 
 /**
- * Why a router ends a connection. `same-device`: the device has a newer one · `device-limit`: newer
- * devices of its class are connected, and their number is limited · `kicked`, `banned`,
+ * Why a router closes a connection. `same-device`: the device has a newer one · `device-limit`:
+ * newer devices of its class are connected, and their number is limited · `kicked`, `banned`,
  * `signed-out`: by an operator.
  */
 export const kickReasons = [
@@ -334,7 +334,7 @@ export const signInLimits = {
 export const signInIds = list(uint(), signInLimits.endedAtOnce)
 
 /**
- * `kick`: ends all connections · `sign-out`: also revokes the tokens issued so far · `ban`: also
+ * `kick`: closes all connections · `sign-out`: also revokes the tokens issued so far · `ban`: also
  * refuses later ones · `unban`.
  */
 const userChanges = ['kick', 'ban', 'unban', 'sign-out'] as const

@@ -2,7 +2,7 @@ import { errorCodeOf, errorCodes } from '#base/error-codes/error-codes.ts'
 import { type Field, optional, struct, text, uint, type ValueOf } from '#base/fields.ts'
 import { leaderHint } from './layouts.ts'
 
-/* Payloads that need more than their fields to be understood by an older version. */
+/* Payloads that need special encoding for compatibility with older versions. */
 
 const errorFields = struct({
   code: uint(),

@@ -25,7 +25,8 @@ import {
 /**
  * What a message does. Readers treat other numbers as kinds of a newer release.
  * - `membership`: a change of a group; its body is a `groupEvent`.
- * - `hidden`: stands for a message that this reader must not see, so that msgids have no gap.
+ * - `hidden`: a placeholder for a message that this reader must not see, so that msgids have no
+ *   gap.
  * - `roster`: restates a part of a group after a break. Only routers read it.
  * - `expiry`: older messages have left the routers; its body is an `expiry`.
  * - `retention`: its sender has set the `retentionPolicy` in its body for the conversation.
@@ -130,7 +131,7 @@ export interface MessageHeader {
 /** Default values for omitted header fields. */
 export const plainHeader: MessageHeader = { ordinalOffset: 0, kind: 0, target: 0, mentions: [] }
 
-/** The fields after the first four. A decoded header lacks those that have their default. */
+/** The fields after the first four. A decoded header lacks those that have default values. */
 const rareFields = {
   withheld: bool(),
   status: optional(messageStatus),

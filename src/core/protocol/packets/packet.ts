@@ -14,14 +14,14 @@ export interface PacketHeader {
   /** From 0 (most urgent) to 15. */
   priority: number
   /**
-   * With `sequence`: the idempotency id. Retries do not change it, and an answer repeats that of
-   * its request. 0 when no answer is expected.
+   * With `sequence`: the idempotency id. Retries do not change it, and a response repeats that of
+   * its request. 0 when no response is expected.
    */
   bootId: number
   sequence: number
   /**
-   * Remaining time of the request in ms, at most 65,535; 0 = none given. An answer has no deadline,
-   * and states its work in this field: see `workOf`.
+   * Remaining time of the request in ms, at most 65,535; 0 = none given. A response has no
+   * deadline, and reports its work in this field: see `workOf`.
    */
   deadlineMs: number
   /**
@@ -40,7 +40,7 @@ export interface PacketHeader {
 }
 
 /**
- * A packet in memory, which roles of one process exchange without encoding. Immutable once sent.
+ * An in-memory packet, which roles of one process exchange without encoding. Immutable once sent.
  */
 export type Packet<K extends KindName = KindName> = K extends KindName
   ? PacketHeader & { readonly kind: K; readonly payload: PayloadOf<K> }
@@ -54,7 +54,7 @@ export const priorities = { urgent: 0, normal: 8, unhurried: 12, low: 15 } as co
 
 /**
  * Whether a link between nodes may hold the packet until its next write, for about 100 ms at most.
- * On a CHANNEL, the priority applies only to the answer.
+ * On a CHANNEL, the priority applies only to the response.
  */
 export function mayWait({ kind, priority }: Packet): boolean {
   if (kind === 'RECEIPTS') return true
@@ -90,12 +90,12 @@ export function packet<K extends KindName>(
 const workUnitBytes = 256
 const workUnitsMax = 0xffff
 
-/** The work that the sets have done for an answer, in bytes: see `prices`. */
+/** The work that the sets have done for a response, in bytes: see `prices`. */
 export function workOf({ deadlineMs }: PacketHeader): number {
   return deadlineMs * workUnitBytes
 }
 
-/** The answer to `request`: same idempotency id, same slot. @param workBytes see `workOf`. */
+/** The response to `request`: same idempotency id, same slot. @param workBytes see `workOf`. */
 export function answer<K extends KindName>(
   request: PacketHeader,
   kind: K,

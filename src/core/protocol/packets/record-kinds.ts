@@ -23,9 +23,9 @@ export const recordLimits = {
   valueBytes: 4_096,
   /** The default quota: records of one user in one collection. */
   ofUser: 10_000,
-  /** Changes in one write. */
+  /** Maximum changes per write. */
   changes: 64,
-  /** Records in one answer. */
+  /** Maximum records per response. */
   page: 200
 } as const
 

@@ -113,7 +113,7 @@ const append = struct(
 )
 /**
  * `newerConnSeq`: if nonzero, nothing was registered, because the device has a connection with this
- * higher connSeq. `position`: of the log entry.
+ * higher connSeq. `position`: the position of the log entry.
  */
 const registered = struct({ newerConnSeq: uint(), position, isRolledBack, guest: guestStatus })
 /** Set by a logic if a hook has changed the message. */
@@ -164,7 +164,7 @@ const syncAnswer = struct({
 /** Requests to the router group that owns a slot. */
 export const requestKinds = {
   // Client → gateway → logic → router
-  /** Moves the read cursor of a user forward. The answer has the cursor that is stored now. */
+  /** Moves the read cursor of a user forward. The response contains the resulting cursor. */
   ...request('READ', 46, struct({ uid, session, msgid: uint() }), readState, fromUsers),
   /**
    * The sessions of a user, the one with the newest message first. `after`, `next`: where the page
@@ -186,7 +186,7 @@ export const requestKinds = {
   ),
   /**
    * Changes whether contacts see the user online. Has no effect if `changes` is not the current
-   * number. The answer has the state that is stored now.
+   * number. The response contains the resulting state.
    */
   ...request(
     'VISIBILITY',
@@ -223,8 +223,8 @@ export const requestKinds = {
   ),
   /**
    * `contacts`: those of `uids` who have ever written to the user. `excluded`: those who have
-   * blocked the user, and do not become contacts by a message. `issuedAtMs`: of a connect token.
-   * If that is revoked, the request is refused with TOKEN_REVOKED.
+   * blocked the user, and do not become contacts by a message. `issuedAtMs`: a connect token's
+   * issue time. If that is revoked, the request is refused with TOKEN_REVOKED.
    */
   ...request(
     'CONTACTS',

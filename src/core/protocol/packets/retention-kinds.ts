@@ -22,7 +22,7 @@ export type RetentionPolicy = ValueOf<typeof retentionPolicy>
  */
 export const expiryOutcome = oneOf(['deleted', 'archived', 'disappeared'])
 
-/** The body of a message of the kind `expiry`: the routers keep no message before `first`. */
+/** The body of an `expiry` message: the routers keep no message before `first`. */
 export const expiry = record({ first: uint(), outcome: expiryOutcome }, 'expiry')
 export type Expiry = ValueOf<typeof expiry>
 
@@ -32,9 +32,9 @@ export function expiryIn({ header, body }: Message): Expiry | undefined {
 }
 
 /**
- * The body of a message of the kind `disappearance`: the content messages from `first` to `last`
- * have disappeared, with their edits. All notices of one timer have the same `first`, so the newest
- * one includes the others.
+ * The body of a `disappearance` message: the content messages from `first` to `last` have
+ * disappeared, with their edits. All notices of one timer have the same `first`, so the newest one
+ * includes the others.
  * - `stepFirst`: earlier notices cover the messages before this one.
  * - `emptyFrom`: from this msgid to `last` there is no event or break, so readers may skip them.
  */
@@ -76,8 +76,8 @@ export const retentionKinds = {
   CLOCK: kind(154, struct({})),
   CLOCK_OK: kind(155, struct({ wallMs: uint() })),
   /**
-   * The home of a session has all its messages from `first` to `sharedTo`, which is the last one
-   * before a break. Those before `first` have expired.
+   * A session's home has all its messages from `first` to `sharedTo`, which is the last one before
+   * a break. Those before `first` have expired.
    */
   ...request('EXTENT', 212, struct({ session }), sessionExtent, fromNodes),
   /** The size of the stored messages of a user, and its limit; 0 = none. */
@@ -93,7 +93,7 @@ export const retentionKinds = {
   TENANT_STORAGE_OK: kind(243, struct({ usedBytes: uint() }))
 } as const
 
-/** The policy that a message of the kind `retention` announces. */
+/** The policy that a `retention` message announces. */
 export function policyIn({ header, body }: Message): RetentionPolicy | undefined {
   return header?.kind === messageKinds.retention
     ? retentionPolicy.read(new ByteReader(body))

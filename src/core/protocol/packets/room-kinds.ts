@@ -28,7 +28,7 @@ export const roomLimits = {
 
 export const roomName = text(hardLimits.uidBytes)
 
-/** `id` increases with each message of the room, in steps of any size. */
+/** `id` increases with each message of the room, but not necessarily by one. */
 export const roomMessage = record(
   { id: uint(), from: uid, type: u8(), atMs: uint(), body: blob(roomLimits.bodyBytes) },
   'roomMessage'
@@ -69,12 +69,12 @@ const fromBackends = { clients: true, gateways: false, users: false, waits: true
 /** The packets of rooms; see docs/reference/rules.md. */
 export const roomKinds = {
   // Client and gateway
-  /** The answer has the kept messages with an id above `after`. */
+  /** The response contains the kept messages with an id above `after`. */
   ROOM_JOIN: kind(180, struct({ room: roomName, after: uint() })),
   ROOM_JOIN_OK: kind(181, update),
   /** There is no response. */
   ROOM_LEAVE: kind(182, room),
-  /** The connection is no longer in the room. `code`: the number of an error. */
+  /** The connection is no longer in the room. `code`: an error number. */
   ROOM_LEFT: kind(183, struct({ room: roomName, code: u16() })),
   ROOM_SEND: kind(184, struct(content)),
   ROOM_SEND_OK: kind(185, accepted),
@@ -88,10 +88,10 @@ export const roomKinds = {
     struct({ room: roomName, listeners: uint(), settingsId: uint(), banned: users, messages })
   ),
   /**
-   * Subscribes a gateway to a room, or ends the subscription if it has no `listeners`. The answer
-   * has the listeners of all gateways and the kept messages above `after`. If `settingsId` is not
-   * current, it has the settings and all kept messages. `leaseId` changes when the leader has lost
-   * the subscriptions of the gateway.
+   * Subscribes a gateway to a room, or ends the subscription if it has no `listeners`. The response
+   * contains the listeners of all gateways and the kept messages above `after`. If `settingsId` is
+   * not current, it has the settings and all kept messages. `leaseId` changes when the leader has
+   * lost the subscriptions of the gateway.
    */
   ...request(
     'ROOM_LEASE',

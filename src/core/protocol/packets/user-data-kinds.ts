@@ -19,9 +19,9 @@ import { roomMessage } from './room-kinds.ts'
 /** Limits on a search: see docs/reference/limits.md. */
 export const searchLimits = {
   queryBytes: 256,
-  /** Messages in one answer. */
+  /** Maximum messages per response. */
   results: 100,
-  /** Open groups in one request. */
+  /** Maximum open groups per request. */
   openGroups: 100,
   /** Only this many leading UTF-16 code units of a text are searched. */
   textLength: 16_384
@@ -45,8 +45,8 @@ const place = text(hardLimits.sessionBytes + 40)
 const rowKey = text(hardLimits.rowKeyBytes)
 
 /**
- * `conversations`: how many of them are done. `finishedAtMs`: of the last erasure; 0 for none.
- * `isPartial`: the rooms of a set that was down are left.
+ * `conversations`: how many of them are done. `finishedAtMs`: when the last erasure finished; 0 for
+ * none. `isPartial`: the rooms of a set that was down are left.
  */
 const erasure = record({
   isRunning: bool(),
@@ -55,13 +55,11 @@ const erasure = record({
   isPartial: bool()
 })
 
-/**
- * Requests that find, export and erase the data of a user: see docs/operate/user-data.md.
- */
+/** Requests that find, export and erase a user's data: see docs/operate/user-data.md. */
 export const userDataKinds = {
   /**
    * The messages that the user may read and that contain all words, the newest first. `session`:
-   * empty for all. `after`, `next`: as in CONVERSATIONS; an answer may have `next` and no message.
+   * empty for all. `after`, `next`: as in CONVERSATIONS; a response may have `next` and no message.
    * `prefix`: only the conversations whose group, or both users, have it. `from`: only this sender.
    * With it or with `hasFiles`, `words` may be empty. `isPartial`: the archive was not searched.
    * `costBytes`: as in SYNC.

@@ -1,4 +1,4 @@
-/* The machines of a cluster, as far as the routing table shows them: a machine is a host. */
+/* The machines of a cluster, as inferred from the routing table. Each host is one machine. */
 
 import { featureLevels, hasLevel } from '../table/feature-level.ts'
 import { nodesInUse, type RoutingTable } from '../table/table.ts'

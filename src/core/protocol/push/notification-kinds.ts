@@ -30,8 +30,9 @@ export type NotificationRef = ValueOf<typeof notificationRef>
 /**
  * The notification that a device should show for a conversation.
  * - `subscription`: the JSON of its `Subscription`.
- * - `title`: of a group.
- * - `unread`: of the conversation and its followed threads, as far as its level includes them.
+ * - `title`: the group's title.
+ * - `unread`: the unread count of the conversation and its followed threads, filtered by its
+ *   notification level.
  * - `isWithdrawn`: the message was recalled, or has disappeared.
  * - `content`: the beginning of a text, or a whole body of another type. None if it is not shown.
  */

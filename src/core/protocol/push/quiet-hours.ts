@@ -1,7 +1,7 @@
 export const weekdays = ['mon', 'tue', 'wed', 'thu', 'fri', 'sat', 'sun'] as const
 export type Weekday = (typeof weekdays)[number]
 
-/** The times in which a user gets no notifications. */
+/** The periods in which a user gets no notifications. */
 export interface QuietHours {
   /** Such as `22:00`. If `to` is earlier, it is on the next day. If equal, only `days` count. */
   readonly from: string

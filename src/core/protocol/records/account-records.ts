@@ -61,7 +61,8 @@ const account = z.looseObject({
   /** Set while the account has a factor. */
   factorSecrets: factorSecrets.optional(),
   /**
-   * The latest link went to an API key that cannot assign roles. Its holder may know the password.
+   * The latest link was issued to an API key that cannot assign roles. Its holder may know the
+   * password.
    */
   isOfNarrowKey: z.boolean().optional(),
   /** The uid had no conversations at its first invitation. */
@@ -114,7 +115,7 @@ const ticket = ticketFacts.extend({
    * again.
    */
   finishedBy: z.string().optional(),
-  /** The id of the sign-in that this attempt has begun. A retry gets this sign-in, and no other. */
+  /** The id of the sign-in that this attempt has begun. A retry always gets the same sign-in. */
   finishedAs: z.number().optional()
 })
 

@@ -51,7 +51,7 @@ export const atQuotaOf = (key: string): AtQuota | undefined => collectionOf(key)
 /** The per-owner record quota of this key's collection; 0 means unlimited. */
 export const quotaOf = (key: string): number => collectionOf(key)?.quota ?? noQuota
 
-/** @param key of a record, or a prefix of such keys. */
+/** @param key the key of a record, or a prefix of such keys. */
 export function mayUseRecord(role: string, operation: 'read' | 'write', key: string): boolean {
   return role === 'node' || collectionOf(key)?.access?.[operation]?.includes(role) === true
 }

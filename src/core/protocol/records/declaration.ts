@@ -44,7 +44,7 @@ export interface CredentialRule {
 export interface Declaration<T> extends CollectionFormat<T> {
   /**
    * What the erasure of a user does.
-   * - `owner`: the owner is a user, and the records are deleted with that user.
+   * - `owner`: the owner is a user, and the records are deleted along with that user.
    * - `service`: the service removes those that refer to the user, or they expire.
    * - `kept`: nothing.
    */
@@ -72,8 +72,8 @@ export interface Declaration<T> extends CollectionFormat<T> {
     readonly fields?: readonly string[]
   }
   /**
-   * The field of `user` in the export of a user's data. It needs read access for `exporters`. Or
-   * the reason why there is none:
+   * The field of `user` in the export of a user's data. It needs read access for `exporters`.
+   * Alternatively, the reason why there is none:
    * - `secret`: it would allow impersonating the user or reaching the user's devices.
    * - `derived`: the export has the same information elsewhere.
    * - `operational`: it is the state of a service.
@@ -101,7 +101,7 @@ export type ValueOfCollection<C> = C extends CollectionFormat<infer T> ? T : nev
 /** The `quota` for a collection whose size is already bounded by another limit. */
 export const noQuota = 0
 
-/** The roles that may export the data of a user. */
+/** The roles that may export a user's data. */
 export const exporters = ['backend', 'admin']
 
 /** Declares a collection. The name, and whether `erasure` is `owner`, must never change. */

@@ -36,7 +36,7 @@ export type SessionValue = z.infer<typeof mqttSession>
 
 const chunkSchema = z.array(z.tuple([z.string(), z.number()]))
 
-/** Where the notifications of one signed-in device go: see docs/reference/rules.md. */
+/** The push destination for one signed-in device: see docs/reference/rules.md. */
 const subscription = z.object({
   deviceId: z.string(),
   /** `web`: Web Push or UnifiedPush. */

@@ -15,7 +15,10 @@ const fileRecord = z.looseObject({
   type: z.string(),
   /** The type with which browsers may show the file; empty if they must save it. */
   inlineType: z.string(),
-  /** An operator has accepted that the store lacks the file, so backups succeed without it. */
+  /**
+   * An operator has accepted that the file is missing from the store, so backups succeed without
+   * it.
+   */
   isLost: z.boolean().optional()
 })
 export type FileRecord = z.output<typeof fileRecord>

@@ -32,7 +32,7 @@ const entrySchema = z.object({
   text: z.string(),
   /** Progress from 0 to 1, if known. */
   share: z.number().optional(),
-  /** Version 3.0.0 has copied the entry from an abandoned history. */
+  /** Version 3.0.0 copied the entry from an abandoned history. */
   isAbandoned: z.boolean().optional(),
   /** Set for an action that can be paused and resumed. */
   action: z.unknown().optional()
@@ -65,7 +65,9 @@ export const operatorRecords = {
     erasure: 'kept',
     export: 'operational'
   }),
-  /** By `record` of `events.webhooks`. Back ends and viewers can read settings, but not this. */
+  /**
+   * Keyed by `record` of `events.webhooks`. Back ends and viewers can read settings, but not this.
+   */
   webhook: collection({
     name: 'sink-webhook',
     schema: z.object({ url: z.string(), secret: z.string() }),

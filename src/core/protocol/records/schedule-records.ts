@@ -36,7 +36,7 @@ const item = z.looseObject({
   type: z.int(),
   parts: z.int(),
   revision: z.string(),
-  /** The cluster in which the user has last confirmed the item, and when. */
+  /** The cluster in which the user last confirmed the item, and when. */
   clusterId: z.string(),
   writtenAtMs: z.number(),
   /** The era of the last recovery of a set, and the epoch of the user's slot, at that time. */
@@ -44,7 +44,7 @@ const item = z.looseObject({
   slotEpoch: z.int().optional(),
   /** The epoch of the last takeover then, or 0. Missing unless the cluster was in production. */
   takeoverEpoch: z.int().optional(),
-  /** The sign-in that has last confirmed the item. Missing if a key or an operator has. */
+  /** The sign-in that last confirmed the item. Absent if an API key or an operator confirmed it. */
   signInId: z.number().optional(),
   /** The account of that sign-in. */
   accountId: z.string().optional(),
@@ -112,7 +112,7 @@ export const scheduleRecords = {
         })
     }
   }),
-  /** The chunks of encoded bodies, in Base64. A key is `partsPrefix` and a two-digit number. */
+  /** Chunks of encoded bodies, in Base64. A key is `partsPrefix` and a two-digit number. */
   part,
   /**
    * The permit for one message. Its key is its number, and its owner is the routing key of the

@@ -58,8 +58,8 @@ export const teamRecords = {
   }),
   /**
    * The deactivation of a user. Its owner and key are the uid. `staysBanned`: the user also has a
-   * ban for another reason. `isExpiry`: only the expiry of a guest has caused it, so an extension
-   * ends it.
+   * ban for another reason. `isExpiry`: it was caused only by a guest's expiry, so extending the
+   * guest's access lifts it.
    */
   deactivation: collection({
     name: 'local-deactivation',
@@ -92,7 +92,10 @@ export const teamRecords = {
     erasure: 'service',
     export: 'derived'
   }),
-  /** By uid. The set that applies its write updates its `Deactivated` rows. It expires at once. */
+  /**
+   * Keyed by uid. The set that applies its write updates its `Deactivated` rows. It expires at
+   * once.
+   */
   deactivationNotice: collection({
     name: 'deactivation-notice',
     schema: z.object({ isDeactivated: z.boolean() }),

@@ -10,7 +10,7 @@ import { stringAtKey, stringsInList } from './pack-tokens.ts'
 
 /*
  * What a search matches. Archives store the results of `messageKeys`, and the directory those of
- * `nameWords`, so a change of these rules needs a migration that computes them again.
+ * `nameWords`, so a change of these rules needs a migration that recomputes them.
  */
 
 /** Scripts that do not separate all words by spaces. */
@@ -33,7 +33,7 @@ const plainLetters = new Map(
 const specialLetters = new RegExp(`[${[...plainLetters.keys()].join('')}]`, 'g')
 /** The word prefix lengths that are indexed. A shorter query word matches only whole words. */
 const prefixLengths = [3, 4, 6, 8, 12, 16]
-/** A letter decomposes into at most four characters, but some signs expand to whole phrases. */
+/** A letter decomposes into at most four characters, but some symbols expand to whole phrases. */
 const decomposedLength = 4 * searchLimits.textLength
 
 /** Folds case, accents and character width. */
@@ -102,7 +102,7 @@ const filterTokens = (from: string, hasFiles: boolean): string[] => [
   ...(hasFiles ? ['has files'] : [])
 ]
 
-/** The keys under which an archive finds a message. None if it has nothing to search. */
+/** The keys under which an archive indexes a message. None if it has nothing to search. */
 export function messageKeys(message: Searched): number[] {
   const text = searchedText(message)
   if (text === '') return []
@@ -139,7 +139,7 @@ interface Filters {
  */
 const workOf = { scan: 1, unpack: 12, foldUnicode: 16, splitAscii: 8, splitUnicode: 40 } as const
 
-/** The pairs of quotation marks that keyboards and phones type. */
+/** The pairs of quotation marks that keyboards and phones produce. */
 const quotation = /["“”„«»「『]([^"“”„«»「」『』]*)["“”«»」』]/g
 
 /** The phrases in quotation marks, as `matches` looks for them among the terms of a text. */

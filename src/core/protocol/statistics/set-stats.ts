@@ -12,7 +12,7 @@ export const countedDays = 3
 
 /**
  * The prefix that determines a name's slots: that of a tenant, even a removed one, or the empty
- * one. Unlike the tenant of a name, it follows from the log alone, and only a split changes it.
+ * one. Unlike the tenant of a name, it is derived from the log alone, and only a split changes it.
  */
 export function partitionOf(name: string, { splits, tenants }: SlotSpace): string {
   const split = splits?.findLast(({ prefix }) => name.startsWith(prefix))
@@ -42,7 +42,7 @@ export interface GatewayReport {
   readonly partitions: readonly PartitionConnections[]
 }
 
-/** The statistics of one set, as one of its replicas has them. */
+/** The statistics of one set, as seen by one of its replicas. */
 export interface SetStats {
   /** The counts of each day. They are exact, and the same on all replicas. */
   counts(partition: string): readonly DayCounts[]

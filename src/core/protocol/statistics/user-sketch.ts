@@ -2,7 +2,7 @@ import { emptyHash, extendHash, hashValue } from '#base/text-hash.ts'
 
 /**
  * The number of registers is part of the stored format. With one character for each register, a
- * sketch fits a record.
+ * sketch fits in a record.
  */
 const registerCount = 3_600
 /** The maximum register value. The text form uses one letter for each nonzero value. */

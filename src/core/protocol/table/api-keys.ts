@@ -6,13 +6,13 @@ export interface ApiKey {
   /** SHA-256 of the key, as 64 hex digits. */
   readonly hash: string
   readonly scopes: readonly string[]
-  /** The id of a tenant; empty if the key may use all names. */
+  /** A tenant's id; empty if the key may use all names. */
   readonly tenant: string
   /** Milliseconds since 1970. */
   readonly createdAtMs: number
   /** When the key expires, in milliseconds since 1970; 0 = never. */
   readonly expiresAtMs: number
-  /** The key's rate limit; 0 = that of the setting `api.callsPerSecond`. */
+  /** The key's rate limit; 0 = that of the `api.callsPerSecond` setting. */
   readonly callsPerSecond: number
 }
 

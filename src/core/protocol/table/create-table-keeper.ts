@@ -8,7 +8,8 @@
  *
  * Invariants (E-2, E-3 and E-8 in docs/internals/routing-table.md):
  * - Only a valid table of the same cluster with a higher epoch replaces the current one.
- * - A table with the current epoch but other content is reported as a conflict, and not adopted.
+ * - A table with the current epoch but different content is reported as a conflict, and not
+ *   adopted.
  * - Listeners run before `adopt` returns, and never see an older table after a newer one.
  */
 

@@ -5,8 +5,8 @@ import type { RoutingTable } from './table.ts'
 export const oldestLevel = 8
 
 /**
- * The levels at which earlier releases have changed the routing table. The log of the arbiters may
- * begin at any of them, and a replica that replays it must create the same tables, byte for byte.
+ * The levels at which earlier releases changed the routing table. The log of the arbiters may begin
+ * at any of them, and a replica that replays it must create the same tables, byte for byte.
  */
 export const tableLevels = { '1.1.0': 3, '2.1.0': 5, '2.2.0': 7, '3.0.0': 8 } as const
 
@@ -40,7 +40,7 @@ export const featureLevels = {
 /** The highest feature level that this program knows. */
 export const highestLevel: number = Math.max(...Object.values(featureLevels))
 
-/** The release that has introduced each level. */
+/** The release that introduced each level. */
 const clusterVersions: Readonly<Record<number, string>> = {
   8: '3.0',
   9: '4.0'

@@ -8,7 +8,7 @@
  * `replaced` when it finds another owner in a store.
  *
  * A *resumption* is the related record for one set: the history that an operator has chosen after
- * its disks went back in time. The lineage of a Raft log is a different thing: see raft/lineage/.
+ * its disks were rolled back. The lineage of a Raft log is a different thing: see raft/lineage/.
  */
 
 import { RingsetError } from '#base/errors.ts'
@@ -132,7 +132,7 @@ export function withAncestorsReplaced(table: RoutingTable, atMs: number): Routin
  * Handles a node's report that another cluster owns a store. A takeover changes the stores before
  * the table, so the report counts only if the node knew of the last takeover before it read the
  * store.
- * @param knownEpoch of the node's table before that read.
+ * @param knownEpoch the epoch of the node's table before that read.
  */
 export function withReplacement(table: RoutingTable, knownEpoch: number): RoutingTable {
   const { lineage } = table

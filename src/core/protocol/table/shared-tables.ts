@@ -11,7 +11,7 @@ export class SharedTables implements TableWork {
   readonly #max: number
   /** Content hash → view, in LRU order. */
   readonly #views = new Map<number, TableView>()
-  /** The last used updates, newest first. */
+  /** The most recently used updates, newest first. */
   readonly #updates: { readonly base: Buffer; readonly delta: Buffer; readonly next: Buffer }[] = []
 
   /** @param max number of views that are kept without being in use. */

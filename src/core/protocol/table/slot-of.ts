@@ -7,7 +7,7 @@
  * separately:
  * - A tenant that is declared before the first start gets a range at the end of the original slots.
  *   Other keys hash to the slots before these ranges.
- * - A tenant that is added later gets a *split*: `slotCount` further slots. With 1,024 original
+ * - A tenant that is added later gets a *split*: `slotCount` additional slots. With 1,024 original
  *   slots, its key in slot 7 gets slot 1,031 if the split is the first, or 2,055 if the second.
  *
  * The original slot of a key never changes. Routers store rows under it, so a split does not have
@@ -18,7 +18,7 @@ import { firstWhere } from '#base/collections/lookup.ts'
 import { crc32OfString } from '#base/crc32.ts'
 import type { RoutingTable, SlotRange, Split } from './table.ts'
 
-/** The parameters that determine the slot of a key. Only a further split changes the result. */
+/** The parameters that determine the slot of a key. Only a new split changes the result. */
 export interface SlotSpace extends Pick<RoutingTable, 'slotCount'> {
   /** Sorted by prefix, as in the table. */
   readonly tenants: readonly SlotRange[]
@@ -50,7 +50,7 @@ export function slotTotal({ slotCount, splits }: Omit<SlotSpace, 'tenants'>): nu
   return slotCount * (1 + (splits?.length ?? 0))
 }
 
-/** The slot from which this one was split. @param slot not an original one. */
+/** The slot from which this one was split. @param slot must not be an original slot. */
 export function parentSlot(slot: number, { slotCount, splits = [] }: SlotSpace): number {
   const index = Math.floor(slot / slotCount) - 1
   return (slot % slotCount) + slotCount * layerOf(splits[index]!.prefix, splits.slice(0, index))

@@ -389,7 +389,7 @@ function write(table: RoutingTable, pool = new StringPool()): ByteWriter {
   stableVersionsFieldOf(pool).write(writer, table.stableVersions)
   furtherMovesOf(pool).write(writer, table.moves.slice(tableLimits.moves))
   // In 2.2.0 this is the last field, and is omitted when empty. Later levels always write it,
-  // because further fields follow.
+  // because additional fields follow.
   if (table.replacedAtMs !== undefined || table.level > tableLevels['2.2.0']) {
     replacedAtField.write(writer, table.replacedAtMs as number[] | undefined)
   }

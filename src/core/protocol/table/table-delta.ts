@@ -48,8 +48,8 @@ export function peekDelta(delta: Buffer): DeltaLabel {
 }
 
 /**
- * The bytes of the newer table, not verified yet. Undefined when the delta has another base. Throws
- * BAD_PACKET.
+ * The bytes of the newer table, not verified yet. Undefined when the delta has a different base.
+ * Throws BAD_PACKET.
  */
 export function applyDelta(base: Buffer, delta: Buffer): Buffer | undefined {
   const reader = new ByteReader(delta)

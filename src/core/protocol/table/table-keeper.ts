@@ -4,7 +4,7 @@ import type { TableView } from './table-view.ts'
  * The result of offering a table to a keeper. Only `adopted` changes the current table.
  * - `adopted`: it is newer, and now in use.
  * - `same`, `older`: it is not newer.
- * - `conflict`: it has the current epoch but other content, which must never happen.
+ * - `conflict`: it has the current epoch but different content, which must never happen.
  * - `foreign`: it belongs to another cluster.
  * - `malformed`: its bytes are invalid.
  * - `gap`: it is a delta with an unknown base, so the whole table must be requested.

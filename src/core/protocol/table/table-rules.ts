@@ -1,7 +1,7 @@
 /*
  * The limits and the validation of a routing table (table.ts).
  *
- * Tables arrive from the network, and the code that routes by them checks nothing again. So
+ * Tables arrive from the network, and the code that routes by them does not revalidate them. So
  * table-codec.ts calls `tableFault` whenever it encodes or decodes one. In a valid table, every
  * slot has exactly one owner, and slots, pins and moves refer only to existing sets. The fields
  * `origin`, `recovery`, `resumptions`, `closure` and `cutoffs` are checked only by their codecs.
@@ -43,7 +43,7 @@ export const tableLimits = {
   /** Gateways, logic services and routers of all sets together. */
   processes: 4_096,
   /**
-   * All strings of one process together. With the other limits, this keeps every table within
+   * The total size of one process's strings. With the other limits, this keeps every table within
    * `encodedBytes`.
    */
   processBytes: 1_024,

@@ -46,7 +46,7 @@ export interface RoutingTable {
   readonly splits?: readonly TenantSplit[] | undefined
   /** The placements, sorted by tenant; missing if there are none. */
   readonly placements?: readonly Placement[] | undefined
-  /** Slots that are moving to another set, ascending. `runs` still names their present owner. */
+  /** Slots that are moving to another set, ascending. `runs` still names their current owner. */
   readonly moves: readonly SlotMove[]
   /**
    * Rules that select a version of the logic service for some users. Sorted by version, which is
@@ -128,7 +128,10 @@ export interface Resumption {
   readonly setId: string
   /** The replica that has the chosen history. */
   readonly replicaId: number
-  /** The boot id of that replica when the operator chose. A restart may have changed its disk. */
+  /**
+   * The boot id of that replica when the operator made the choice. A restart may have changed its
+   * disk.
+   */
   readonly bootId: number
   /** The log of the set continues after this index. All histories below it are abandoned. */
   readonly index: number
@@ -169,7 +172,9 @@ export interface Cutoff {
   readonly isVoid: boolean
 }
 
-/** A zone that an operator has taken out of use. Its nodes get work only if no other can do it. */
+/**
+ * A zone that an operator has taken out of use. Its nodes get work only if no other node can do it.
+ */
 export interface DrainedZone {
   readonly zone: string
   /** The ids of the zone's nodes, ascending. The table records a node's zone nowhere else. */
@@ -177,10 +182,10 @@ export interface DrainedZone {
 }
 
 /**
- * What a cluster may do outside itself: see docs/operate/backup.md.
+ * Which external systems a cluster may modify: see docs/operate/backup.md.
  * - `production`: it owns the archive and the file store, and calls sinks and push services.
  * - `trial`: it was restored and has not taken over. It only reads the stores.
- * - `replaced`: another cluster has taken over. It has the limits of a trial.
+ * - `replaced`: another cluster has taken over. It has the same restrictions as a trial.
  */
 export type ClusterMode = 'production' | 'trial' | 'replaced'
 
@@ -297,7 +302,7 @@ export interface Pin {
 
 /** Routes requests of some users, and only of these, to logic services of one version. */
 export interface CanaryRule {
-  /** As announced by the logic services. Compared exactly. */
+  /** The version as announced by the logic services. Compared exactly. */
   readonly version: string
   /**
    * The percentage of all users, from 0 to 100 in steps of 0.01. They are selected by a hash of the

@@ -75,7 +75,7 @@ function carriesChange(kind: KindName, payload: unknown): boolean {
 
 /**
  * The error that a caller gets when a step fails after earlier steps have had an effect. An error
- * with the outcome `not-done` must not follow one (ADR 310):
+ * with the outcome `not-done` must not follow such an effect (ADR 310):
  *
  * - A transient error invites a blind retry, so it becomes TIMEOUT.
  * - A final one keeps its code, which explains it, and gets the fact `hasEffect`.

@@ -1,6 +1,6 @@
 import type { PayloadOf } from '../packets/kinds.ts'
 
-/** After an answer without an empty slot, this many requests ask for no further slots. */
+/** After a response without an empty slot, this many requests do not scan ahead. */
 const pauseRequests = 64
 
 /**
@@ -12,12 +12,12 @@ export class EmptySlots {
   readonly #scanned = new Map<number, boolean>()
   #pausedRequests = 0
 
-  /** Whether the owner of the slot has found nothing in it since the scan began. */
+  /** Whether the slot's owner has found nothing in it since the scan began. */
   has(slot: number): boolean {
     return this.#scanned.get(slot) === true
   }
 
-  /** The field `scansAhead` for the next request. Call it once for each request. */
+  /** The `scansAhead` field for the next request. Call it once for each request. */
   scansAhead(slot: number): true | undefined {
     return (this.#pausedRequests-- <= 0 && !this.#scanned.has(slot)) || undefined
   }

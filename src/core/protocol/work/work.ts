@@ -31,7 +31,7 @@ export const prices = {
   namedMember: 4 * 1024,
   /** A character of the title or description of a group, which searches split into words. */
   searchedCharacter: 64,
-  /** The copy of a message for a further device of its sender. */
+  /** The copy of a message for an additional device of its sender. */
   ownDevice: 1024,
   /** A cursor of a stored session that is resumed. The device builds its state from them. */
   resumedCursor: 128,
@@ -51,7 +51,7 @@ export interface WorkMeter {
 
 /**
  * The work to decode or encode a value, such as the payload of a packet. It must have no cycle.
- * @param price of each value in it.
+ * @param price the price of each value in it.
  */
 export function workOfValue(value: unknown, price: number = prices.value): number {
   if (value === undefined) return 0

@@ -1,8 +1,8 @@
 /*
  * Keeps the messages of other histories away from the Raft core.
  *
- * After a majority of disks has gone back in time, two logs can have different entries with the
- * same index and term, and Raft would silently mix them. To tell them apart, each leader starts a
+ * After a majority of disks has been rolled back, two logs can have different entries with the same
+ * index and term, and Raft would silently mix them. To tell them apart, each leader starts a
  * *branch* with a random id. A log's list of branches is its *lineage* (lineage.ts).
  *
  * replica.ts passes every message through `send` or `admits`. Each message names the last branch of
@@ -207,7 +207,7 @@ export class LineageGuard {
   }
 }
 
-/** Whether a message only helps a leader to replace the log of its sender. */
+/** Whether a message only helps a leader to replace its sender's log. */
 function isRequestForHealing(message: RaftMessage): boolean {
   if (message.type === 'appendAnswer') return message.quarantined && message.rejected
   if (message.type === 'heartbeatAnswer') return message.quarantined

@@ -6,7 +6,7 @@ import { branchesKept, isIdle, type LogLineage, refoundingIndex, relationOf } fr
 const all = [1, 2, 3]
 
 class Group extends ReplicaGroup {
-  /** Stops all replicas. @returns a function that starts some from their present disks. */
+  /** Stops all replicas. @returns a function that starts some from their current disks. */
   coldCopy(): (...ids: number[]) => void {
     this.pass(2_000)
     for (const id of all) this.crash(id, Number.POSITIVE_INFINITY)
@@ -29,7 +29,7 @@ class Group extends ReplicaGroup {
   }
 }
 
-/** Replica 3 has one history and is off. The others run another one, with the same terms. */
+/** Replica 3 has one history and is down. The others run another one, with the same terms. */
 function forked(newestEntries: number, olderEntries: number) {
   const group = new Group()
   group.write(['common'])

@@ -1,11 +1,12 @@
 /*
  * Raft assumes that a disk never forgets. If a majority of replicas starts from older copies of
- * their disks, the group uses the same terms and indexes again for other entries, and log matching
- * takes two different histories for one.
+ * their disks, the group reuses the same terms and indexes for different entries, and log matching
+ * mistakes two different histories for one.
  *
  * So each leader begins a *branch* of the log, by putting a random id into the first entry of its
  * term. The list of its branches is the *lineage* of a log. Two lineages show exactly where their
- * logs diverge, even after both logs were compacted. PostgreSQL's timeline history is the model.
+ * logs diverge, even after both logs were compacted. PostgreSQL's timeline history is the model for
+ * this.
  *
  * This file compares lineages, and `LineageGuard` acts on the result. docs/internals/lineage.md
  * describes the whole design.
@@ -45,7 +46,7 @@ export type LogLineage = ValueOf<typeof lineageField>
  */
 export type Relation = 'compatible' | 'diverged' | 'abandoned' | 'supersedes'
 
-/** Compares two logs. Unless a majority has gone back in time, they are never `diverged`. */
+/** Compares two logs. Unless a majority has been rolled back, they are never `diverged`. */
 export function relationOf(own: LogLineage, other: LogLineage): Relation {
   if (other.refoundedAt < own.refoundedAt) return 'abandoned'
   if (other.refoundedAt > own.refoundedAt) return 'supersedes'

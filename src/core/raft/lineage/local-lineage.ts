@@ -5,7 +5,10 @@ import type { ReplicaStore } from '../replica/store.ts'
 import { entryKinds, type LogEntry } from '../types.ts'
 import { branchesKept, branchList, type LogLineage } from './lineage.ts'
 
-/** The applied branches are a row beside those of the state machine, so snapshots carry them. */
+/**
+ * The applied branches are stored in a row alongside the state machine's rows, so snapshots carry
+ * them.
+ */
 const rowKey = 'group/lineage'
 const rowFormat = {
   name: 'lineage',

@@ -353,7 +353,7 @@ function entryOf(step: Step, index: number) {
       if (value === undefined) model.delete(step.key)
       else model.set(step.key, value)
     } else if (step.op === 'add') {
-      // An immutable row: a second one follows only after the first was deleted.
+      // An immutable row can be added again only after it was deleted.
       if (model.has(`m${step.at}`)) return
       harness.held.add(`m${step.at}`, Buffer.from(`m${index}`))
       model.set(`m${step.at}`, `m${index}`)

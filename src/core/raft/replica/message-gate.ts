@@ -6,8 +6,8 @@ import type { RaftMessage, ReplicaId } from '../types.ts'
 const heldMax = 256
 
 /**
- * Sends the messages of a replica. It holds all messages while a write that they depend on is not
- * durable yet, and appends without entries until the next tick.
+ * Sends a replica's messages. It holds all messages while a write that they depend on is not
+ * durable yet, and holds appends without entries until the next tick.
  */
 export class MessageGate {
   readonly #send: (message: RaftMessage) => void

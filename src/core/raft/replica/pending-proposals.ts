@@ -41,7 +41,7 @@ export class PendingProposals {
 
   /**
    * Completes the pending proposals with an unknown outcome.
-   * @param but keep those of this term, in which the replica leads.
+   * @param but proposals from this term, in which the replica is leader, are kept.
    */
   lose(but: number | undefined): void {
     for (const proposal of this.#proposals.values()) {

@@ -16,7 +16,7 @@ function heldRows() {
   return { disk, store, rows, write }
 }
 
-/** With stored rows, each of which has the key of the next one. */
+/** Stores a chain of rows, each containing the key of the next. */
 function chainOf(...keys: string[]) {
   const held = heldRows()
   const { disk, store, rows, write } = held

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest'
 const tickMs = 10
 const turnMs = 120 * groupRaftConfig.electionTicks * tickMs
 
-/** The replicas that may give up their damaged copies now. */
+/** The replicas that may discard their damaged copies now. */
 const allowed = (group: ReplicaGroup): number[] =>
   group.nodes.filter(({ replica }) => replica?.status().mayRepair).map(({ id }) => id)
 

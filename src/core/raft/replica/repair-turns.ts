@@ -37,7 +37,7 @@ function turnTicks({ config }: RaftState): number {
 }
 
 /**
- * Whether the group can do without a member: the others are a majority, and each of them is
+ * Whether the group can tolerate losing a member: the others are a majority, and each of them is
  * reachable, undamaged and close to the end of the log.
  */
 function isSpare(state: RaftState, spare: Progress): boolean {

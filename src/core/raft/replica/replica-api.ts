@@ -35,7 +35,7 @@ export interface ReplicaOptions {
   readonly trim: TrimLimits
   /** Approximate size of a snapshot's chunks; default 128 KiB. */
   readonly snapshotChunkBytes?: number
-  /** Whether this replica should avoid leadership at present; called in every tick. */
+  /** Whether this replica should avoid leadership for now; called in every tick. */
   reluctant?(): boolean
   /** Whether a replica is in a drained zone; called in every tick. Default: none is. */
   readonly isDrained?: (id: ReplicaId) => boolean

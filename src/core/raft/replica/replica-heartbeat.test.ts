@@ -18,7 +18,7 @@ it('groups of one process send their heartbeats in the same turns, whenever they
     group.pass(1_000)
     return sent
   })
-  // To two followers each, exactly one per interval.
+  // Exactly one heartbeat per interval to each of the two followers.
   expect(times[0]).toHaveLength((2 * 1_000) / intervalMs)
   expect(new Set(times[0]).size).toBe(1_000 / intervalMs)
   for (const sent of times) expect(sent).toEqual(times[0])

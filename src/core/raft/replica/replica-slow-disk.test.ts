@@ -6,7 +6,7 @@ import { decodeRaftMessage } from '../codec.ts'
 const seeds = Array.from({ length: 20 }, (_, at) => at + 1)
 
 /**
- * From now on each write of a disk takes this long and includes everything that waits when it
+ * From now on each write of a disk takes this long and includes everything that is pending when it
  * begins.
  */
 function slowDown(group: ReplicaGroup, writeMs: number): void {
@@ -28,7 +28,7 @@ function slowDown(group: ReplicaGroup, writeMs: number): void {
 
 /**
  * From now on messages wait for up to this time before their receiver reads them, as in a process
- * whose event loop is late. Their order stays.
+ * whose event loop is late. Their order is preserved.
  */
 function delayReads(group: ReplicaGroup, maxMs: number, seed: number): void {
   const random = new Prng(seed, 'reads')
@@ -93,7 +93,7 @@ describe('an election', () => {
     group.pass(3_000)
     expect(replica!.status()).toMatchObject({ role: 'candidate', term })
     disk.complete = complete
-    // Only now the other one is asked, with the usual time to answer.
+    // Only now is the other replica asked, and it gets the usual time to respond.
     group.passUntil(() => replica!.leading(), 20)
     expect(replica!.term()).toBe(term)
   })
@@ -134,7 +134,7 @@ describe('a follower whose disk is writing an append', () => {
     expect(appends).toBeGreaterThan(4)
     expect(answers).toBe(0)
     expect(disk.pending).toBe(begunWrites)
-    // Another entry is another acknowledgement.
+    // A new entry causes a new acknowledgement.
     group.write(['y'])
     expect(disk.pending).toBe(begunWrites + 1)
     disk.complete = complete
@@ -163,7 +163,7 @@ describe('a follower whose disk is writing an append', () => {
 })
 
 /**
- * No vote arrives after the leader's crash until a replica has campaigned this often.
+ * No vote arrives after the leader's crash until a replica has campaigned this many times.
  * @returns the times between its elections.
  */
 function gapsOfFruitless(group: ReplicaGroup, elections: number): number[] {

@@ -20,8 +20,8 @@ function groupWithLaggard(): { group: ReplicaGroup; laggard: number } {
 }
 
 /**
- * Far enough that the log no longer reaches back. Rows are written, and the log is trimmed, half a
- * second later.
+ * Grows the log until the follower's next entry has been compacted. Rows are written, and the log
+ * is trimmed, half a second later.
  */
 function grow(group: ReplicaGroup): void {
   for (let i = 0; i < 12; i++) group.write(texts(8, `${group.nowMs}/${i}`))
@@ -103,7 +103,7 @@ describe('a snapshot in progress', () => {
     group.passUntil(level)
     expect(snapshotIds.size).toBe(1)
     expect(keptMax).toBeGreaterThan(100)
-    // Under such a load that its missing entries are soon beyond the trailing entries again.
+    // Apply enough load that its missing entries soon fall outside the retained log again.
     for (let i = 0; i < 300; i++) {
       level()
       group.pass(10)
@@ -161,7 +161,7 @@ describe('a snapshot in progress', () => {
     }
     disk.complete = complete
     disk.completeAll()
-    // Neither a part of the second snapshot nor a mixture.
+    // The state must not contain any part of the second snapshot.
     expect(node.replica!.status().applied).toBe(index)
     expectLevel(group)
   })

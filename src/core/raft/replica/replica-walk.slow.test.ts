@@ -11,7 +11,7 @@ interface Operation {
 }
 
 /**
- * Random crashes, partitions, losses and disk faults, then a time without faults; returns how much
+ * Random crashes, partitions, losses and disk faults, then a fault-free period; returns how much
  * has happened.
  */
 class Walk {
@@ -53,7 +53,7 @@ class Walk {
     return this.#acked.size
   }
 
-  /** @param dead stays down in the end. */
+  /** @param dead the replica that stays down at the end. */
   run(steps: number, dead = 0): void {
     const group = this.#group
     for (let step = 0; step < steps; step++) this.#step()
@@ -157,8 +157,8 @@ class Walk {
   }
 
   /**
-   * A new, empty disk, if all others have everything that was ever promised: only one replica at a
-   * time may lack its past.
+   * Wipes a disk, but only if all other replicas have everything that was acknowledged. Only one
+   * replica at a time may lose its data.
    */
   #wipe(id: number): void {
     const group = this.#group

@@ -63,7 +63,7 @@ describe('proposals', () => {
   it('may be applied although they were reported as lost', () => {
     const group = new ReplicaGroup()
     const old = group.leader()
-    // The followers get the entry and their answers are lost: it will be committed by the next
+    // The followers get the entry and their responses are lost: it will be committed by the next
     // leader.
     group.lose = message => message.type === 'appendAnswer' && message.to === old.id
     const outcomes: ProposeOutcome[] = []
@@ -357,7 +357,7 @@ describe('a quarantined replica', () => {
     group.crash(id)
     group.start(id)
     group.passUntil(() => !node.replica!.status().quarantined, 100)
-    // It is one of the only two left, so it has to vote and to count.
+    // Only two replicas are left, so this one must vote and count towards the quorum.
     const third = group.nodes.find(other => other.id !== id && !other.replica!.leading())!
     group.crash(third.id)
     group.write(['with its help'])

@@ -17,9 +17,9 @@
  * The helpers, by task:
  * - Rows: `HeldRows` buffers writes, and `ReadAhead` prefetches.
  * - Compaction: `LogTrimmer`, `SnapshotSender` and `SnapshotReceiver`.
- * - Data loss: `Vouching` detects that this replica's disk has gone back in time, and
- *   `LineageGuard` that two replicas have different histories. An operator then *refounds* the
- *   group from one log, or *abandons* the group to read what is left.
+ * - Data loss: `Vouching` detects that this replica's disk has been rolled back, and `LineageGuard`
+ *   that two replicas have different histories. An operator then *refounds* the group from one log,
+ *   or *abandons* the group to read what is left.
  * - Timeouts: `Starvation`, `Distance` and `DiskDelay` lengthen them for a slow CPU, network or
  *   disk. `Evacuation` moves the leadership out of drained zones.
  */
@@ -372,7 +372,7 @@ class Replica implements ReplicaApi {
   }
 
   #salvage(): void {
-    // After damage, the store sets its old data aside, and `salvage` restores it as a last resort.
+    // After damage, the store quarantines its old data, and `salvage` restores it as a last resort.
     // Write pending entries first: data received from a leader supersedes that damaged copy.
     if (!this.#receiver.finishing) this.#drainReady()
     const applied = this.#store.salvage()

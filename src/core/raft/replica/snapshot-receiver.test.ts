@@ -98,7 +98,7 @@ describe('SnapshotReceiver', () => {
     spareBytes = 0
     hand(data)
     expect(received()).toBeUndefined()
-    // Only as much space as it had received is free again, which was too little.
+    // Only the space for the received data has been freed, and that was not enough.
     spareBytes = data.length
     hand(data)
     expect(answers.length).toBe(1)

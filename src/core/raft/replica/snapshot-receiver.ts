@@ -95,7 +95,7 @@ export class SnapshotReceiver {
 
   /**
    * Checks the free disk space, and cancels the current snapshot if there is too little, because a
-   * full disk would stop the process. The chunk then gets no answer, and the leader retries.
+   * full disk would stop the process. The chunk then gets no response, and the leader retries.
    */
   #checkRoomOrCancel(): boolean {
     const { spareBytes, store, log } = this.#ports

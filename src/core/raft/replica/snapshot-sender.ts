@@ -22,11 +22,11 @@ interface SenderPorts {
 export const defaultChunkBytes = 128 * 1024
 /** Stream numbers count upwards and wrap within a term. */
 export const streamsPerTerm = 0x10_0000
-/** Ticks without an answer before the sender asks which chunk the follower needs. */
+/** Ticks without a response before the sender asks which chunk the follower needs. */
 const queryTicks = 30
 /**
- * Ticks without an answer before the stream is cancelled. If the follower has stored a chunk, a new
- * stream would repeat work, and the sender waits longer.
+ * Ticks without a response before the stream is cancelled. If the follower has stored a chunk, a
+ * new stream would repeat work, and the sender waits longer.
  */
 const giveUpTicks = { first: 500, later: 3_000 }
 /**
@@ -46,7 +46,7 @@ interface Stream {
   /** The current chunk, kept until it is acknowledged; undefined while the source reads. */
   data: Buffer | undefined
   last: boolean
-  /** How many answers have asked for the current chunk or an earlier one. */
+  /** How many responses have asked for the current chunk or an earlier one. */
   doubts: number
   /** The sender has sent a query after the last copy of the current chunk. */
   isQueried: boolean
@@ -58,7 +58,7 @@ interface Stream {
  * Streams snapshots to followers that are behind the start of the log. Each follower gets one chunk
  * at a time, and can resume by chunk number.
  *
- * A chunk without an answer may still be on its way, so a timeout never retransmits it. The sender
+ * A chunk without a response may still be on its way, so a timeout never retransmits it. The sender
  * queries the follower instead, with an empty chunk whose number the follower cannot accept. The
  * query travels behind the chunk, so a follower that still asks for the chunk has not received it.
  */

@@ -1,4 +1,4 @@
-/** The process is starved if it has stalled this often within `stallWindowMs`. */
+/** The process is starved if it has stalled this many times within `stallWindowMs`. */
 const stallCount = 5
 const stallWindowMs = 30_000
 const factorMax = 8

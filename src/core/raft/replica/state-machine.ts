@@ -2,7 +2,7 @@
  * A row whose owner keeps it decoded. It is encoded when it is written or read, not at each change.
  */
 export interface LiveRow {
-  /** The row as of the last applied entry; undefined: it does not exist. */
+  /** The row as of the last applied entry; undefined if it does not exist. */
   encode(): Buffer | undefined
 }
 
@@ -44,7 +44,7 @@ export interface StateMachine {
   plan?(data: Buffer, rows: Pick<Rows, 'get'>, attempt: Attempt): void
   /**
    * Whether an entry contains no change by a user or an operator. A forked log with only such
-   * entries is discarded without asking anyone (see ../lineage/lineage-guard.ts). Default: false.
+   * entries is discarded automatically (see ../lineage/lineage-guard.ts). Default: false.
    */
   isHousekeeping?(data: Buffer): boolean
   /** All rows were replaced (snapshot installed): clear all caches. */

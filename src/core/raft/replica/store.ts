@@ -104,8 +104,8 @@ export interface RowRange {
 }
 
 /**
- * Some rows, ascending by key. With `more`, further rows may follow the last one; the page is then
- * not empty.
+ * Some rows, ascending by key. With `more`, additional rows may follow the last one; the page is
+ * then not empty.
  */
 export interface RowPage {
   readonly rows: readonly (readonly [key: string, value: Buffer])[]

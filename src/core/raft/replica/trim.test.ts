@@ -35,7 +35,8 @@ describe('LogTrimmer', () => {
             expect(kept > trailingEntries || droppedBytes > limits.trailingBytes).toBe(true)
           }
           expect(kept).toBeLessThanOrEqual(trailingEntries + Math.max(1, trailingEntries / 8) + 1)
-          // A mark every sixteenth, and up to 24 of them before it is worth a write.
+          // The trimmer records a mark every sixteenth of the limit, and compacts after at most 24
+          // marks.
           expect(sum(entrySizes.slice(first - 1, index))).toBeLessThan(4_000 * 1.6 + 16 * 400)
         }
       }),

@@ -9,14 +9,14 @@ interface Scene {
   readonly first: number
   /** The only other replica with the last acknowledged entry. */
   readonly second: number
-  /** It was down then. */
+  /** The replica that was down at the time. */
   readonly third: number
   readonly lastIndex: number
 }
 
 /**
  * Acknowledges an entry that only two replicas have.
- * @param between called before that, when all have marked each other.
+ * @param between called first, once all replicas have stored each other's marks.
  */
 function onlyTwoHaveIt(between: (group: ReplicaGroup, second: number) => void = () => {}): Scene {
   const group = new ReplicaGroup()
@@ -30,8 +30,8 @@ function onlyTwoHaveIt(between: (group: ReplicaGroup, second: number) => void = 
 }
 
 /**
- * The first crashes, the second returns with another disk: no replica may lead until the first is
- * back, and then nothing is lost.
+ * The first crashes, the second returns with a different disk: no replica may lead until the first
+ * is back, and then nothing is lost.
  */
 function expectNothingLost(scene: Scene, disk: MemoryDisk): void {
   const { group, first, second, third, lastIndex } = scene
@@ -73,7 +73,8 @@ describe('a replica that has lost its data', () => {
     group.pass(5_000)
     expect(group.replica(second).status().quarantined).toBe(true)
     expect(group.replica(first).status().commit).toBe(commit)
-    // Nor does its answer count that it knows no newer leader: it may have voted for one.
+    // Its heartbeat response must not confirm the leader either, because it may have voted for a
+    // newer one.
     expect(confirmed).toBe(0)
     group.start(third)
     group.passUntil(() => !group.replica(second).status().quarantined)

@@ -18,7 +18,7 @@
  * new. A majority would not do: two wiped replicas could found a group beside the third.
  *
  * A loss goes undetected here if no reachable peer knows a later mark, as in a group of one, or
- * when all disks go back together. docs/internals/lineage.md covers those cases.
+ * when all disks are rolled back together. docs/internals/lineage.md covers those cases.
  */
 
 import type { Log, Random } from '#base/ports.ts'
@@ -64,7 +64,7 @@ export interface VouchingPorts {
 type Claim = Extract<RaftMessage, { type: 'claim' }>
 type ClaimAnswer = Extract<RaftMessage, { type: 'claimAnswer' }>
 
-/** The token of a claim that only reports a mark, and gets no answer. */
+/** The token of a claim that only reports a mark, and gets no response. */
 const reportOnly = 0
 const nothing: DurableMark = { term: 0, lastTerm: 0, lastIndex: 0 }
 
@@ -191,7 +191,7 @@ export class Vouching {
     return this.#record()
   }
 
-  /** Stores the rivals that `LineageGuard` has found, as a part of this replica's record. */
+  /** Stores the rivals that `LineageGuard` has found, as part of this replica's record. */
   storeRivals(rivals: readonly ReplicaId[]): void {
     this.#rivals = rivals
     this.#write(true, () => {})
@@ -298,7 +298,7 @@ export class Vouching {
   }
 
   /**
-   * Records a peer's answer for the founding, which takes two rounds. The first collects all
+   * Records a peer's response for the founding, which takes two rounds. The first collects all
    * incarnations, and in the second each peer confirms that it is still new. With one round, a peer
    * could have taken part through an earlier founding meanwhile, with a disk that is now lost.
    */

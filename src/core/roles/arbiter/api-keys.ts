@@ -17,7 +17,7 @@ export function withKey(table: RoutingTable, key: ApiKey): RoutingTable | KeyRef
 }
 
 /**
- * Revokes a key. It is identified by its hash, so a late retry cannot hit a new key of the same
+ * Revokes a key. It is identified by its hash, so a late retry cannot revoke a new key of the same
  * name.
  */
 export function withoutKey(table: RoutingTable, hash: string): RoutingTable {

@@ -271,7 +271,7 @@ function highestEver(setId: string, getRow: GetRow): number {
 
 /**
  * Adds, changes or removes a replica, and records the group's highest replica number, so that no
- * number is used again after its replica has left the table.
+ * number is reused after its replica has left the table.
  */
 function applyPlace(
   table: RoutingTable,

@@ -15,7 +15,7 @@
  *
  * Invariants:
  * - Only committed tables are published, and the leader has at most one proposal in flight.
- * - A timeout can mark a process down, but never changes the owner of a slot.
+ * - A timeout can mark a process down, but never changes a slot's owner.
  * - A leader proposes no change while its process knows a newer table than its log has, because one
  *   epoch would name two different tables. If that lasts (`LostState`), an operator must `recover`,
  *   unless the two tables differ only in the state of processes.
@@ -121,7 +121,7 @@ export interface ArbiterOptions {
 const changesPerEntry = 1_024
 const changesWaiting = 4_096
 const soonMs = 100
-/** How long `stopping` tries to hand over leadership. */
+/** How long `stopping` tries to transfer leadership. */
 const handOverMs = 2_000
 const arbiterPrefix = 'arbiter/'
 
@@ -367,7 +367,7 @@ export class Arbiter implements Role {
     const data = encodeCommands([{ type: 'recover', table: encodeTable(table), arbiters }])
     const index = refoundingIndex(Math.max(lastIndex, recovery.lastIndex))
     // Drop the uncommitted entries. Applying one could create an epoch that the lost majority has
-    // already issued with other content.
+    // already issued with different content.
     const params = { learners: recovery.kept, term: recovery.term, index, keepsTail: false, data }
     if (!this.#replica.refound(params, done)) {
       throw new RingsetError('CHANGE_PENDING', 'the arbiter is replacing its log')
@@ -459,8 +459,8 @@ export class Arbiter implements Role {
 
   /**
    * Stores how far a set has committed its log (a mark), and answers with the marks stored so far.
-   * From those, the set can detect that its disks have gone back in time. Only the leader answers,
-   * and the set retries until an answer includes its mark.
+   * From those, the set can detect that its disks have been rolled back. Only the leader answers,
+   * and the set retries until a response includes its mark.
    */
   #onWitness(from: EndpointId, request: Packet<'WITNESS'>): void {
     const [role, setId = ''] = from.split('/')
@@ -526,7 +526,7 @@ export class Arbiter implements Role {
   #propose(): void {
     const table = this.#table()
     if (this.#inFlight || this.#waiting.size === 0 || table === undefined) return
-    // The next epoch exists already, so this leader is deposed, or its log has gone back in time.
+    // The next epoch exists already, so this leader is deposed, or its log has been rolled back.
     if (this.#options.keeper.view().epoch > table.epoch) return
     const batch: Change[] = []
     for (const [subject, change] of this.#waiting) {

@@ -130,7 +130,7 @@ class Harness {
     return knownProcesses(table).filter(({ nodeId }) => nodeIds.includes(nodeId))
   }
 
-  /** One round of questions, by observer. */
+  /** One round of probe requests, by observer. */
   attend(...nodeIds: string[]): Map<string, Packet<'OBSERVE'>> {
     this.env.now += 500
     this.opinions.attend(table, this.#suspects(nodeIds), this.env.now)

@@ -8,7 +8,7 @@
  *
  * The suspect may be marked down if at least one observer cannot reach it, and such observers
  * together with the leader outnumber those that can or that may still answer. If there are no
- * observers, or none answers for a long time, the leader decides alone. An answer expires after a
+ * observers, or none answers for a long time, the leader decides alone. A response expires after a
  * few rounds, and applies to only one boot id, so it never counts against a restarted node.
  */
 
@@ -26,10 +26,10 @@ const observersAsked = 3
 /** Number of probe rounds per `downAfterMs`. */
 const roundsPerDownAfter = 6
 const shortestRoundMs = 50
-/** Number of rounds for which an answer is valid, unless the observer gives a newer one. */
+/** Number of rounds for which a response is valid, unless the observer gives a newer one. */
 const roundsAnswerCounts = 3
 /**
- * The leader decides alone if it has no valid answer and the suspicion has lasted this many times
+ * The leader decides alone if it has no valid response and the suspicion has lasted this many times
  * `downAfterMs`.
  */
 const noAnswerFactor = 2
@@ -43,7 +43,7 @@ const noAnswerFactor = 2
  */
 type Opinion = 'alone' | 'open' | 'heard' | 'silent'
 
-/** An observer's last answer about a suspect, and how long to wait for the next one. */
+/** An observer's last response about a suspect, and how long to wait for the next one. */
 interface ObserverAnswer {
   heard: boolean
   atMs: number

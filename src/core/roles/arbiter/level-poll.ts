@@ -21,12 +21,12 @@ const permittedRounds = 10
 /**
  * Finds the feature level that all nodes support. While the leader supports a level above the
  * cluster's and may raise it, it asks every node in each round. Otherwise it sends nothing. Only
- * the answers of one round count, because a node may have been downgraded since an earlier one.
+ * the responses of one round count, because a node may have been downgraded since an earlier one.
  */
 export class LevelPoll {
   readonly #env: RoleEnv
   readonly #options: LevelPollOptions
-  /** Observer of a node → its answer in this round. */
+  /** Observer of a node → its response in this round. */
   readonly #levels = new Map<EndpointId, number>()
   #sequence = firstSequence
   #askedMs = Number.NEGATIVE_INFINITY

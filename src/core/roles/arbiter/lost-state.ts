@@ -3,8 +3,8 @@ import type { RoleEnv } from '#protocol/role.ts'
 /**
  * Detects that the arbiters have lost data. Their leader should have applied every table that was
  * ever issued. If its process has learned a newer table from a peer, the log is incomplete, and the
- * next change would reuse an epoch for other content. Once that has lasted `toleranceMs`, changes
- * are refused until an operator recovers the group (recovery.ts).
+ * next change would reuse an epoch for different content. Once that has lasted `toleranceMs`,
+ * changes are refused until an operator recovers the group (recovery.ts).
  */
 export class LostState {
   readonly #env: RoleEnv

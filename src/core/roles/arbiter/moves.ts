@@ -4,13 +4,13 @@
  * The routers copy the data (docs/internals/slot-moves.md), but two sets cannot decide alone who
  * owns the slot if one of them fails halfway. The arbiters' log decides. A move begins as an entry
  * in `table.moves`. It ends either as done, after the target has reported that it has the data, or
- * as cancelled. Whichever end is logged first counts.
+ * as cancelled. Whichever outcome is logged first wins.
  *
  * Invariants:
  * - A slot has at most one move, and keeps its owner until that move is done.
  * - A move is identified by its slot and the epoch at which it began, so a late report cannot end a
  *   later move of the same slot.
- * - No move begins against a pin or a tenant's placement, or into a draining or lost set.
+ * - No move may violate a pin or a tenant's placement, or target a draining or lost set.
  */
 
 import { pinnedSlots } from '#protocol/table/pins.ts'
@@ -33,7 +33,7 @@ export type MoveRefusal =
 /**
  * Starts moving a slot to another set. Returns the same object when the slot is already moving
  * there, or already belongs to that set.
- * @param epoch of the new table; it identifies the move.
+ * @param epoch the epoch of the new table; it identifies the move.
  */
 export function withMove(
   table: RoutingTable,

@@ -52,7 +52,7 @@ interface ChangePorts {
   nowMs(): number
   wallMs(): number
   leading(): boolean
-  /** Campaigns against the leader if that is on one of these nodes, and this arbiter is not. */
+  /** Campaigns against the leader if it is on one of these nodes, and this arbiter is not. */
   replaceLeaderOn(nodes: readonly string[]): void
   /** The group has lost its state: no changes are allowed. */
   frozen(): boolean
@@ -235,7 +235,7 @@ export class OperatorChanges {
   }
 
   /**
-   * Handles a node's report that another cluster has taken over. There is no answer: the node
+   * Handles a node's report that another cluster has taken over. There is no response: the node
    * retries until the table shows the result.
    */
   onReplaced(from: EndpointId, knownEpoch: number): void {
@@ -246,9 +246,9 @@ export class OperatorChanges {
   }
 
   /**
-   * Drains a zone, or ends its drain. The leader of the arbiters may be in that zone and too slow
-   * to log the change. An arbiter outside the zone then refuses with NOT_LEADER and replaces the
-   * leader, so that the next attempt succeeds.
+   * Drains a zone, or cancels its drain. The leader of the arbiters may be in that zone and too
+   * slow to log the change. An arbiter outside the zone then refuses with NOT_LEADER and replaces
+   * the leader, so that the next attempt succeeds.
    */
   changeZone(change: ZoneChange, done: Done): void {
     const { step, drained } = change
@@ -371,7 +371,7 @@ export class OperatorChanges {
 
 /**
  * Builds the change that completes (`done`) or cancels these moves. Both have the same subject, so
- * the later replaces one that still waits. If both reach the log, the first one counts.
+ * the later replaces one that still waits. If both reach the log, the first one wins.
  */
 function ended(all: readonly SlotMove[], done: boolean, caller: Caller): Change | undefined {
   const moves = all.map(({ slot, epoch }) => ({ slot, epoch }))

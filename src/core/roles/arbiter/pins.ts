@@ -12,7 +12,7 @@ export type Pinned = Pick<Pin, 'value'> & { readonly match: 'uid' | 'tenant' }
 /**
  * Pins the slot of a uid, or all slots of a tenant, to a set. Slots of other sets start to move
  * there. Returns the same object if nothing changes.
- * @param epoch of the new table.
+ * @param epoch the epoch of the new table.
  */
 export function withPin(
   table: RoutingTable,

@@ -1,5 +1,6 @@
 /*
- * Disaster recovery for the arbiters, after they have lost their majority or their data for good.
+ * Disaster recovery for the arbiters, after they have lost their majority or their data
+ * permanently.
  *
  * Raft cannot continue by itself then, but every node has a copy of the routing table. An operator
  * gives the newest copy to one arbiter, which restarts the group as its only voter

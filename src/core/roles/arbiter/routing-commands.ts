@@ -64,7 +64,7 @@ export const routingCommandField = variant(
 
 /**
  * Applies an operator command to the table. Returns the same object if nothing changes.
- * @param epoch of the new table.
+ * @param epoch the epoch of the new table.
  */
 export function withRoutingCommand(
   table: RoutingTable,

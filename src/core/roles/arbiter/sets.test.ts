@@ -220,7 +220,7 @@ describe('a set that is lost', () => {
       routers: sets[1]!.routers.slice(2)
     })
     expect(scene.apply({ type: 'move', slot: later!, to: 's2' })).toEqual(['lostSet'])
-    // Whether they live there or elsewhere.
+    // It must not matter whether the users are in that set or another.
     for (const uid of uidsIn(scene.table)) {
       const pin = { type: 'pin' as const, match: 'uid' as const, value: uid, setId: 's2' }
       expect(scene.apply({ type: 'routing', request: pin })).toEqual(['lostSet'])

@@ -2,10 +2,10 @@
  * The life cycle of a set in the routing table, as arbiter-machine.ts applies it.
  *
  * A set must not disappear while it has data that the cluster needs, so it leaves in steps:
- * - `add` creates an active set without slots, or ends the drain of an existing one.
+ * - `add` creates an active set without slots, or cancels the drain of an existing one.
  * - `drain` stops new moves into the set. Its slots are then moved away (moves.ts).
  * - `clean` records the report of its routers that nothing is left.
- * - `lose` replaces the previous two steps for a set that has lost its majority for good.
+ * - `lose` replaces the previous two steps for a set that has lost its majority permanently.
  * - `remove` deletes a clean or lost set from the table.
  *
  * Invariants:
@@ -59,7 +59,7 @@ type GetRow = (key: string) => Buffer | undefined
 const noteRow = (setId: string): string => `${noteFormat.name}/${setId}`
 const noteFormat: RowFormat = { name: 'sets', version: 1 }
 
-/** Computes the effect of a change without storing it. @param epoch that of the new table. */
+/** Computes the effect of a change without storing it. @param epoch the epoch of the new table. */
 export function judgeSet(
   table: RoutingTable,
   change: SetChange,

@@ -113,7 +113,7 @@ export function changeSettings(
   const parts = parseSession(session)
   const otherKey = peerOf(parts, uid) ?? parts.routingKey
   const restricts = patch.blocked !== undefined || patch.clearedTo !== undefined
-  // The first step has had its effect, and has stored a task for the others.
+  // The first step has taken effect, and has stored a task for the others.
   const fail = (): void => request.finish(new RingsetError('TIMEOUT'))
   request.send(uid, 'SETTINGS', change, stored => {
     if (stored instanceof RingsetError || !restricts || stored.payload.settings === undefined) {

@@ -161,7 +161,7 @@ export class HookedSends {
     verdict: HookVerdict,
     store: Append
   ): void {
-    // Another attempt may have stored the message meanwhile, after another verdict.
+    // Another attempt may have stored the message meanwhile, after a different verdict.
     const unlessStored = (result: RouteResult<'APPEND'>): void =>
       request.send(parseSession(message.session).routingKey, 'APPEND_CHECK', message, checked => {
         const stored = checked instanceof RingsetError ? undefined : checked.payload.stored

@@ -3,7 +3,7 @@ import type { Packet } from '#protocol/packets/packet.ts'
 import { prices } from '#protocol/work/work.ts'
 
 /**
- * The work that a successful request causes after its answer, or for other users. No meter of the
+ * The work that a successful request causes after its response, or for other users. No meter of the
  * request sees it, so it is estimated here and charged to the actor in advance (ADR 310).
  */
 export function laterWorkOf(request: Packet): number {

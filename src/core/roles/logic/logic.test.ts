@@ -16,7 +16,7 @@ import { defaultLogicLimits } from './logic-options.ts'
 
 const asker = 'transfer/t1'
 
-/** A logic `l1` of set `s1`; the test plays gateway and routers. */
+/** A logic `l1` of set `s1`; the test acts as gateway and routers. */
 class Harness {
   readonly env = new FakeRoleEnv('logic/l1', 66)
   view = imTable(2)

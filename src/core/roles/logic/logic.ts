@@ -7,7 +7,7 @@
  * Invariants:
  * - Any logic of the set can handle any request or retry. Deduplication is left to the routers.
  * - A request gets a shorter deadline than the gateway's attempt, so that the gateway normally has
- *   an answer before it tries another logic.
+ *   a response before it tries another logic.
  */
 
 import type { ErrorCode } from '#base/error-codes/error-codes.ts'
@@ -44,7 +44,7 @@ import type { LogicOptions } from './logic-options.ts'
 type ForwardedKind = RequestWith<'gateways'>
 const forwarded = requestsWith('gateways')
 
-/** Validates the requests of gateways, forwards them to routers, and relays the answers. */
+/** Validates the requests of gateways, forwards them to routers, and relays the responses. */
 export class Logic implements Role {
   readonly #env: RoleEnv
   readonly #options: LogicOptions
@@ -163,7 +163,7 @@ export class Logic implements Role {
       case 'REGISTER': {
         const { uid } = request.payload
         const view = this.#env.table()
-        // A gateway serves only users of its own set; this one used another table.
+        // A gateway serves only users of its own set; this one used a different table.
         if (view.owner(view.slotOf(uid))?.setId === this.#options.setId) return uid
         throw new RingsetError('MOVED')
       }
@@ -197,7 +197,7 @@ export class Logic implements Role {
       deadlineMs: Math.max(deadlineAtMs - this.#env.nowMs(), 1),
       meter,
       onDone: result => {
-        // After an attempt without an answer, the route client reports each refusal as CANCELLED.
+        // After an attempt without a response, the route client reports each refusal as CANCELLED.
         const isError = result instanceof RingsetError
         if (!isError || (result.facts.reason ?? result.code) !== 'QUOTA_NEEDED') {
           onDone(result)
@@ -329,7 +329,7 @@ export class Logic implements Role {
   }
 
   /**
-   * Slightly less than the caller's timeout, so that it gets an answer before it tries another
+   * Slightly less than the caller's timeout, so that it gets a response before it tries another
    * logic.
    */
   #budgetMs(request: Packet): number {
@@ -357,7 +357,7 @@ export class Logic implements Role {
   }
 }
 
-/** The routing key of a session of the user. Only the routers know the members of a group. */
+/** The routing key of a session of the user. Only the routers know a group's members. */
 function checkedKeyOf(session: string, uid: string): string {
   const routingKey = routingKeyOf(session)
   if (routingKey === undefined) throw new RingsetError('BAD_SESSION')

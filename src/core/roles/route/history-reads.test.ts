@@ -12,13 +12,13 @@ import { RouteClient } from './route-client.ts'
 type Sent = { readonly to: string; readonly packet: Packet }
 
 /**
- * `ann` of set s1 reads a session with `bob` of s2, where it is at home. The test plays the
- * routers.
+ * `ann` of set s1 reads a session with `bob` of s2, which is the session's home. The test acts as
+ * the routers.
  */
 class Harness {
   readonly env = new FakeRoleEnv('logic/l1', 5)
   readonly view = imTable(2)
-  /** Of the two, the first name routes the session. */
+  /** The first of the two names is the session's routing key. */
   readonly ann = uidIn(this.view, 's1', 'z')
   readonly bob = uidIn(this.view, 's2', 'a')
   readonly session = p2pSession(this.ann, this.bob)

@@ -76,7 +76,7 @@ export class HistoryReads {
 
   /**
    * Gives both sources the remaining time, because either may be the first to return. The first
-   * answer wins. If there is none, the read fails with the error of the home set.
+   * response wins. If there is none, the read fails with the error of the home set.
    */
   #askBoth(read: Read): void {
     const deadlineMs = read.deadlineAtMs - this.#env.nowMs()
@@ -129,7 +129,7 @@ export class HistoryReads {
   }
 }
 
-/** Whether a retry, or another replica, may give an answer. */
+/** Whether a retry, or another replica, may give a response. */
 function isSilence(result: object): boolean {
   return result instanceof RingsetError && errorCodes[result.code].retry
 }

@@ -19,7 +19,7 @@ export function isRetriedInTransit(code: ErrorCode): boolean {
 
 /**
  * The final error of a message.
- * @param maybeDone an earlier attempt had no answer. If the caller then assumed that the message
+ * @param maybeDone an earlier attempt had no response. If the caller then assumed that the message
  * was not stored, it would send it again under a new id, and the session would have it twice.
  */
 export function refusal(error: RingsetError, maybeDone: boolean): RingsetError {

@@ -18,7 +18,7 @@ class Append extends OrderedMessage {
   readonly deadlineAtMs: number
   readonly onDone: (result: RouteResult<'APPEND'>) => void
   signal: RequestOptions<'APPEND'>['signal']
-  /** An earlier attempt had no answer, and may still be stored. */
+  /** An earlier attempt had no response, and may still be stored. */
   maybeDone = false
   /** The next call that waits for the window. */
   next: Append | undefined
@@ -43,8 +43,8 @@ interface SessionQueue {
 
 /**
  * Orders a back end's appends. Appends to one session are stored in the order of the calls,
- * whichever user they are from. The route client does the retries, except after OUT_OF_ORDER. There
- * is no timer: a call waits only for earlier ones, and ends late if they have a later deadline.
+ * regardless of sender. The route client does the retries, except after OUT_OF_ORDER. There is no
+ * timer: a call waits only for earlier ones, and finishes late if they have a later deadline.
  */
 export class OrderedAppends {
   readonly #env: RouteEnv
@@ -76,7 +76,7 @@ export class OrderedAppends {
     this.#stream = stream
   }
 
-  /** Sends nothing more. All calls end when the route client cancels its requests. */
+  /** Stops sending. All calls end when the route client cancels its requests. */
   close(): void {
     this.#closed = true
   }

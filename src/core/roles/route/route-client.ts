@@ -111,7 +111,7 @@ export class RouteClient {
     return this.#pending.size - this.#outages.probes.size
   }
 
-  /** Whether a request is searching for the leader of its set. */
+  /** Whether a request is searching for its set's leader. */
   get lacksLeader(): boolean {
     return this.#pending.size > 0 && [...this.#flows.all()].some(flow => flow.isProbing)
   }
@@ -126,8 +126,8 @@ export class RouteClient {
   }
 
   /**
-   * Sends `payload` to the leader of the target's set and retries until an answer, a final error or
-   * the deadline. A request for a slot of a set that is down ends with the next tick. Throws
+   * Sends `payload` to the leader of the target's set and retries until a response, a final error
+   * or the deadline. A request for a slot of a set that is down fails on the next tick. Throws
    * NO_TABLE for a key without a table.
    */
   request<K extends RequestKind>(
@@ -166,7 +166,7 @@ export class RouteClient {
     this.#attempt(pending, nowMs)
   }
 
-  /** Handles an answer (or a WELCOME with leader hints). False when it is not for this client. */
+  /** Handles a response (or a WELCOME with leader hints). False when it is not for this client. */
   onPacket(from: EndpointId, received: Packet): boolean {
     if (received.kind === 'WELCOME') {
       for (const hint of received.payload.hints) this.learn(hint)
@@ -286,8 +286,8 @@ export class RouteClient {
   }
 
   /**
-   * Charges a retry to the budget. While the leader is unknown, only the probes pay: the other
-   * requests merely join the queue, and must not take the tokens that the search needs.
+   * Charges a retry to the budget. While the leader is unknown, only the probes are charged: the
+   * other requests merely join the queue, and must not take the tokens that the search needs.
    */
   #mayRetry(pending: Pending, nowMs: number): boolean {
     const { flow, phase, quota } = pending
@@ -299,7 +299,7 @@ export class RouteClient {
   }
 
   /**
-   * Decides whether an overdue request keeps waiting for its answer (true) or is sent again.
+   * Decides whether an overdue request keeps waiting for its response (true) or is sent again.
    *
    * If the leader answers other requests, but no later one, this request is probably still in its
    * queue. If the leader is silent, it is dropped from the cache. A few requests then become probes
@@ -379,7 +379,7 @@ export class RouteClient {
 
   /**
    * Whether a queued request is too close to its deadline to be worth sending. Under overload, the
-   * set would otherwise work only for callers that have given up before the answer arrives.
+   * set would otherwise work only for callers that have given up before the response arrives.
    */
   #isTooLate(pending: Pending, flow: SetFlow): boolean {
     const leftMs = pending.deadlineAtMs - this.#env.nowMs()
@@ -440,7 +440,7 @@ export class RouteClient {
     this.#finish(pending, received as RouteResult<RequestKind>)
   }
 
-  /** Records the sender of an answer as the set's leader, since only leaders execute requests. */
+  /** Records the sender of a response as the set's leader, since only leaders execute requests. */
   #noteLeader(pending: Pending, from: EndpointId, received: Packet): void {
     if (pending.phase !== 'sent' || from !== pending.sentTo) return
     const replicaId = pending.sentReplica
@@ -461,7 +461,7 @@ export class RouteClient {
       return
     }
     if (pending.phase !== 'sent' || from !== pending.sentTo) {
-      // This attempt had timed out before the answer arrived.
+      // This attempt had timed out before the response arrived.
       if (hint) this.learn(hint)
       return
     }
@@ -544,7 +544,7 @@ export class RouteClient {
     this.#pending.wake(pending, Math.min(atMs, pending.deadlineAtMs))
   }
 
-  /** Handles a request out of the window or the queue of its set, and leaves it `waiting`. */
+  /** Takes a request out of the window or the queue of its set, and leaves it `waiting`. */
   #releasePlace(pending: Pending): void {
     if (pending.phase === 'sent') pending.flow!.inFlight--
     else if (pending.phase === 'queued') pending.flow!.unqueue(pending)

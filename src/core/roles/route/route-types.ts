@@ -18,13 +18,14 @@ export interface RouteEnv {
   send(to: EndpointId, packet: Packet): boolean
   table(): TableView
   readonly metrics?: Metrics
-  /** The client has learned the leader of a set. */
+  /** The client has learned a set's leader. */
   onLeader?(): void
 }
 
 /**
- * By key: the set that owns the slot of a uid or another name; both may change during the request.
- * By slot: the set that owns it. By set: that set's group, for requests that belong to no slot.
+ * Keyed by key: the set that owns the slot of a uid or another name; both may change during the
+ * request. Keyed by slot: the set that owns it. By set: that set's group, for requests that belong
+ * to no slot.
  */
 export type RouteTarget =
   | { readonly key: string }
@@ -32,7 +33,8 @@ export type RouteTarget =
   | { readonly setId: string }
 
 /**
- * The answer packet, or an error: `error.outcome` tells whether the request may still take effect.
+ * The response packet, or an error: `error.outcome` tells whether the request may still take
+ * effect.
  */
 export type RouteResult<K extends RequestKind> = Packet<AnswerKind<K>> | RingsetError
 
@@ -41,7 +43,7 @@ export interface RequestOptions<K extends RequestKind> {
   readonly deadlineMs: number
   /** 0 most urgent … 15; default 8. */
   readonly priority?: number
-  /** Accumulates the work that the routers report in their answers, including refusals. */
+  /** Accumulates the work that the routers report in their responses, including refusals. */
   readonly meter?: WorkMeter | undefined
   /** Once it is aborted, the request is not sent again, and ends with CANCELLED instead. */
   readonly signal?: { readonly aborted: boolean } | undefined
@@ -60,7 +62,7 @@ export interface RequestOptions<K extends RequestKind> {
 export interface RouteOptions extends RetryBudgetOptions {
   /** Requests in flight or waiting; more are refused with OVERLOADED. */
   readonly maxPending: number
-  /** The same per set: a set that does not answer must leave room for the others. */
+  /** The same limit per set: a set that does not answer must leave room for the others. */
   readonly maxPendingPerSet: number
   /** Bounds of the per-attempt timeout, which tracks the round trip and doubles on failure. */
   readonly firstAttemptMs: number

@@ -32,7 +32,7 @@ const keyedWindow = 128
 export class OrderedMessage {
   /** The message's position in its stream; 0 until it is added to a window. */
   position = 0
-  /** `sent`: waits for its answer · `due`: must be sent · `backoff`: becomes due later. */
+  /** `sent`: waits for its response · `due`: must be sent · `backoff`: becomes due later. */
   phase: 'sent' | 'due' | 'backoff' = 'due'
   /** Number of its last transmission among those of the window; 0 = none. */
   transmission = 0

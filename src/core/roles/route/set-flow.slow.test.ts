@@ -5,8 +5,9 @@ import type { Packet } from '#protocol/packets/packet.ts'
 type Sent = { to: string; packet: Packet }
 
 /**
- * Plays a set of three routers until no request is left: the leader takes `perTurn` requests in 10
- * ms, in order, and refuses others while `capacity` wait. Returns the highest number that waited.
+ * Simulates a set of three routers until no request is left: the leader takes `perTurn` requests in
+ * 10 ms, in order, and refuses others while `capacity` wait. Returns the highest number that
+ * waited.
  */
 function serve(
   harness: RouteHarness,

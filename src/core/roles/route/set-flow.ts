@@ -7,8 +7,8 @@
  * - While the leader is unknown, at most one request per voter is admitted as a *probe*, which
  *   tries the replicas in turn. The other requests wait until the leader is found.
  * - With a known leader, a window limits the requests in flight, as in TCP. While requests wait, it
- *   doubles per round trip up to the first overload, which halves it, and then grows by one per
- *   round trip. While answers are slow, it shrinks back to its initial size.
+ *   doubles per round trip until the first overload, which halves it, and then grows by one per
+ *   round trip. While responses are slow, it shrinks back to its initial size.
  *
  * Invariants:
  * - The known term never decreases, so a late hint cannot bring back the leader of an older term.
@@ -52,12 +52,12 @@ export class Pending implements PendingEntry {
   spansSlots: boolean | undefined
   /** Flow of the set that owns the slot now. */
   flow: SetFlow | undefined
-  /** `queued`: waits for the window. `sent`: an answer may arrive. `waiting`: in a backoff. */
+  /** `queued`: waits for the window. `sent`: a response may arrive. `waiting`: in a backoff. */
   phase: 'queued' | 'sent' | 'waiting' = 'waiting'
   /** Its place among the requests that wait for their first send. */
   queued: Queued<Pending> | undefined
   sends = 0
-  /** Number of attempts without an answer; determines timeouts and backoff. */
+  /** Number of attempts without a response; determines timeouts and backoff. */
   failures = 0
   /** The number of immediate retries at other replicas since the last backoff. */
   hops = 0
@@ -68,7 +68,7 @@ export class Pending implements PendingEntry {
   sentTerm = 0
   /** A replica that just failed this request; 0 = none. */
   avoid = 0
-  /** Whether an earlier attempt may have taken effect, for example because it got no answer. */
+  /** Whether an earlier attempt may have taken effect, for example because it got no response. */
   maybeDone = false
   /** The last failure. */
   code: ErrorCode = 'NO_TABLE'
@@ -210,7 +210,7 @@ export class SetFlow {
   lastAnswerMs = 0
   /** The latest send time among the answered requests. Older unanswered ones may be lost. */
   answeredSentMs = 0
-  /** Number of probes; each begins its round at another voter. */
+  /** Number of probes; each begins its round at a different voter. */
   probed = 0
   /** Unanswered requests that were sent to this set. */
   inFlight = 0
@@ -323,10 +323,10 @@ export class SetFlow {
     return this.roundTrip.timeoutMs(this.#options.firstAttemptMs, this.#options.maxAttemptMs)
   }
 
-  /** Records an answer of the leader, and adapts the round-trip estimate and the window. */
+  /** Records a response of the leader, and adapts the round-trip estimate and the window. */
   answered(nowMs: number, { sentAtMs, maybeDone }: Pending): void {
     this.lastAnswerMs = nowMs
-    // Take no sample if the answer may belong to an earlier attempt (Karn's algorithm).
+    // Take no sample if the response may belong to an earlier attempt (Karn's algorithm).
     if (maybeDone) return
     this.roundTrip.sample(nowMs - sentAtMs)
     this.answeredSentMs = Math.max(this.answeredSentMs, sentAtMs)
@@ -347,7 +347,7 @@ export class SetFlow {
 
   /**
    * Limits the window to the requests in flight, because the link accepts no more. Returns false,
-   * and changes nothing, if there are none whose answers could resume the queue.
+   * and changes nothing, if there are none whose responses could resume the queue.
    */
   shrinkToInFlight(): boolean {
     if (this.inFlight === 0) return false

@@ -8,7 +8,7 @@ import { keyInSet } from './set-keys.ts'
 
 /** The timeout of a probe, and the interval of the probes. */
 const probeMs = 1_000
-/** The retry delay that callers are told when their set is down. */
+/** The retry delay that is returned to callers when their set is down. */
 const retryAfterMs = 250
 
 export function outageError(set: string, text = `set ${set} is down`): RingsetError {
@@ -60,7 +60,7 @@ export class SetOutages {
     return outageError(set, this.#suspects.get(set)?.reason)
   }
 
-  /** The leader of a set has refused a request, because the set is fenced. */
+  /** A set's leader has refused a request, because the set is fenced. */
   onRefusal(setId: string, reason: string): void {
     const wasDown = this.isDown(setId)
     const suspect = this.#suspects.get(setId) ?? { probeAtMs: this.#env.nowMs() + probeMs }

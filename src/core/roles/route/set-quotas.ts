@@ -25,8 +25,8 @@ class RetryBudget {
 
   /**
    * A request has succeeded after an attempt that ended with `code`. After a refusal, this shows
-   * that the set serves again, so more retries may follow. Otherwise a burst that was refused for a
-   * moment would trickle into an idle set until its deadline. Success after a timeout earns
+   * that the set is serving again, so more retries may follow. Otherwise a burst that was refused
+   * for a moment would trickle into an idle set until its deadline. Success after a timeout earns
    * nothing: the retry may have duplicated the work of a set that is merely slow.
    */
   succeededAfter(code: ErrorCode): void {

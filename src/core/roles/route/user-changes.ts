@@ -4,7 +4,7 @@ import type { RouteClient } from './route-client.ts'
 import type { RequestOptions, RouteEnv } from './route-types.ts'
 
 /**
- * Kicks, signs out, bans and unbans users. Each change names the number of earlier changes,
+ * Kicks, signs out, bans and unbans users. Each change includes the number of earlier changes,
  * which is read first. So a delayed request cannot undo a later change.
  */
 export class UserChanges {

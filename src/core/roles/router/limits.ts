@@ -50,7 +50,7 @@ export interface RouterLimits {
   /** Maximum number of reads that wait for their confirmation. */
   readonly pendingReads: number
   /**
-   * Maximum size of the messages in an answer to SYNC or HISTORY_READ, in bytes. One message is
+   * Maximum size of the messages in a response to SYNC or HISTORY_READ, in bytes. One message is
    * always allowed.
    */
   readonly pageBytes: number
@@ -67,7 +67,7 @@ export interface RouterLimits {
   readonly unorderedSessions: number
   /**
    * A group with more members becomes *large*: its roster is spread over more rows, so that a join
-   * stays cheap (docs/internals/large-groups.md). Only tests choose another number.
+   * stays cheap (docs/internals/large-groups.md). Only tests choose a different value.
    */
   readonly largeGroupAbove: number
   /** Maximum groups plus online members in a leader's cache: see `AudienceCache`. */

@@ -243,7 +243,7 @@ describe('delivery', () => {
     ])
   })
 
-  /** Eighty messages that the next leader does not know to be delivered. */
+  /** Eighty messages that the next leader does not know were delivered. */
   function eighty() {
     const world = new RouterWorld(oneSetTable(), ['s1'])
     world.register(leader, 'bob', route())

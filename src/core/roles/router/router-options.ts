@@ -23,7 +23,7 @@ export interface RouterIdentity {
 export interface EventOptions {
   /** How long the journal keeps an event. It is off if this is 0 and there are no sinks. */
   readonly keepMs: number
-  /** How long it keeps an event that a sink lacks. */
+  /** How long it keeps an event that a sink has not received. */
   readonly backlogMs: number
   readonly sinks: readonly { readonly id: string; readonly isArchive: boolean }[]
 }
@@ -83,7 +83,7 @@ export interface RouterStatus {
   readonly connections: number
   readonly pendingCommands: number
   readonly lastEntryCommands: number
-  /** Defined if the set has gone back in time, and refuses all requests. */
+  /** Defined if the set has been rolled back, and refuses all requests. */
   readonly fence: FenceFacts | undefined
   readonly outboxes: readonly {
     readonly targetSet: string

@@ -230,7 +230,7 @@ function busy() {
     }
     return world.post(leader, 'SYNC', payload, { ...world.routedBy('ann'), deadlineMs })
   }
-  /** The answers of one more turn. */
+  /** The responses of one more turn. */
   const turn = (): Packet[] => {
     env.nowMs()
     router.flush()

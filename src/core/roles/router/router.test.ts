@@ -346,8 +346,8 @@ it('takes the slots of the first table once, and only its own', () => {
   )
   const world = new RouterWorld(table, ['s1'])
   const group = world.groups.get('s1')!
-  // The slots with the branch. This world does not wait for witnesses, so the leader then notes
-  // that it serves unchecked, and that this has ended, together with its time.
+  // The first entry records the slots and the branch. This world does not wait for witnesses, so
+  // the leader then logs the start and the end of its unchecked period, along with its clock.
   expect(group.proposals()).toHaveLength(3)
   world.lead('s1', 2)
   world.adopt(table)

@@ -44,7 +44,7 @@ import type { MachineListener } from './state/router-state.ts'
 const hopsMax = 3
 /** With this many waiting messages, a leader drops signals. */
 const busyRequests = 256
-/** Timeout for handing over leadership during shutdown. */
+/** Timeout for transferring leadership during shutdown. */
 const handOverMs = 3_000
 
 /** A replica of a set's router group: see docs/architecture.md. */
@@ -221,7 +221,7 @@ export class Router implements Role {
 
   tickRaft(): void {
     // The replica is not in the table: not added yet, or removed. It sends nothing, so that it can
-    // neither disturb the group nor found another one.
+    // neither disturb the group nor bootstrap a new one.
     this.#isQuiet = !this.listed() && !this.#isLeader()
     if (this.#listing.survivor) this.#replica.abandon()
     if (this.#isQuiet) this.#listing.noticeRemoval()

@@ -31,7 +31,7 @@ export class GatewayList {
 
   /**
    * Sends the list, unless the client has it already.
-   * @param connections of this gateway.
+   * @param connections the number of connections at this gateway.
    * @param idleReconnectMs see GATEWAYS.
    */
   tell(connection: Connection, connections: number, idleReconnectMs: number): void {

@@ -32,7 +32,7 @@ export interface TransferLimits {
   readonly pending: number
   /** Size of unanswered messages, for all connections together. */
   readonly heldBytes: number
-  /** The same for one user, including the cost of each message. */
+  /** The same limit per user, including the cost of each message. */
   readonly heldBytesPerUser: number
   /** Payload size at which a PUSH is complete and the next one begins. */
   readonly pushBytes: number
@@ -49,7 +49,7 @@ export interface TransferTimes {
   readonly submitDeadlineMs: number
   /** Deadline of REGISTER, SYNC, HISTORY_READ, and of one attempt at UNREGISTER. */
   readonly requestDeadlineMs: number
-  /** Shortest timeout of an attempt at one logic; slow answers raise it up to four times. */
+  /** Shortest timeout of an attempt at one logic; slow responses raise it up to four times. */
   readonly attemptMs: number
   readonly renewMs: number
   readonly announceMs: number
@@ -57,7 +57,7 @@ export interface TransferTimes {
   readonly drainMs: number
 }
 
-/** See the section `handlers` of the configuration. */
+/** See the `handlers` section of the configuration. */
 export interface HandlerSettings {
   /** An instance that is silent for this long is lost. */
   readonly silenceMs: number

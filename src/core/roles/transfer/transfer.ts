@@ -491,7 +491,7 @@ export class Transfer implements TransferRole {
 
   /**
    * Has the transport proxy an MQTT client to the user's set, since the client cannot follow a
-   * redirect. The connection still counts against the limits here, and ends with a drain.
+   * redirect. The connection still counts against the limits here, and is closed by a drain.
    */
   #forward(connection: Connection, setId: string): void {
     const addresses = addressesOf(this.#env.table(), setId, connection.scheme)
@@ -646,7 +646,7 @@ export class Transfer implements TransferRole {
     this.#signIns.remove(connection)
     this.#wheel.cancel(connection)
     this.departure.closed(connection)
-    // While it is opening, the answer to REGISTER decides whether there is a route to unregister.
+    // While it is opening, the response to REGISTER decides whether there is a route to unregister.
     if (phase === 'open') this.#closer.close(connection)
   }
 }

@@ -2,8 +2,8 @@
  * The rules of the routing table that apply to many users at once.
  *
  * A user's own bans and sign-outs are rows in the user's set. Writing a row for each user of a
- * tenant would take long, and rows go back in time with their set. So the table holds what every
- * port can check without a request: the closure, which admits nobody, the cutoffs, which revoke all
+ * tenant would be slow, and rows are rolled back with their set. So the table holds what every port
+ * can check without a request: the closure, which admits nobody, the cutoffs, which revoke all
  * sign-ins before a time, and the suspended tenants. `credentialRefusal` applies them.
  */
 

@@ -2,7 +2,7 @@
  * Decides whether a user's credential is still accepted.
  *
  * A signature proves that the cluster or a back end once issued a token. Whether it is still valid
- * depends on what has happened since, and the answer must be the same at every port. So gateways,
+ * depends on what has happened since, and the response must be the same at every port. So gateways,
  * routers, entry points and the server API all call `credentialRefusal`, each with what it knows.
  *
  * The facts come from two places. The user's set stores bans, sign-outs and the account id
@@ -38,7 +38,7 @@ export interface UserCredential {
 export interface UserAccess {
   /** When the user was banned; 0 if the user is not banned. */
   readonly bannedSinceMs: number
-  /** The user's tenant has imposed the ban, and so may lift it. */
+  /** The user's tenant imposed the ban, and so may lift it. */
   readonly isTenantBan?: boolean | undefined
   /** The state of a guest's access. Undefined for a user who is not a guest. */
   readonly guest?: 'active' | 'expired' | undefined

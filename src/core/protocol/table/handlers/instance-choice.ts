@@ -53,7 +53,7 @@ export class InstanceChoice<T extends Candidate> {
   /**
    * The instances, of all versions, that may have been the home of a key earlier. An instance can
    * have ranked first only if its hash is higher than those of all older instances, which is true
-   * of about ln n out of n. The current second is included too, because it stands in while the
+   * of about ln n out of n. The current runner-up is included too, because it stands in while the
    * first is unreachable.
    */
   formerHomes(key: string): T[] {

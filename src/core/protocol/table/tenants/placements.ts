@@ -8,7 +8,7 @@ export function tenantOfSlot({ tenants }: Placed, slot: number): Tenant | undefi
 }
 
 /**
- * The placement that forbids a set to own a slot; undefined if there is none. A *placement*
+ * The placement that forbids a set from owning a slot; undefined if there is none. A *placement*
  * confines a tenant's slots to some sets. An exclusive one also keeps all other slots out of them.
  */
 export function placementAgainst(

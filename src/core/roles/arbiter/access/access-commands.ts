@@ -30,7 +30,7 @@ const recoveryCutoffsMax = 4
 /**
  * Applies an access command to the table. Returns the same object if nothing changes.
  * @param atMs the wall clock of the leader.
- * @param epoch of the new table.
+ * @param epoch the epoch of the new table.
  */
 export function withAccessCommand(
   table: RoutingTable,

@@ -23,7 +23,7 @@ export type TenantRefusal =
  * Adds a tenant by splitting its keys off every slot. Each new slot inherits the owner and the
  * ownership epoch of the slot that had its keys, so no data moves. A tenant that was removed gets
  * its former slots again. Returns the same object if the tenant exists.
- * @param epoch that of the new table.
+ * @param epoch the epoch of the new table.
  */
 export function withTenant(
   table: RoutingTable,
@@ -68,7 +68,7 @@ function withSplit(table: RoutingTable, split: TenantSplit): RoutingTable | Tena
 /**
  * Removes an added tenant, its placement and its pin. Its slots remain, as slots of users without a
  * tenant. Returns the same object if there is no such tenant.
- * @param epoch of the new table.
+ * @param epoch the epoch of the new table.
  */
 export function withoutTenant(
   table: RoutingTable,

@@ -13,7 +13,7 @@ export type ResumeCommand = ValueOf<typeof resumeCommand>
 /**
  * Resumes these sets from the chosen histories. All their slots get a new ownership epoch and a new
  * era, and their moves are cancelled. A retry returns the same table.
- * @param epoch of the new table.
+ * @param epoch the epoch of the new table.
  */
 export function withResumed(
   table: RoutingTable,

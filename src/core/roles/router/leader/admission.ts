@@ -4,8 +4,8 @@
  * *slotEpoch*: the table version at which that slot last changed owner. Comparing it with the
  * slotEpoch in this set's log shows who is behind:
  *
- * - STALE_SLOT, MOVED: the caller is, and needs a newer table.
- * - ROUTER_BEHIND: this router is, and the caller retries.
+ * - STALE_SLOT, MOVED: the caller is behind, and needs a newer table.
+ * - ROUTER_BEHIND: this router is behind, and the caller retries.
  * - SLOT_SEALED: the slot is frozen for a move.
  *
  * Invariant: a request is admitted only by a leader whose log owns the slot at exactly that
@@ -61,7 +61,7 @@ export interface RouterParts {
   readonly archive?: Archive | undefined
   /**
    * Whether archived messages are unreachable: no archive is configured, but the operator has not
-   * given up the messages of a former one.
+   * abandoned the messages of a former one.
    */
   lacksArchive(): boolean
   readonly notifications?: NotificationOptions | undefined
@@ -71,8 +71,8 @@ export interface RouterParts {
 }
 
 /**
- * Whether the group has acted on a later table than the one that this process has. By its own table
- * the process would route to a set that a user has left.
+ * Whether the group has acted on a later table than the one that this process has. With its own
+ * table, the process would route to a set that a user has left.
  */
 export function isBehind({ env, machine, rows }: RouterParts): boolean {
   return env.table().epoch < machine.ownership.routeEpoch(rows)
@@ -136,8 +136,8 @@ export class Admission {
   }
 
   /**
-   * Why this replica cannot serve requests: it is a follower, or there is no leader. Undefined: it
-   * leads.
+   * Why this replica cannot serve requests: it is a follower, or there is no leader. Undefined if
+   * it leads.
    */
   leadership(): ErrorCode | undefined {
     const { replica, replicaId } = this.#parts

@@ -42,7 +42,7 @@ export class Evictions {
     this.#prune()
   }
 
-  /** Evicts connections that an operator has ended. */
+  /** Evicts connections that an operator has closed. */
   ended(routes: readonly Route[], reason: EvictionReason, leads: boolean): void {
     for (const route of routes) this.#evict(route, reason, undefined, leads)
     this.#prune()

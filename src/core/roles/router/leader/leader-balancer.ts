@@ -21,9 +21,10 @@ const backoffMax = 32
 const forgetAfter = 4 * backoffMax
 
 /**
- * Spreads the leaders of sets that share nodes. A node hands one set over to another node that
- * leads at least two sets fewer. Each such step reduces the imbalance, so balancing terminates.
- * Sets that share only machines follow `planLeaders`. The home site of a set has priority.
+ * Spreads the leaders of sets that share nodes. A node transfers leadership of one set to another
+ * node that leads at least two sets fewer. Each such step reduces the imbalance, so balancing
+ * terminates. Sets that share only machines follow `planLeaders`. The home site of a set has
+ * priority.
  */
 export class LeaderBalancer {
   readonly #parts: RouterParts
@@ -123,7 +124,10 @@ function setsInService(table: RoutingTable | undefined): Parameters<typeof planL
   }))
 }
 
-/** Whether this node knows all that `other` leads, because it has a replica of each of its sets. */
+/**
+ * Whether this node knows all the sets that `other` leads, because it has a replica of each of its
+ * sets.
+ */
 function sharesAllSets({ sets }: RoutingTable, other: string, ownNode: string): boolean {
   return sets.every(({ routers }) => {
     const isOn = (id: string): boolean => routers.some(({ nodeId }) => nodeId === id)

@@ -73,7 +73,7 @@ export interface LeaderPart {
   /** The process has adopted a newer routing table. */
   onTable?(): void
   /**
-   * The newer routing table has a further split, so the slots of some names have changed. Precedes
+   * The newer routing table has a new split, so the slots of some names have changed. Precedes
    * `onTable`.
    */
   onSplit?(): void
@@ -203,7 +203,7 @@ function createQuotas(shared: SharedPorts) {
   }
 }
 
-/** The parts that detect a set which has gone back in time: this one, or another one. */
+/** The parts that detect a set which has been rolled back: this one, or another one. */
 function createFencing(shared: SharedPorts, { warmUp, arbiters }: LeaderPorts) {
   const branchStart = new BranchStart(shared.parts, shared.proposals, warmUp)
   const fence = new Fence(shared, { branchStart, warmUp }, arbiters)

@@ -25,7 +25,7 @@ interface Lease {
   readonly transferId: string
   readonly transferBootId: number
   untilMs: number
-  /** The connections of the gateway; undefined until it has renewed the lease in this term. */
+  /** The gateway's connections; undefined until it has renewed the lease in this term. */
   connections: number | undefined
   report?: GatewayReport
   expiring: boolean

@@ -62,7 +62,10 @@ interface ProposalsOptions {
   readonly replica: Omit<ReplicaApi, 'getRow' | 'readRows'>
   readonly work: RowWork
   readonly limits: RouterLimits
-  /** The slot space in the log. An entry carries what the table has beyond it. */
+  /**
+   * The slot space in the log. An entry carries any part of the table's slot space that the log
+   * does not have yet.
+   */
   loggedSpace(): SlotSpace
   /** A request's command was applied, or certainly or possibly was not (`CommandError`). */
   settle(caller: EndpointId, request: Packet, result: unknown): void
@@ -220,10 +223,10 @@ export class Proposals {
    * Decides whether the open entry waits for further commands, and if so schedules a wake-up.
    *
    * Each entry costs CPU time on all replicas, so fewer and larger entries are faster when CPUs are
-   * busy. The wait grows with the square of the scarcity, because short waits for a CPU are normal.
-   * There is no wait with a single voter, where entries are cheap. Nor is there one when the entry
-   * has as many commands as were recently pending at once: probably all callers are then waiting
-   * for it, and no further command would arrive.
+   * busy. The wait grows with the square of CPU contention, because short waits for a CPU are
+   * normal. There is no wait with a single voter, where entries are cheap. Nor is there one when
+   * the entry has as many commands as were recently pending at once: probably all callers are then
+   * waiting for it, and no further command would arrive.
    */
   #deferForBatching(): boolean {
     if (this.#open === undefined || this.#isFull(this.#open)) return false

@@ -61,7 +61,7 @@ export class Replies {
   }
 }
 
-/** The header alone, for a later answer: the request's payload can be freed. */
+/** The header alone, for a later response: the request's payload can be freed. */
 export function headerOf(request: PacketHeader): PacketHeader {
   const { hop, priority, bootId, sequence, deadlineMs, clusterTag } = request
   const { epoch, slot, slotEpoch, term } = request
@@ -70,7 +70,7 @@ export function headerOf(request: PacketHeader): PacketHeader {
 
 /**
  * Whether a packet is a response. A router never replies to one: two processes could reply to each
- * other without end.
+ * other forever.
  */
 export function isAnswer({ kind }: Packet): boolean {
   return kind === 'ERROR' || kind === 'TABLE' || kind === 'RAFT' || kind.endsWith('_OK')

@@ -27,15 +27,15 @@ export type CallKind =
   | 'RECORDS_WRITE'
   | 'WITNESS'
 
-/** A request without an answer yet. */
+/** A request without a response yet. */
 export interface SetCall {
   readonly to: EndpointId
   readonly sequence: number
 }
 
 /**
- * The answer, or why there is none. `redirected`: the replica named another one as the leader, so a
- * retry needs no pause.
+ * The response, or why there is none. `redirected`: the replica named another one as the leader, so
+ * a retry needs no pause.
  */
 export type CallResult<K extends CallKind> = PayloadOf<`${K}_OK`> | 'failed' | 'redirected'
 
@@ -43,7 +43,7 @@ interface PendingCall extends SetCall {
   readonly setId: string
   readonly answerKind: string
   readonly sentAtMs: number
-  /** After this time, the answer counts as lost although the link has not broken. */
+  /** After this time, the response counts as lost although the link has not broken. */
   readonly patienceMs: number
   readonly done: (result: unknown, call: SetCall) => void
 }
@@ -53,14 +53,14 @@ interface Inquiry extends SetCall {
   readonly sentAtMs: number
 }
 
-/** After this time without an answer, another replica is asked for the leader. */
+/** After this time without a response, another replica is asked for the leader. */
 const overdueMs = 1_000
 /** Bounds of `patienceMs`. It doubles after each call to the set that has reached it. */
 const firstPatienceMs = 10_000
 const patienceMaxMs = 60_000
 /**
- * The dummy read used for an inquiry. No move has the epoch 0, so each version refuses it, and a
- * follower does so with the name of its leader.
+ * The dummy read used for an inquiry. No move has the epoch 0, so every version refuses it, and a
+ * follower does so with a leader hint.
  */
 const noRead: PayloadOf<'SLOT_READ'> = { slot: 0, epoch: 0, part: 'rows', after: '', ranges: [] }
 
@@ -82,13 +82,13 @@ const errorsOfLeaders = new Set<ErrorCode>([
  *
  * A link delivers its packets or breaks, and a leader answers each request. A call that is merely
  * late is therefore still in progress, and a retry would delay it further. It fails when the link
- * breaks, or when another replica names another leader.
+ * breaks, or when another replica names a different leader.
  */
 export class SetCalls {
   readonly #env: RoleEnv
   readonly #hints: LeaderHints
   readonly #nodeId: string
-  /** The calls without an answer, by sequence, oldest first. */
+  /** The calls without a response, by sequence, oldest first. */
   readonly #pending = new Map<number, PendingCall>()
   /** The routers to which there is a link. */
   readonly #linked = new Set<EndpointId>()
@@ -166,7 +166,7 @@ export class SetCalls {
     if (call !== undefined) this.#pending.delete(call.sequence)
   }
 
-  /** The answer to this call was of no use: the next call goes to another replica. */
+  /** The response to this call was unusable: the next call goes to another replica. */
   avoid({ to }: SetCall): void {
     this.#hints.failed(this.#env.table(), to)
   }
@@ -235,7 +235,7 @@ export class SetCalls {
     env.send(to, packet('SLOT_READ', noRead, { bootId: env.bootId, sequence }))
   }
 
-  /** Handles the answer to an inquiry. @returns false if the error answers none. */
+  /** Handles the response to an inquiry. @returns false if the error answers none. */
   #endInquiry(from: EndpointId, { sequence, term, payload }: Packet<'ERROR'>): boolean {
     const [setId] = [...this.#inquiries].find(([, it]) => it.sequence === sequence) ?? []
     if (setId === undefined) return false

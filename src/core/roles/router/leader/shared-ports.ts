@@ -6,7 +6,7 @@ import type { Replies } from './replies.ts'
 import type { DeletionClock } from './retention/deletion-clock.ts'
 import type { SessionRoutes } from './session-routes.ts'
 
-/** What the parts of the leader have in common. */
+/** The dependencies that the leader's components share. */
 export interface SharedPorts {
   readonly parts: RouterParts
   readonly limits: RouterLimits

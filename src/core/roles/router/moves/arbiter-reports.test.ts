@@ -20,7 +20,7 @@ class Harness {
     )
   }
 
-  /** Reports the same every 50 ms, and returns the targets. */
+  /** Sends the same report every 50 ms, and returns the targets. */
   insist(ms: number): string[] {
     for (const endMs = this.env.now + ms; this.env.now < endMs; this.env.now += 50) {
       this.reports.report([7], 3, 'imported')

@@ -79,7 +79,7 @@ export class ArbiterReports {
   }
 
   /**
-   * Handles the answer to a report.
+   * Handles the response to a report.
    * @returns undefined if it belongs to no report, and true if the report may be sent to another
    * arbiter immediately.
    */

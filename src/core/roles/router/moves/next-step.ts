@@ -7,7 +7,7 @@ import type { SlotState, SlotStep } from '../state/ownership.ts'
  * state in this set's log. The formal model test/models/slot-move.pml makes the same decisions.
  */
 
-/** A slot according to the log of a set: see `Ownership`. */
+/** A slot according to a set's log: see `Ownership`. */
 export interface LoggedSlot {
   readonly slot: number
   readonly state: SlotState

@@ -163,7 +163,7 @@ describe('copying a slot', () => {
     if (!lost) {
       expect(stage.parts).toEqual(['sessions', 'seal'])
       stage.answer({ sealed: true })
-      // Asked for beside the sessions, and of no interest here.
+      // This is requested along with the sessions, and is irrelevant here.
       expect(stage.asked.pop()!.payload.part).toBe('rows')
     } else stage.log()
     arrival.tick()
@@ -186,7 +186,7 @@ describe('copying a slot', () => {
     arrival.tick()
     stage.answer({})
     stage.answer({ sealed: true })
-    // Asked for beside the sessions, and of no interest here.
+    // This is requested along with the sessions, and is irrelevant here.
     expect(stage.asked.pop()!.payload.part).toBe('rows')
     // A replica that led the old set earlier, and lacks the messages accepted since.
     stage.answer({

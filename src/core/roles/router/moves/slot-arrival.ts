@@ -8,7 +8,7 @@
  * Pages are requested from the old set's `SlotSource` with SLOT_READ, and proposed to this set's
  * Raft log as *imports*.
  *
- * If the old set is *lost* (its majority is gone for good), there is one pass and no seal. The
+ * If the old set is *lost* (its majority is permanently gone), there is one pass and no seal. The
  * source is its *survivor*, a single replica that may lack acknowledged messages. The copies that
  * other sets keep of the slot's sessions are therefore read first. Each session then gets a
  * *break*: it continues in a new *era* of much higher msgids, so that no msgid is used twice. A set
@@ -277,7 +277,7 @@ export class SlotArrival {
       for (const { session, base } of hasPiece ? bases.slice(0, -1) : bases) {
         this.#held.set(session, firstAfter(base) - 1)
       }
-      // A pass with the pieces of a base takes long, so it counts as a large one, and another pass
+      // A pass with the pieces of a base is slow, so it counts as a large one, and another pass
       // follows before the seal.
       if (hasPiece) this.#copied += lagMessages
       then()

@@ -9,7 +9,7 @@
  * Invariants:
  * - A message stays while an outbox for another set refers to it (`OutboxScanner`).
  * - A copy stays while another member of its session lives in this set.
- * - A row is deleted after the copies that it leads to, so a new leader can find what is left.
+ * - A row is deleted after the copies that it refers to, so a new leader can find what is left.
  */
 
 import type { RowPage, RowRange } from '#raft/replica/store.ts'
@@ -37,7 +37,7 @@ export class SlotCleaner {
   /** Home slots of the data to delete. */
   readonly #slots = new Set<number>()
   /**
-   * The keys that the last page of rows leads to. This is a generator, because a page of the user
+   * The keys that the last page of rows refers to. This is a generator, because a page of the user
    * index can name millions of messages.
    */
   #found: Iterator<string> = [].values()
@@ -113,8 +113,8 @@ export class SlotCleaner {
   *#keysOf(rows: RowPage['rows']): Generator<string, void> {
     for (const [key, value] of rows) {
       const { kind, id } = slotRowName(key)
-      // After an aborted move, the epoch of the slot is that of the move. The copies that this move
-      // has brought are deleted too.
+      // After an aborted move, the slot's epoch is that of the move. The copies that this move
+      // imported are deleted too.
       const isAborted = kind === importedCopyRows.name && moveOfImportedCopy(value) === this.#epoch
       if (isAborted || kind === slotGroupRows.name) yield* this.#keysOfCopy(id)
       else if (kind === 'user-page') {
@@ -126,7 +126,7 @@ export class SlotCleaner {
 
   /**
    * The keys of a copy that a user of the slot has had, unless another member in this set needs it.
-   * The row of the session is deleted first, so where it exists, its messages are complete.
+   * The session's row is deleted first, so where it exists, its messages are complete.
    */
   *#keysOfCopy(session: string): Generator<string, void> {
     const { parts, routes } = this.#ports

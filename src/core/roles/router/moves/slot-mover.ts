@@ -1,6 +1,6 @@
 /*
- * Slot moves, as seen by the leader of a set. A slot is a hash partition of the users and sessions;
- * a set is a Raft group of routers that owns some slots. To grow or shrink the cluster, a slot must
+ * Slot moves, as seen by a set's leader. A slot is a hash partition of the users and sessions; a
+ * set is a Raft group of routers that owns some slots. To grow or shrink the cluster, a slot must
  * pass to another set with all its data while its users keep sending, and any leader may crash on
  * the way.
  *
@@ -154,7 +154,7 @@ export class SlotMover {
     return view.table.moves.length > 0 || this.#hasUnsettled ? 0 : restMs
   }
 
-  /** Handles an answer of the arbiters. */
+  /** Handles a response of the arbiters. */
   onAnswer(answer: Packet<'MOVE_REPORT_OK'> | Packet<'ERROR'>): void {
     if (this.#reports.onAnswer(answer) === true) this.#replan()
   }
@@ -236,7 +236,7 @@ export class SlotMover {
 
   /**
    * Sends the old sets a keepalive by requesting the seal again. While this set waits for its disks
-   * or for the arbiters it requests no data, and the old set would take it for dead.
+   * or for the arbiters it requests no data, and the old set would assume that it has failed.
    */
   #remind(view: TableView, imported: readonly number[]): void {
     const { env, calls } = this.#ports.parts

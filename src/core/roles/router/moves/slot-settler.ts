@@ -6,7 +6,7 @@
  * served meanwhile.
  *
  * Invariant: a home answers only once it routes by a table that names this set. Each message is
- * therefore either covered by the answer or sent here later.
+ * therefore either covered by the response or sent here later.
  *
  * The settler also exchanges each session's read cursors with the set of the other member, who may
  * have moved at the same time.

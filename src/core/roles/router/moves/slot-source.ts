@@ -1,7 +1,7 @@
 /*
  * The sending side of a slot move (slot-mover.ts has the overview). The new set pulls the data with
  * SLOT_READ and tracks the progress itself. Each request names a part and a position and is
- * answered from stored rows, so the transfer survives a change of leader here. The parts are:
+ * answered from stored rows, so the transfer survives a leader change here. The parts are:
  *
  * - `sizes`: how large some slots are, so that the new set can form batches.
  * - `sessions`, `messages`, `journal`: the bulk of the data, readable while the slot is served.
@@ -15,7 +15,7 @@
  *
  * Invariants:
  * - Only the set that the routing table names for the move or the resumption may read.
- * - Apart from `ofCopies`, an answer says `sealed` only if all its slots are frozen for this move.
+ * - Apart from `ofCopies`, a response says `sealed` only if all its slots are frozen for this move.
  * - A request is checked again after each asynchronous read, since the move may have ended.
  */
 
@@ -61,8 +61,8 @@ export interface SourcePorts extends SharedPorts {
 }
 
 /**
- * When the new set of a sealed slot has last shown that it waits for the slot. The slots of a batch
- * share one object, because most of them need no request of their own.
+ * When the new set of a sealed slot last showed that it is waiting for the slot. The slots of a
+ * batch share one object, because most of them need no request of their own.
  */
 export interface SealActivity {
   /** The time of its last request of any kind, including a repeated seal request. */
@@ -71,14 +71,14 @@ export interface SealActivity {
   readAtMs: number
 }
 
-/** Limit for messages, and for each range of rows: the first answer has a page of each range. */
+/** Limit for messages, and for each range of rows: the first response has a page of each range. */
 const pageBytesMax = 64 * 1024
 const pageMessages = 500
 const readsMax = 128
 /** A slot up to this size is read as a whole, and not by the kinds of its rows. */
 const smallSlotBytes = 16 * 1024
 const fewRanges = 3
-/** The size of one slot in the list of an answer. */
+/** The size of one slot in the list of a response. */
 const measuredSlotBytes = 8
 const empty: Answer = { sealed: false, next: '', sessions: [], messages: [], rows: [] }
 
@@ -133,8 +133,8 @@ export class SlotSource {
   }
 
   /**
-   * Why a request must be refused, or undefined. One bad slot refuses the whole request; the new
-   * set retries with the slots that still move.
+   * Why a request must be refused, or undefined. One bad slot fails the whole request; the new set
+   * retries with the slots that still move.
    */
   #refusal(from: EndpointId, request: SlotRead): ErrorCode | undefined {
     const { env } = this.#ports.parts
@@ -216,7 +216,7 @@ export class SlotSource {
       if (machine.resumption.ofGroup(rows).dropping !== undefined) return 'OVERLOADED'
     }
     if (env.table().owner(slot)?.setId === callerSet) return undefined
-    // The caller drops what this answer lacks, so the sessions must be complete.
+    // The caller drops what this response lacks, so the sessions must be complete.
     const state = machine.ownership.state(rows, slot)
     const isServed = (state === 'owned' || state === 'sealed') && fence.maySendTo(callerSet)
     return isServed || (state === 'imported' && fence.state === 'resuming')
@@ -327,14 +327,14 @@ export class SlotSource {
     return { messages, bases }
   }
 
-  /** Begins to drop a copy. The caller retries until it is gone, and only then gets an answer. */
+  /** Begins to drop a copy. The caller retries until it is gone, and only then gets a response. */
   #drop(from: EndpointId, request: SlotRead): void {
     const { parts, routes, proposals, survives } = this.#ports
     const { env, machine, rows, setId } = parts
     const { epoch, ranges } = request.payload
     const { session, from: forkMsgid } = ranges[0]!
     const slot = routes.homeSlot(session)
-    // If the caller's channel has begun again, the request is a late duplicate.
+    // If the caller's channel has restarted, the request is a late duplicate.
     const isLate = machine.channels.inboxEpoch(rows, from.split('/')[1]!) === epoch
     if (survives() || isLate || machine.sessions.get(rows, slot, session).latest === 0) {
       this.#answer(from, request, {})
@@ -482,7 +482,7 @@ export class SlotSource {
     ranges: readonly string[],
     page: {
       readonly take: TakeRow
-      /** Builds the answer. @param next where the reader continues; empty at the end. */
+      /** Builds the response. @param next where the reader continues; empty at the end. */
       answer(next: string): Partial<Answer>
     }
   ): void {

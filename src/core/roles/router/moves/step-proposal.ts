@@ -15,7 +15,7 @@ export function isDone(result: unknown): boolean {
 
 /**
  * Proposes a step of a move.
- * @param onResult gets the result of its command.
+ * @param onResult receives the result of its command.
  * @returns false when there is no room now; then there is no effect.
  */
 export function proposeStep(

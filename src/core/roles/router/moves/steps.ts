@@ -4,7 +4,7 @@ import { type CommandName, type CommandOf, writeCommand } from '../state/command
 import { mayHaveRows, type SlotContents, scanSlots } from './batches/slot-scan.ts'
 
 /**
- * Long work of a leader, written as sequential code although a role awaits no promises. The
+ * Long-running leader work, written as sequential code even though roles cannot await promises. The
  * generator yields a step whenever it must wait, and the step calls `resume` when it has ended.
  */
 export type Steps<T = void> = Generator<(resume: () => void) => void, T>
@@ -33,7 +33,7 @@ export function* readPage(
   return page
 }
 
-/** Proposes a command, and waits for its result. @returns whether the command had its effect. */
+/** Proposes a command, and waits for its result. @returns whether the command took effect. */
 export function* propose<K extends CommandName>(
   { parts, proposals }: SharedPorts,
   name: K,

@@ -14,7 +14,7 @@ function logWith(...firstIndexes: number[]) {
 it('contains the entries of each branch up to the start of the next one', () => {
   const contains = logWith(10, 100)
   expect([contains(1, 50), contains(2, 1_000_000)]).toEqual([true, true])
-  // The first branch went on in another history, and so did the second.
+  // The first branch continued in another history, and so did the second.
   expect([contains(1, 101), contains(2, 1_000_001)]).toEqual([false, false])
 })
 

@@ -60,8 +60,8 @@ export class Branches extends SetWideTable<BranchesRow> {
   }
 
   /**
-   * The earliest mark for a witness that proves an applied entry. The log must have a branch.
-   * As `lacks` requires, the empty entry before a branch counts as a part of that branch.
+   * The earliest mark for a witness that proves an applied entry. The log must have a branch. As
+   * `lacks` requires, the empty entry before a branch counts as part of that branch.
    */
   markOf(rows: RowReader, index: number): LogMark {
     const { branches } = this.ofGroup(rows)
@@ -133,8 +133,8 @@ export class FormerLogs extends SlotTable<FormerLogsRow> {
   }
 
   /**
-   * Invalidates all marks from before this epoch of the slot. A log without branches stands for
-   * that.
+   * Invalidates all marks from before this epoch of the slot. A log without branches represents
+   * this.
    */
   resumed(rows: RowReader, slot: number, slotEpoch: number): void {
     const row = this.ofSlot(rows, slot, `${slot}`)
@@ -154,10 +154,10 @@ export class FormerLogs extends SlotTable<FormerLogsRow> {
     const log = logs.find(one => one.slotEpoch === slotEpoch)
     if (log === undefined) return false
     const at = log.branches.findLastIndex(({ id }) => id === branch)
-    // The former set went on after the seal, and may have begun further branches. So its last known
-    // branch has no end.
+    // The former set kept running after the seal, and may have begun further branches. So its last
+    // known branch has no end.
     if (at >= 0) return index > (log.branches[at + 1]?.firstIndex ?? Number.POSITIVE_INFINITY)
-    // The next set may have pushed to a connection before its gateway ended it.
+    // The next set may have pushed to a connection before its gateway closed it.
     if (logs.some(({ branches }) => branches.some(({ id }) => id === branch))) return false
     return index > log.branches[0]!.firstIndex && index <= log.sealIndex
   }

@@ -26,8 +26,8 @@ export interface OutboxItem {
   readonly slot: number
   readonly session: string
   /**
-   * The message of the item. With 0, the item has no message, only the cursors of the members of
-   * the session.
+   * The message of the item. With 0, the item has no message, only the cursors of the session's
+   * members.
    */
   readonly msgid: number
 }

@@ -25,7 +25,7 @@ import { archiveCommands } from './retention/archive-commands.ts'
 import { roomCommands } from './rooms/room-commands.ts'
 import { divisionCommands } from './splits/division-commands.ts'
 
-/** All commands of a router's log. Each is declared in the file of its subject, in `commands/`. */
+/** All commands of a router's log. Each is declared in the relevant file under `commands/`. */
 export const commands = {
   append,
   amendArchived,

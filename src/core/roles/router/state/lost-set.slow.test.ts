@@ -378,7 +378,7 @@ describe('a set that has lost its majority', () => {
 describe('the recovery of a set that has gone back in time', () => {
   const [one, other] = homeIn('s1', ann, [cleo, ...uidsOf(before, 's2', 12)])
 
-  /** The conversations in the index of a user. */
+  /** The conversations in a user's index. */
   function listed({ world }: Recovery, uid: string): string[] {
     const { endpoint } = world.leader(world.view.owner(world.view.slotOf(uid))!.setId)
     const sync = { uid, share: 1, cursors: [], fromNewest: false, position: undefined, skip: 0 }

@@ -256,7 +256,7 @@ export class Ownership implements RowCache {
 
   /**
    * Executes a step of the move that began at table epoch `move`. @param epoch for `take` and
-   * `leave`, of the table that ended the move; for `settle` and `forget`, of the slot. False: the
+   * `leave`, of the table that ended the move; for `settle` and `forget`, of the slot. False if the
    * slot is not in the state where the step begins, and there was no effect.
    */
   step(

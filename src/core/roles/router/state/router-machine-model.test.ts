@@ -56,7 +56,7 @@ const send: fc.Arbitrary<Send> = fc
   })
   .map(({ pair: [from, to], device, id, body }) => ({ from, to, device, id, body }))
 
-/** The expected answers to appends, in a simple implementation. */
+/** The expected responses to appends, in a simple implementation. */
 class NaiveRouter {
   readonly timelines = new Map<string, Send[]>()
   readonly accepted = new Map<string, { id: number; msgid: number }[]>()

@@ -58,7 +58,7 @@ export interface MachineListener extends RecordListener {
   queued(targetSet: string, position: number, session: string, message: Buffer): void
   /** A connection was registered. @param replaced the connections that it has replaced. */
   registered(route: Route, replaced: readonly Route[]): void
-  /** An operator has ended these connections. */
+  /** An operator has closed these connections. */
   ended(routes: readonly Route[], reason: 'kicked' | 'banned' | 'signed-out' | 'role-changed'): void
   /** The connection has ended, whether it still had a route or not. */
   unregistered(route: Route): void
@@ -66,7 +66,7 @@ export interface MachineListener extends RecordListener {
   connectionsChanged?(slot: number, uid: string): void
   /** This user connected or disconnected at this wall-clock time. */
   wasConnected?(uid: string, wallMs: number): void
-  /** A conversation was added to the index of a user. */
+  /** A conversation was added to a user's index. */
   indexed?(slot: number, uid: string): void
   /** These users have joined or left a group, or were introduced. Undefined: any user. */
   membersChanged?(row: SessionRow, uids: readonly string[] | undefined): void
@@ -179,7 +179,7 @@ export class RouterState {
    */
   changed(row: SessionRow, members: number, isReceipt = false): void {
     this.sessions.touch(row)
-    // A user who has only written to another one must not learn when that one is active.
+    // A user who has only written to another user must not learn when that user is active.
     const observers = members & (Number(isContact(row, 0)) | (Number(isContact(row, 1)) << 1))
     if (observers !== 0) this.changes.add(this.index, row.session, observers)
     this.listener.changed(row, members, isReceipt)
@@ -209,7 +209,7 @@ export class RouterState {
   }
 
   /**
-   * Makes the indexes of a user agree with the roster.
+   * Syncs a user's indexes with the roster.
    * @returns true if the group was marked as left before.
    */
   indexMember(

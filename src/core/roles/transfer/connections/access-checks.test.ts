@@ -6,7 +6,7 @@ import type { ErrorCode } from '#base/error-codes/error-codes.ts'
 import type { KindName } from '#protocol/packets/kinds.ts'
 import { packet } from '#protocol/packets/packet.ts'
 
-/** A gateway whose set answers questions, and announces no change. All users are online. */
+/** A gateway whose set answers queries, and announces no change. All users are online. */
 class Gateway extends TransferHarness {
   isGuest = false
   isInScope = true

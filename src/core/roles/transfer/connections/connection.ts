@@ -10,7 +10,7 @@ import type { RecentPushes } from './recent-pushes.ts'
 export interface Watched {
   readonly uid: string
   readonly watches: Set<Watch>
-  /** Undefined until the first answer. */
+  /** Undefined until the first response. */
   online: boolean | undefined
   askedMs: number
   heardMs: number
@@ -65,7 +65,7 @@ export class Connection implements WheelEntry {
   readonly scheme: ClientScheme
   /**
    * `new`: no valid CONNECT yet. `opening`: its route is being registered. `closed`: only pending
-   * answers still refer to it. `forwarded`: its transport carries it to the set of its user.
+   * answers still refer to it. `forwarded`: its transport carries it to its user's set.
    */
   phase: 'new' | 'opening' | 'open' | 'forwarded' | 'closed' = 'new'
   uid = ''
@@ -98,12 +98,14 @@ export class Connection implements WheelEntry {
   tokenIssuedAtMs = 0
   /** The account that the first token names, if it names one. */
   accountId: string | undefined
-  /** See `AccessChecks`. `due`: the token is new. `checking`: the last check has no answer yet. */
+  /**
+   * See `AccessChecks`. `due`: the token is new. `checking`: the last check has no response yet.
+   */
   access: 'confirmed' | 'due' | 'checking' = 'confirmed'
   accessCheckAtMs = Number.POSITIVE_INFINITY
   /** Pages to push at the end of the turn. */
   turnPages: Page[] | undefined
-  /** One entry for each session. They are few. */
+  /** One entry for each session. There are usually only a few. */
   unacked: Unacked[] | undefined
   /** The groups that the device shows. Undefined unless it is passive. */
   shown: readonly string[] | undefined
@@ -121,7 +123,7 @@ export class Connection implements WheelEntry {
     this.idleMs = idleMs
   }
 
-  /** A client sends no heartbeat while it waits for the answer, so its idle timer starts now. */
+  /** A client sends no heartbeat while it waits for the response, so its idle timer starts now. */
   endPing(nowMs: number): void {
     this.heardAtMs = nowMs
     this.pinging = false

@@ -15,7 +15,7 @@ class LonelyHarness extends PairHarness {
     }
   }
 
-  /** Advances the time without answers. */
+  /** Advances the time without responses. */
   alone(ms: number): void {
     for (const end = this.env.now + ms; this.env.now < end; ) {
       this.env.now += 10

@@ -14,11 +14,11 @@ import { Drain, reconnectWindowMs } from './drain.ts'
 const withinMs = 200
 /** Grace period for the last packets of a client that ignores a request to leave. */
 const graceMs = 3_000
-/** A process that stops waits this long for `openRequests`. Its roles have 8 s to leave. */
+/** A process that stops waits this long for `openRequests`. Its roles have 8 s to shut down. */
 const openRequestsMs = 7_000
 /** Window in which the clients of an isolated gateway leave. */
 const cutOffWindowMs = 500
-/** The clients of a drained zone leave within this window, whatever their number. */
+/** The clients of a drained zone leave within this window, however many there are. */
 const zoneWindowMaxMs = 30_000
 
 export interface DepartureOptions {
@@ -132,7 +132,9 @@ export class Departure {
     return isChanged
   }
 
-  /** Begins a drain, unless one is in progress. @param windowMs gets the number of connections. */
+  /**
+   * Begins a drain, unless one is in progress. @param windowMs receives the number of connections.
+   */
   #begin(windowMs: (connections: number) => number): void {
     if (this.#drains !== undefined) return
     const open = this.#connections
@@ -192,7 +194,7 @@ export class Departure {
     else this.#endIfNoCause()
   }
 
-  /** Other gateways for a client that has just connected; undefined: it may stay. */
+  /** Other gateways for a client that has just connected; undefined if it may stay. */
   elsewhere(scheme: ClientScheme): string[] | undefined {
     if (this.#drains === undefined) return undefined
     const addresses = this.#otherGateways(scheme)
@@ -228,7 +230,7 @@ export class Departure {
     if (due.length > 0) this.#askToLeave(this.#holdBack(due), addresses)
   }
 
-  /** A gateway that is cut off delivers no messages, so its clients leave at once. */
+  /** A gateway that is cut off delivers no messages, so its clients must leave immediately. */
   #mustFinish(connection: Connection): boolean {
     return !this.cutOff && this.#options.openRequests.has(connection)
   }

@@ -19,7 +19,7 @@ export class RecentPushes {
     }
   }
 
-  /** Shortens a page of the answer only at its start: a client may discard what follows a gap. */
+  /** Shortens a page of the response only at its start: a client may discard what follows a gap. */
   omitFrom(page: Page): Page {
     const range = this.#ranges?.get(page.session)
     if (range === undefined || range.from !== page.messages[0]?.msgid) return page

@@ -5,7 +5,7 @@ import { packet } from '#protocol/packets/packet.ts'
 import type { RoleEnv } from '#protocol/role.ts'
 import type { Connection } from './connection.ts'
 
-/** A client gives up after 8 s, and a registration may participate of that time. */
+/** A client gives up after 8 s, and a registration may take up part of that time. */
 export const signInWaitMs = 3_000
 /** QUEUED promises the next packet within this time. It is resent well before then. */
 export const queuedMs = 60_000
@@ -35,14 +35,14 @@ const turns: readonly Urgency[] = ['urgent', 'impatient', 'urgent', 'impatient',
 type Register = (onDone: (isAnswered: boolean) => void) => void
 
 export interface SignInPorts {
-  /** Whether the leader of the set has answered this gateway lately. */
+  /** Whether the set's leader has answered this gateway recently. */
   isSetWorking(): boolean
   refuse(connection: Connection, error: RingsetError): void
 }
 
 /**
  * The one queue in which sign-ins wait for the `SignInWindow`. A client that understands QUEUED
- * keeps its place while the set works, because a refusal costs almost as much as a success
+ * keeps its place while the set is available, because a refusal costs almost as much as a success
  * (ADR 248).
  */
 export class SignInQueue {
@@ -88,7 +88,7 @@ export class SignInQueue {
     this.#start()
   }
 
-  /** The sign-in has become urgent. It has no effect on a connection that does not wait. */
+  /** The sign-in has become urgent. It has no effect on a connection that is not waiting. */
   hurry(connection: Connection): void {
     const { idle, urgent } = this.#queues
     const register = idle.get(connection)
@@ -101,7 +101,7 @@ export class SignInQueue {
     this.#laterDue.delete(connection)
   }
 
-  /** The set of this gateway has acknowledged a message of a connected user. */
+  /** This gateway's set has acknowledged a message of a connected user. */
   messageAnswered(tookMs: number): void {
     this.#window.messageAnswered(tookMs, this.#env.nowMs())
   }

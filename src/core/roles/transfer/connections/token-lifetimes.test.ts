@@ -47,7 +47,7 @@ class TokenHarness extends TransferHarness {
     }
   }
 
-  /** Presents a token; returns the code of the refusal, 0 if there is none. */
+  /** Presents a token; returns the refusal code, 0 if there is none. */
   renew(connId: number, token: string): number {
     this.client(connId, packet('TOKEN', { token }, { bootId: 9, sequence: ++this.#sequence }))
     const [error] = this.links.take(connId, 'ERROR')
@@ -82,7 +82,7 @@ describe('a connection whose token expires', () => {
     const connId = harness.open()
     harness.connect(connId, harness.token(1_000))
     const [register] = harness.take('REGISTER')
-    // The answer arrives before the next tick.
+    // The response arrives before the next tick.
     harness.env.now += 1_000
     harness.reply(register!, 'REGISTER_OK', { newerConnSeq: 0, position })
     expect(harness.links.closed.get(connId)).toBe('TOKEN_EXPIRED')

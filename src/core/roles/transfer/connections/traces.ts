@@ -20,9 +20,9 @@ export interface TraceEvent {
   readonly session: string
   readonly msgid: number
   readonly bodyBytes: number
-  /** The code of an error. */
+  /** The error code. */
   readonly error: string
-  /** For an answer: the time since its request. */
+  /** For a response: the time since its request. */
   readonly tookMs: number | undefined
 }
 
@@ -109,7 +109,7 @@ export class Traces {
     }
   }
 
-  /** @param error the code with which the gateway closes it; empty if the client has. */
+  /** @param error the code with which the gateway closes it; empty if the client closed it. */
   closed(connection: Connection, error = ''): void {
     const trace = this.#running(connection)
     if (trace === undefined) return

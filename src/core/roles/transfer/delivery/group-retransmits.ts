@@ -11,8 +11,8 @@ const keptBytesMax = 16 * 1024 * 1024
 const entryBytes = 512
 
 /**
- * Retransmits group pushes without a read: a connection gets the last message of its newest page
- * again. A client that lacks earlier messages too sees the gap, and sends PING.
+ * Retransmits group pushes without reading them again: a connection gets the last message of its
+ * newest page again. A client that lacks earlier messages too sees the gap, and sends PING.
  */
 export class GroupRetransmits implements FanOutSource {
   readonly #env: RoleEnv
@@ -36,7 +36,7 @@ export class GroupRetransmits implements FanOutSource {
     if (known !== undefined) return known
     const { session, first, latest } = page
     const last = page.messages.at(-1)!
-    // The body is a part of a larger buffer, which must not stay in memory.
+    // The body is part of a larger buffer, which must not stay in memory.
     const messages = [{ ...last, body: Buffer.from(last.body) }]
     const pages = [{ session, first, latest, messages }]
     const push = packet('PUSH', { pages, mark: this.#pushes.mark })

@@ -11,7 +11,7 @@ import type { Connection } from '../connections/connection.ts'
 const reportsMax = 65_536
 
 /**
- * The gateway knows what each connection wants of a large group, and the leader only assumes it.
+ * The gateway knows what each connection wants from a large group, and the leader only assumes it.
  * Each page states the assumption, and the gateway reports those that are wrong (ADR 244).
  */
 export class Interests {
@@ -24,7 +24,7 @@ export class Interests {
     this.#env = env
   }
 
-  /** A PING has named the groups that a passive device shows; undefined: it is not passive. */
+  /** A PING has named the groups that a passive device shows; undefined if it is not passive. */
   update(connection: Connection, shown: readonly string[] | undefined): void {
     const before = connection.shown
     connection.shown = shown?.length === 0 ? nothing : shown

@@ -7,7 +7,7 @@ import type { ConnectionTable } from '../connections/connection-table.ts'
 
 /**
  * Forwards notices to clients. They are not stored and not retried. Changed read states that a
- * device has missed come with the answer to its PING.
+ * device has missed come with the response to its PING.
  */
 export class Notices {
   readonly #links: ClientLinks

@@ -17,7 +17,7 @@ interface WaitingPage {
   readonly sizeBytes: number
 }
 
-/** One packet on its way to some connections. */
+/** One packet being sent to some connections. */
 interface Broadcast {
   readonly push: Packet<'PUSH'>
   readonly receivers: readonly Connection[]
@@ -44,8 +44,8 @@ export class PageRounds {
 
   /**
    * False if the caller has to push the page at once. A page for few connections waits only behind
-   * other pages of its session: clients would take its early arrival for a loss.
-   * @param isHidden the receivers do not show the group. Their pages delay no others.
+   * other pages of its session: clients would mistake its early arrival for a loss.
+   * @param isHidden the receivers are not displaying the group. Their pages delay no others.
    */
   add(page: Page, receivers: readonly Connection[], isHidden: boolean): boolean {
     const session = isHidden ? `${page.session}\n` : page.session

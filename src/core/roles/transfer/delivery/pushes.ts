@@ -11,8 +11,8 @@ const messageOverheadBytes = 48
 /**
  * Batches the gateway's pushes, because the cost of fan-out is mostly per packet. A *page* is a run
  * of messages of one session. The pages that a connection gets in one event-loop turn are merged,
- * in order, into PUSH packets of bounded size. A page that goes alone to many connections is one
- * packet object for all of them, so that `ClientListener` can reuse its encoding.
+ * in order, into PUSH packets of bounded size. A page that is sent on its own to many connections
+ * is one packet object for all of them, so that `ClientListener` can reuse its encoding.
  *
  * A push to a slow connection may be dropped. `PushRetransmits` and the device's heartbeat repair
  * that.

@@ -1,5 +1,5 @@
 /*
- * The gateway's side of delivery receipts. A device's PUSH_ACK shows up to which message it has a
+ * The gateway's side of delivery receipts. A device's PUSH_ACK shows how far it has received a
  * session. The gateway reports that to its set's leader, which tells the sender
  * (router/leader/delivery/receipts.ts).
  *

@@ -15,14 +15,14 @@ const intervalMs = 2_500
 const turnMs = 250
 const askedPerTurn = 2_000
 const rechecksPerTurn = 50
-/** Shorter than the interval, so that no older answer replaces a newer one. */
+/** Shorter than the interval, so that no older response replaces a newer one. */
 const deadlineMs = 2_000
 /** A user counts as offline when the user's set has not answered for this long. */
 const staleMs = 10_000
 
 type Subscription = (answer: PayloadOf<'CONTACTS_OK'> | undefined) => void
 
-/** A subscription that waits for its answer. */
+/** A subscription that waits for its response. */
 interface Subscribing {
   /** The subscribed users from whom no message has arrived since the request. */
   readonly others: Set<string>
@@ -55,8 +55,8 @@ export class Watches {
 
   /**
    * Call before the set is asked which of `uids` have written to the user, because the push of a
-   * first message can overtake its answer.
-   * @returns a function that takes the answer and replaces what the connection watches. Call it
+   * first message can overtake its response.
+   * @returns a function that takes the response and replaces what the connection watches. Call it
    * with undefined if the request has failed or the connection has ended.
    */
   subscribe(connection: Connection, uids: readonly string[]): Subscription {
@@ -165,7 +165,7 @@ export class Watches {
     if (uids.length === 0) return
     const { uid, watch } = connection
     this.#caller.request('CONTACTS', { uid, uids }, deadlineMs, result => {
-      // A later subscription has a newer answer.
+      // A later subscription has a newer response.
       if (connection.phase !== 'open' || !watch || connection.watch !== watch) return
       if (result instanceof RingsetError) return this.#queueRecheck(connection, uids)
       const added = result.payload.contacts.filter(contact => watch.others.has(contact))

@@ -49,7 +49,7 @@ export class CrashGuard {
   readonly #isRetired: IsRetired
   readonly #ofRequests = new Map<string, Loss[]>()
   readonly #ofUsers = new Map<string, Loss[]>()
-  /** When each user of `#ofUsers` first got an answer after that user's last loss. */
+  /** When each user of `#ofUsers` first got a response after that user's last loss. */
   readonly #servedAtMs = new Map<string, number>()
   /** When the pause of each paused user ends. */
   readonly #pausedUntilMs = new Map<string, number>()
@@ -111,7 +111,8 @@ export class CrashGuard {
   /**
    * An instance, or one connection to an HTTP endpoint, was lost.
    * @param requests those that it may have begun, or has just answered.
-   * @param running the number of its handlers that are known to have run, also for other gateways.
+   * @param running the number of its handlers that are known to have run, including for other
+   *   gateways.
    * @param isOutage whether an endpoint has failed its health check. It is one loss until it ends.
    */
   lost(
@@ -155,7 +156,7 @@ export class CrashGuard {
 
   /**
    * Blames a user for a loss, if the crashes follow that user: to another instance, or from one
-   * request to the next. An instance that crashes by itself keeps hitting its busiest users, but
+   * request to the next. An instance that crashes on its own keeps hitting its busiest users, but
    * their requests succeed in between, and the other instances survive them.
    */
   #blame(request: SentRequest, loss: Loss): void {

@@ -18,7 +18,7 @@ const ejection = { failures: 5, users: 3, firstMs: 10_000, longestMs: 80_000 } a
 const probationMs = 60_000
 /** Maximum overdue requests tracked per instance. */
 const overdueMax = 64
-/** A handler can crash its instance soon after its answer, for example by a forgotten `await`. */
+/** A handler can crash its instance soon after its response, for example by a forgotten `await`. */
 export const lateCrash = { withinMs: 250, requestsMax: 32 } as const
 
 /**
@@ -132,7 +132,10 @@ export class HandlerInstance {
     return !this.isStopping && this.problem === ''
   }
 
-  /** Whether the instance is healthy. A full one is; an ejected one must first succeed again. */
+  /**
+   * Whether the instance is considered healthy. A full instance is healthy; an ejected one must
+   * first succeed again.
+   */
   isHealthyAt(nowMs: number): boolean {
     return ['up', 'full'].includes(this.stateAt(nowMs)) && !this.#isOnProbation(nowMs)
   }
@@ -176,15 +179,15 @@ export class HandlerInstance {
     if (!isHttpEndpoint(this.endpoint) || this.running === 0) this.overdue = []
   }
 
-  /** Removes and returns the overdue request that has now got its answer. */
+  /** Removes and returns the overdue request that has now got its response. */
   takeOverdue(sequence: number): SentRequest | undefined {
     const index = this.overdue.findIndex(request => request.sequence === sequence)
     return index < 0 ? undefined : this.overdue.splice(index, 1)[0]
   }
 
   /**
-   * The requests that may have blocked an endpoint: those sent before its last answer, and the next
-   * one. The later ones have probably only queued behind them.
+   * The requests that may have blocked an endpoint: those sent before its last response, and the
+   * next one. The later ones have probably only queued behind them.
    */
   blockers(open: readonly SentRequest[]): SentRequest[] {
     const all = [...this.overdue, ...open].sort((a, b) => a.sentAtMs - b.sentAtMs)

@@ -53,7 +53,7 @@ class Harness extends TransferHarness {
     return this.transfer.handlers.instances.services()[0]
   }
 
-  /** Returns `ok`, or the code of the refusal. */
+  /** Returns `ok`, or the refusal code. */
   offer(id: number, change: Partial<PayloadOf<'OFFER'>> = {}): string {
     const identity = { instance: `i${id}`, instanceId: id, startedAtMs: id, version: '1' }
     const offer = { ...identity, names: ['orders.get'], key: '', isStopping: false, ...change }
@@ -469,7 +469,7 @@ it.for([
     const h = withStable({ rejectedVersions: [{ service, version: '2' }] })
     expect(promotes(h, () => h.offer(2, { version: '2' }))).toBe(isPromoted)
     const table = h.view.table!
-    // A report may have left before the rejection.
+    // A report may have been sent before the rejection.
     expect(withStableChanges(table, [{ ...stable, from: '1', to: '2' }]) !== table).toBe(isPromoted)
     expect(withStableChanges(table, [{ ...stable, to: '2' }])).toMatchObject({
       stableVersions: [{ version: '2' }],

@@ -203,7 +203,7 @@ export class HandlerRequests implements Ticking {
 
   /**
    * Adds or renews an instance. Returns `peers` of OFFER_OK, or the reason for rejecting it.
-   * @param facts of an HTTP endpoint. The tenant of another instance comes from its key.
+   * @param facts the state of an HTTP endpoint. The tenant of another instance comes from its key.
    */
   offer(from: EndpointId, offer: PayloadOf<'OFFER'>, facts?: EndpointFacts): number | RingsetError {
     const instance = this.instances.offer(from, offer, facts)
@@ -283,7 +283,7 @@ export class HandlerRequests implements Ticking {
     return this.#guard.stopOf(pending) ?? this.#guard.pauseOf(pending)
   }
 
-  /** The instance parses the data, so the user pays for each value of it. */
+  /** The instance parses the data, so the user is charged for each value in it. */
   #admit(pending: Pending): RingsetError | undefined {
     try {
       const values = admitJson(pending.request.payload.data.toString('latin1'), dataShape)
@@ -443,7 +443,7 @@ export class HandlerRequests implements Ticking {
     this.#place(pending)
   }
 
-  /** Counts an answer that reports a loss. That of a blocked endpoint has been counted already. */
+  /** Counts a response that reports a loss. That of a blocked endpoint has been counted already. */
   #countLoss(
     instance: HandlerInstance,
     request: SentRequest,
@@ -471,7 +471,8 @@ export class HandlerRequests implements Ticking {
     const begun = [...instance.overdue, ...own.filter(({ isLookUp }) => !isLookUp)].filter(
       ({ sentAtMs }) => sentAtMs <= instance.heardAtMs + unreadAfterMs
     )
-    // The last answers of a drain precede the end of each instance that stops.
+    // Every instance that stops gracefully sends responses just before it exits, so these are not
+    // suspects.
     const answered = instance.isStopping ? [] : instance.answeredBefore(this.#env.nowMs())
     this.#guard.lost(instance, [...begun, ...answered], instance.report?.running ?? 0)
     for (const pending of own) {

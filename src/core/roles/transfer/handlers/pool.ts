@@ -53,7 +53,7 @@ export class Pool {
     return this.#choice !== undefined
   }
 
-  /** Whether a version is still deployed. An endpoint is, even while it is down. */
+  /** Whether a version is still deployed. An endpoint counts as deployed even while it is down. */
   hasVersion(version: string): boolean {
     const { serving, withdrawn } = this.members
     return [...serving, ...withdrawn].some(one => one.version === version && !one.isStopping)
@@ -96,11 +96,12 @@ export class Pool {
 
   /** The `ranked` instances in the order in which they are tried. */
   candidates(request: Routed, ranked: HandlerInstance[], nowMs: number): HandlerInstance[] {
-    // The request of this user may be the cause of the silence, and must not reach a second one.
+    // The request of this user may be the cause of the silence, and must not reach a second
+    // instance.
     const blocked = ranked.find(one => one.stateAt(nowMs) === 'silent' && one.owes(request.uid))
     if (blocked !== undefined) return [blocked]
     const rankOf = (one: HandlerInstance): number => instanceStates.indexOf(one.stateAt(nowMs))
-    // An instance without reports cannot tell the gateways that it has the result of a guest.
+    // An instance without reports cannot tell the gateways that it has a guest's result.
     return ranked
       .filter((one, i) => i === 0 || request.key === undefined || one.report !== undefined)
       .sort((a, b) => rankOf(a) - rankOf(b))

@@ -65,7 +65,7 @@ export class Roster {
   readonly #stable: StableWatch
   /** By the name of the API key, so that one key cannot displace the entries of others. */
   readonly #former = new Map<string, FormerInstance[]>()
-  /** The instances that have joined without taking the place of another one. */
+  /** The instances that have joined without replacing another one. */
   readonly #additions = new WeakSet<HandlerInstance>()
 
   constructor(env: RoleEnv, settings: HandlerSettings, stable: StableWatch) {
@@ -180,7 +180,7 @@ export class Roster {
     return [...states.values()]
   }
 
-  /** Whether `next` was started to take the place of `gone`. A canary replaces no other version. */
+  /** Whether `next` was started to replace `gone`. A canary replaces no other version. */
   #replaces(next: HandlerInstance, gone: HandlerInstance): boolean {
     const { version, names, admittedAtMs } = next
     return (

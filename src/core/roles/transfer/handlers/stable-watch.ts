@@ -39,9 +39,9 @@ export class StableWatch {
   }
 
   /**
-   * The stored version if it runs. Otherwise the users stay at their version, or go to the oldest
-   * instance, but to the version of a rule only if no other runs. A rejected version is the last
-   * resort. Empty without instances.
+   * The stored version if it is running. Otherwise the users stay at their version, or go to the
+   * oldest instance, but to the version of a rule only if no other runs. A rejected version is the
+   * last resort. Empty without instances.
    * @param present the last result for this pool.
    */
   versionOf(id: string, name: string, serving: readonly HandlerInstance[], present = ''): string {
@@ -66,7 +66,7 @@ export class StableWatch {
     return standsIn && !this.#isRejected(handler)
   }
 
-  /** Whether a version may become stable by itself, unlike a canary or a rejected one. */
+  /** Whether a version may become stable automatically, unlike a canary or a rejected one. */
   isPromotable(handler: Pick<StableVersion, 'name' | 'version'>): boolean {
     return !this.#hasRule(handler.version) && !this.#isRejected(handler)
   }
@@ -85,7 +85,7 @@ export class StableWatch {
     return this.#env.nowMs() - absence.sinceMs >= returnMs
   }
 
-  /** Notes which stored versions do not run, and reports the changes that the table needs. */
+  /** Notes which stored versions are not running, and reports the changes that the table needs. */
   check(pools: ReadonlyMap<string, Pool>): void {
     const view = this.#env.table()
     if (view.table === undefined) return

@@ -71,7 +71,7 @@ const headsMax = 5_000
 const heartbeatDelayMs = 200
 const heartbeatsAtOnce = 32
 
-/** Requests that go to a logic as they are. */
+/** Requests that are forwarded to a logic unchanged. */
 const forwarded = requestsWith('users')
 
 interface Read {
@@ -197,7 +197,7 @@ export class ClientRequests {
       this.refuse(connection, request, 'BODY_TOO_LARGE', 0)
       return
     }
-    // The answer to the message in progress also answers its retry.
+    // The response to the message in progress also answers its retry.
     const first = connection.sends?.get(request.sequence)
     if (first !== undefined && isRetryOf(first, request)) return
     const retryAfterMs = this.#caller.retryAfterMs(connection, request.payload.session)
@@ -288,7 +288,7 @@ export class ClientRequests {
     connection.pinging = true
     this.interests.update(connection, request.payload.shown)
     if (request.payload.periodic) connection.recentPushes = new RecentPushes()
-    // It also pays for the contacts that are watched until the next heartbeat.
+    // The charge also covers the contacts that are watched until the next heartbeat.
     const costBytes = prices.request + watchedCostBytes * (connection.watch?.contacts.length ?? 0)
     const part = { connection, request, costBytes, skip: 0, pagesBytes: 0, found: undefined }
     if (!request.payload.periodic) this.#sync(part)
@@ -406,8 +406,9 @@ export class ClientRequests {
   }
 
   /**
-   * @param kind of the request to logic, whose answer goes to the client as `answerKind`.
-   * @param onDone gets that answer after it was sent; undefined: none was sent.
+   * @param kind the kind of the request to the logic, whose response goes to the client as
+   *   `answerKind`.
+   * @param onDone receives that response after it was sent; undefined if none was sent.
    */
   #ask<K extends LogicRequest>(
     read: Read,
@@ -497,13 +498,15 @@ export class ClientRequests {
   }
 }
 
-/** The work of the sets for a request, and that of the gateway for its answer. */
+/** The work of the sets for a request, and that of the gateway for its response. */
 function costOf(result: { readonly payload: unknown } | RingsetError, workBytes: number): number {
   const answerBytes = result instanceof RingsetError ? 0 : workOfValue(result.payload)
   return Math.max(workBytes, prices.request) + answerBytes
 }
 
-/** A retry with another predecessor is a new request: it may succeed where the first one fails. */
+/**
+ * A retry with a different predecessor is a new request: it may succeed where the first one fails.
+ */
 function isRetryOf(first: Packet<'SEND'>, { bootId, payload }: Packet<'SEND'>): boolean {
   if (first.bootId !== bootId) return false
   const { clientMsgId, session, type, header, body, order } = first.payload

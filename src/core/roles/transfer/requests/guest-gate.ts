@@ -26,8 +26,8 @@ interface Held {
 
 /**
  * Holds each request of a guest until the guest's set has said whether it is within the scope (ADR
- * 370). The gateway does not cache the answer, so a removal, an expiry or a promotion takes effect
- * from the next request on. The requests of a connection keep their order.
+ * 370). The gateway does not cache the response, so a removal, an expiry or a promotion takes
+ * effect from the next request on. The requests of a connection keep their order.
  */
 export class GuestGate {
   readonly #ports: GuestGatePorts
@@ -44,7 +44,7 @@ export class GuestGate {
   /** Handles a packet of an open connection. False if it does not have to pass the gate. */
   take(connection: Connection, request: Packet): boolean {
     const isOpen = !connection.isGuest && !this.#held.has(connection)
-    // An acknowledgement has no answer, and its delay would cause a second push.
+    // An acknowledgement has no response, and its delay would cause a second push.
     if (isOpen || request.kind === 'PUSH_ACK') return false
     const { caller, links, options, requests } = this.#ports
     const queue = this.#held.get(connection) ?? []

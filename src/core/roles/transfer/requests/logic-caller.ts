@@ -1,7 +1,7 @@
 /*
  * The gateway's retry queue, which hides crashed logics and router elections from clients. A
  * request goes to a logic that `LogicPicker` chooses. After a timeout or a transient error it is
- * retried, at another logic if there is one, until an answer, a final error or its deadline.
+ * retried, at another logic if there is one, until a response, a final error or its deadline.
  * Backoff and a retry budget keep retries from adding to an overload. Under overload (`SetLoad`),
  * messages, heartbeats and sign-ins go before other requests.
  *
@@ -38,7 +38,7 @@ import { ServiceMeter, servedWithinMs } from './service-meter.ts'
 /** Requests that concern one user; logic checks them and forwards them to a router. */
 export type LogicRequest = RequestWith<'gateways'>
 export type LogicResult<K extends LogicRequest> = Packet<`${K}_OK`> | RingsetError
-/** @param workBytes what the answers to all attempts have stated: see `workOf`. */
+/** @param workBytes the total work reported for all attempts: see `workOf`. */
 type Done<K extends LogicRequest> = (result: LogicResult<K>, workBytes: number) => void
 
 type CallerEnv = Pick<RoleEnv, 'bootId' | 'metrics' | 'nowMs' | 'random' | 'send' | 'table'>
@@ -52,7 +52,7 @@ export interface LogicCallerOptions {
    */
   readonly maxPending: number
   readonly maxHeldBytes: number
-  /** Shortest timeout of an attempt; slow answers and failures raise it up to four times. */
+  /** Shortest timeout of an attempt; slow responses and failures raise it up to four times. */
   readonly attemptMs: number
   /** The gateway's own set has acknowledged a message after this time, not counting the hook. */
   onMessageAnswered?(tookMs: number): void
@@ -246,7 +246,7 @@ export class LogicCaller {
     call.sentTo = undefined
   }
 
-  /** Sends a packet to the logic of its user once. False: it was dropped. */
+  /** Sends a packet to the logic of its user once. False if it was dropped. */
   post(sent: Packet<'SIGNAL'>): boolean {
     if (!this.#callsTo(this.#options.setId, this.#env.nowMs()).load.admitsSignals) return false
     const to = this.#picker.pick(sent.payload.uid, '')

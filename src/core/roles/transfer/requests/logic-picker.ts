@@ -114,7 +114,9 @@ export class LogicPicker {
     return best?.endpoint
   }
 
-  /** Whether the logic has another version than the rules require for the user. */
+  /**
+   * Whether the logic runs a different version from the one that the rules require for the user.
+   */
   isStandIn(uid: string, endpoint: EndpointId): boolean {
     const rules = this.#rules
     if (rules.none) return false

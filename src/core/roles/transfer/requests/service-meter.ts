@@ -1,6 +1,8 @@
 import type { Metrics } from '#base/ports.ts'
 
-/** A request that is unanswered after this time counts as not served. A failover takes less. */
+/**
+ * A request that is unanswered after this time counts as not served. A failover takes less time.
+ */
 export const servedWithinMs = 2_000
 const periodMs = 5_000
 const periodCount = 3

@@ -4,8 +4,8 @@ import type { RoleEnv } from '#protocol/role.ts'
 import { prices } from '#protocol/work/work.ts'
 
 /**
- * How much work one user may start at once, and the time until more may start. A burst would occupy
- * the event loop of each process on its way.
+ * How much work one user may start in a burst, and the time until more may start. A burst would
+ * occupy the event loop of each process on its way.
  */
 const pacing = { turnCost: 256 * 1024, turnMs: 20 } as const
 

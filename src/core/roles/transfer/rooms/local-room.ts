@@ -8,7 +8,7 @@ import { newestWithin, sizeBytesOf } from '#protocol/room.ts'
 import type { Connection, JoinedRoom } from '../connections/connection.ts'
 import type { FanOut, FanOutSource, Write } from '../delivery/fan-out.ts'
 
-/** Above this size of messages that wait for the next round, the oldest ones are dropped. */
+/** If the messages waiting for the next round exceed this size, the oldest are dropped. */
 const pendingBytes = 256 * 1024
 /**
  * A change in the listener count alone causes a round only after this time per listener of the
@@ -20,7 +20,9 @@ export interface LocalRoomPorts {
   readonly env: RoleEnv
   readonly links: ClientLinks
   readonly fanOut: FanOut
-  /** @param change of the number of connections in the room; 0 if only the total has changed. */
+  /**
+   * @param change the change in the room's number of connections; 0 if only the total has changed.
+   */
   onCount(room: LocalRoom, change: number): void
   refuse(connection: Connection, request: Packet, code: ErrorCode): void
 }
@@ -30,7 +32,7 @@ interface Join {
   readonly request: Packet<'ROOM_JOIN'>
 }
 
-/** One packet on its way to all listeners. */
+/** One packet being sent to all listeners. */
 interface Round {
   readonly push: Packet<'ROOM_PUSH'>
   readonly sizeBytes: number
@@ -80,7 +82,7 @@ export class LocalRoom implements JoinedRoom, FanOutSource {
     return Math.max(0, this.#total - this.reported) + this.size
   }
 
-  /** The connection is a member at once. The answer waits for the subscription. */
+  /** The connection is a member at once. The response waits for the subscription. */
   join(connection: Connection, request: Packet<'ROOM_JOIN'>): void {
     this.#joins.push({ connection, request })
     this.#ports.fanOut.add(this)
@@ -119,7 +121,7 @@ export class LocalRoom implements JoinedRoom, FanOutSource {
       this.#ban(settings.banned)
       Object.assign(confirmed, { after: 0, settingsId: settings.id })
     }
-    // The answer replaces the kept messages of broadcasts, which may have gaps.
+    // The response replaces the kept messages of broadcasts, which may have gaps.
     const older = this.#kept.filter(({ id }) => id <= confirmed.after)
     confirmed.after = messages.at(-1)?.id ?? confirmed.after
     const newer = this.#keep === 0 ? [] : this.#kept.filter(({ id }) => id > confirmed.after)
@@ -157,7 +159,7 @@ export class LocalRoom implements JoinedRoom, FanOutSource {
   }
 
   write(write: Write): boolean {
-    // Joins and a round take turns, so that neither stops the other.
+    // Joins and a round take turns, so that neither starves the other.
     const hasJoins = this.#answerJoins(write)
     if (this.#endCode !== undefined) return hasJoins || this.#dismiss(write, this.#endCode)
     return this.#continueRound(write) || hasJoins
@@ -236,7 +238,7 @@ export class LocalRoom implements JoinedRoom, FanOutSource {
     this.#listeners.add(connection)
     // Listeners have now been told different counts.
     if (this.#count !== this.#shown.listeners) this.#shown.listeners = -1
-    // The next round brings the pending messages.
+    // The next round delivers the pending messages.
     const pendingId = this.#pending[0]?.id ?? Number.POSITIVE_INFINITY
     const messages = this.#kept.filter(({ id }) => id > request.payload.after && id < pendingId)
     const update = { room: this.name, listeners: this.#count, readOnly: this.#readOnly, messages }

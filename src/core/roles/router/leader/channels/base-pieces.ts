@@ -11,7 +11,7 @@ export const pieceBytesMax = 256 * 1024
 /**
  * Reads the base for a copy that needs the messages from `from` on, or the next piece of that base.
  * See `encodeBase`.
- * @param limitBytes the largest size of a piece, whatever the cursor asks for.
+ * @param limitBytes the largest size of a piece, regardless of what the cursor asks for.
  */
 export function readBase(
   parts: RouterParts,
@@ -41,7 +41,7 @@ export function holdExpiry(parts: RouterParts, row: SessionRow): void {
 
 /**
  * The cursor used to ask for the next piece of a base; undefined unless the copy has some pieces.
- * The answering set chooses a size that its link carries in time.
+ * The answering set chooses a size that its link can deliver in time.
  */
 export function cursorOf({ machine, rows }: RouterParts, copy: SessionRef): BaseCursor | undefined {
   if (!isGroup(copy.session)) return undefined

@@ -35,8 +35,8 @@ interface IncomingChannel {
   /** The leader has applied or proposed everything up to this position. */
   proposed: number
   /**
-   * The senders of retried batches that are already proposed. They get their answers when these are
-   * applied.
+   * The senders of retried batches that are already proposed. They get their responses when these
+   * are applied.
    */
   waiting: { from: EndpointId; header: PacketHeader }[]
 }

@@ -146,7 +146,7 @@ export class ChannelSender {
     }
   }
 
-  /** The target set was removed from the cluster. */
+  /** Whether the target set was removed from the cluster. */
   #targetGone({ targetSet }: OutgoingChannel): boolean {
     const { table } = this.#ports.parts.env.table()
     return table !== undefined && !table.sets.some(({ id }) => id === targetSet)

@@ -40,8 +40,8 @@ interface Pull {
   readonly homeSet: string
   call: SetCall | undefined
   /**
-   * `Gap.renewal` and the pending `renew` calls at the time the request was sent. The answer may be
-   * too old for a renewal that was requested later.
+   * `Gap.renewal` and the pending `renew` calls at the time the request was sent. The response may
+   * be too old for a renewal that was requested later.
    */
   readonly gapRenewal: number | undefined
   readonly renewal: Renewal | undefined
@@ -104,8 +104,8 @@ export class GapPuller {
   }
 
   /**
-   * Begins the pulls that are due. It needs each tick, because gaps arise in the state machine, and
-   * users wait for their messages.
+   * Begins the pulls that are due. It must run on every tick, because gaps arise in the state
+   * machine, and users wait for their messages.
    */
   tick(): number {
     if (this.#gaps().size + this.#queue.size + this.#pulls.size > 0) this.#beginPulls()
@@ -228,7 +228,7 @@ export class GapPuller {
     this.#proposals.own(() => {
       if (this.#pulls.get(session) !== pull) return
       this.#pulls.delete(session)
-      // Compare with `latest` of this answer. A busy session would never give an empty answer.
+      // Compare with `latest` of this response. A busy session would never give an empty response.
       const { machine, rows } = this.#parts
       const isComplete = machine.sessions.get(rows, wanted.slot, session).latest >= latest
       if (isComplete && this.#renewals.get(session) === pull.renewal) this.#renewed(session)

@@ -26,7 +26,10 @@ interface Flight {
  * rows.
  */
 const freshMax = 2_048
-/** Messages below this size are not decoded to weigh them. An event of this size has few users. */
+/**
+ * Messages below this size are not decoded to estimate their cost. An event of this size has few
+ * users.
+ */
 const smallEventBytes = 256
 /**
  * The window of small batches grows by one step per this much round-trip time. Otherwise messages
@@ -45,7 +48,7 @@ export class OutgoingChannel {
   readonly targetSet: string
   readonly #parts: RouterParts
   readonly #limits: RouterLimits
-  /** Position applied at the target, according to its answers. The outbox is trimmed later. */
+  /** Position applied at the target, according to its responses. The outbox is trimmed later. */
   acked: number
   /** Everything up to this position is in flight or acknowledged. */
   sent: number
@@ -104,7 +107,7 @@ export class OutgoingChannel {
 
   /**
    * The number of batches that may be in flight. It grows with the round trip: between sites, a
-   * fixed window would make messages wait for the answers to earlier ones.
+   * fixed window would make messages wait for the responses to earlier ones.
    */
   #window(): number {
     const { channelWindow, channelBytes } = this.#limits
@@ -117,7 +120,7 @@ export class OutgoingChannel {
     return this.#flightBytes() < channelBytes ? steps * channelWindow : channelWindow
   }
 
-  /** Whether a late answer to the next batch could delay further items. */
+  /** Whether a late response to the next batch could delay further items. */
   get needsAnswer(): boolean {
     if (this.#probing || this.flights.length >= this.#limits.channelWindow / 2) return true
     return this.#flightBytes() + this.#batchBytes >= windowBytesMin / 2

@@ -12,7 +12,10 @@ import type { RouterParts } from '../admission.ts'
 import { isInArchive, readOneArchived } from '../retention/archived-messages.ts'
 import { latestForReader, messageViewOf, sessionRowOf, userOf } from './user-views.ts'
 
-/* The answers to PINS, REACTIONS and MAY_ADD. The set of the user gives them, or else the home. */
+/*
+ * The responses to PINS, REACTIONS and MAY_ADD. They are served by the user's set, or else by the
+ * home set.
+ */
 
 export function readPins(
   parts: RouterParts,

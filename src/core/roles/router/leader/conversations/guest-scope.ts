@@ -1,7 +1,7 @@
 /*
  * The scope of a guest: the conversations and the users that exist for that user. The set of the
  * guest derives it from its copies of the guest's own conversations. It never looks at another
- * name, so neither the answer nor its latency shows whether that name exists.
+ * name, so neither the response nor its latency shows whether that name exists.
  */
 
 import type { ErrorCode } from '#base/error-codes/error-codes.ts'

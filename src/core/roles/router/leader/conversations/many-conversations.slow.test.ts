@@ -54,7 +54,7 @@ class World extends GroupWorld {
     return this.sync({ share: 1, fromNewest: true, startMs: 0 })
   }
 
-  /** The messages so far become old, and the replicas confirm the clock of their leader. */
+  /** Ages all messages so far, and lets the replicas confirm their leader's clock. */
   age(): void {
     this.pass(130_000)
     this.start()
@@ -155,7 +155,7 @@ it('a device that starts by a time gets exactly the later messages', () => {
   world.send(owner)
   world.age()
   world.write(1)
-  // A device that has no time to start by.
+  // A device without a start time.
   expect(world.sync({ share: 1, fromNewest: true }).pages).toHaveLength(41)
   const { pages, startMs } = world.start()
   expect(pages).toEqual([

@@ -17,9 +17,8 @@ interface Counted {
 }
 
 /**
- * The conversations and groups that the users of this set have started in the last hour. They are
- * only in memory: a user gets a new allowance from a new leader, but cannot trigger a leader
- * change.
+ * The conversations and groups that this set's users have started in the last hour. They are only
+ * in memory: a user gets a new allowance from a new leader, but cannot trigger a leader change.
  */
 export class Quotas {
   readonly #env: RoleEnv

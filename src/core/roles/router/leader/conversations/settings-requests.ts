@@ -62,7 +62,7 @@ export function commandOf(
 }
 
 /**
- * The answer to a request whose command was applied; undefined if the user's slot has left since.
+ * The response to a request whose command was applied; undefined if the user's slot has left since.
  */
 export function answerOf(
   parts: RouterParts,

@@ -205,7 +205,7 @@ it('a user decides who may add that user to groups, but can still ask to join', 
   world.changeGroup(bob, 'group/b', { action: 'join' })
   expect(world.changeGroup(ann, 'group/b', { action: 'add', uids: [bob] })).toBe('OK')
 
-  // Adding a member succeeds, so it reveals no block. Only members learn who is one.
+  // Adding a member succeeds, so it reveals no block. Only members can find out who is a member.
   expect(world.changeGroup(ann, 'group/b', { action: 'add', uids: [bob, 'zoe'] })).toBe('OK')
   world.call('PRIVACY', { uid: bob, version: 1, groupAdds: 'none' })
   expect(world.changeGroup('eve', 'group/b', { action: 'add', uids: [bob] })).toBe('NOT_MEMBER')

@@ -44,9 +44,7 @@ export function privacyOf(parts: RouterParts, uid: string): Privacy {
   return { version, firstMessage, groupAdds, blocked, ...(userLevel && { userLevel }) }
 }
 
-/**
- * A user as a participant of a session. It works in the user's set, and in the home of the session.
- */
+/** A user as a participant of a session. It works in the user's set, and in the session's home. */
 export function participantOf(
   parts: RouterParts,
   row: SessionRow,
@@ -77,7 +75,7 @@ export function latestForReader(
 }
 
 /**
- * A user of this set in one of the user's conversations. The row of the session is not added to the
+ * A user of this set in one of the user's conversations. The session's row is not added to the
  * cache.
  */
 export function listedParticipant(
@@ -211,8 +209,8 @@ function isUnanswered(
 }
 
 /**
- * The messages of a session as a user sees them. It works in the user's set, and in the home of the
- * session. It does not check that the user may read: a user outside a group gets the view of a
+ * The messages of a session as a user sees them. It works in the user's set, and in the session's
+ * home. It does not check that the user may read: a user outside a group gets the view of a
  * visitor.
  * @param visitor replaces the user's entry in the roster.
  */

@@ -102,7 +102,7 @@ export class Delivery {
     this.hasWork = true
   }
 
-  /** A user has a new connection, or has lost one. */
+  /** Called when a user gains or loses a connection. */
   connectionsChanged(slot: number, uid: string): void {
     this.groups.connectionsChanged(slot, uid)
     this.hasWork = true
@@ -131,7 +131,7 @@ export class Delivery {
     this.hasWork = this.#unsent.isWaiting || this.groups.isWaiting
   }
 
-  /** Queues messages that were held back, ahead of those of this turn. */
+  /** Queues messages that were held back, ahead of this turn's messages. */
   #prepend(older: readonly MessageRef[]): void {
     if (older.length === 0) return
     const newer = this.#arrivals.values()

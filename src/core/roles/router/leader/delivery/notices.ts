@@ -5,7 +5,7 @@
  * gateway.
  *
  * Nothing is retried. A notice carries the whole current state and not a difference, so the next
- * notice or the answer to the device's next PING replaces a lost one. A lost signal stays lost.
+ * notice or the response to the device's next PING replaces a lost one. A lost signal stays lost.
  * Only the leader sends read states; any replica forwards signals.
  */
 
@@ -53,7 +53,7 @@ const signalsMax = 1_000
 
 /**
  * Whether this endpoint may originate the signal. A `piece` of a streamed message must come from
- * the server API, which limits them by the size of the group. Users cannot send one.
+ * the server API, which limits them by the group's size. Users cannot send one.
  */
 const isOrigin = (from: EndpointId, { piece }: PayloadOf<'SIGNAL'>): boolean =>
   isFrom(from, 'control') || (!piece && isFrom(from, 'logic'))
@@ -92,8 +92,8 @@ export class Notices {
   }
 
   /**
-   * Sends a receipt that is not stored yet, without a further delay: it has waited at the device
-   * and the gateway already.
+   * Sends a receipt that is not stored yet, without an additional delay: it has waited at the
+   * device and the gateway already.
    */
   delivered({ slot, session }: SessionRow, members: number): void {
     this.#add({ slot, session, members }, true)

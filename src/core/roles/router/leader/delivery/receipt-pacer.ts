@@ -20,7 +20,7 @@ interface LogActivity {
 
 /**
  * Decides how many due receipts a leader may store. The receipts of a burst of messages become due
- * together, and storing them at once would repeat the burst. So the pace follows the present
+ * together, and storing them at once would repeat the burst. So the pace follows the current
  * traffic: each new receipt allows one store, which keeps up with any steady load, and a small
  * constant rate works off the backlog.
  */
@@ -41,7 +41,8 @@ export class ReceiptPacer {
 
   /**
    * The number of receipts that this tick may store.
-   * @param isUrgent they cannot yield any longer, because they are too many or too old.
+   * @param isUrgent whether receipts can no longer yield, because there are too many or they are
+   *   too old.
    */
   tick(nowMs: number, { pending, requestCount }: LogActivity, isUrgent: boolean): number {
     if (requestCount !== this.#requestCount) this.#idleAtMs = nowMs + idleMs

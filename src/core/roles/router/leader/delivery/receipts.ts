@@ -56,7 +56,7 @@ const gridMs = 500
 /** Margin for the time that a connection takes to open, and for clock skew. */
 const connectMarginMs = 10_000
 /**
- * Heartbeats may repeat hundreds of receipts at once, each for another connection. Beyond this
+ * Heartbeats may repeat hundreds of receipts at once, each for a different connection. Beyond this
  * number in `restMs`, the viewer gets a receipt when it is stored.
  */
 const repeatedNoticesMax = 80
@@ -65,7 +65,7 @@ const repeatedNoticesMax = 80
  * report them again.
  */
 const receiptsMax = 65_536
-/** From this number on, receipts no longer yield to messages. */
+/** Once there are this many, receipts no longer yield to messages. */
 const urgentReceipts = 0.75 * receiptsMax
 /** Limit on one packet to another set. */
 const itemsMax = 1_000
@@ -139,7 +139,7 @@ export class Receipts {
     if (msgid <= stored || viewer === uid) return false
     const known = Math.max(stored, this.deliveredTo(viewer, session))
     if (msgid <= known) return false
-    // Own messages need no receipt, and a device cannot have more messages than its set.
+    // A user's own messages need no receipt, and a device cannot have more messages than its set.
     if (!checked && (msgid > row.latest || members[1 - member]!.newest <= known)) return false
     if (!checked && this.isFrozen(uid, route)) return false
     return this.#keep(viewer, session, member, msgid, checked)
@@ -216,7 +216,7 @@ export class Receipts {
     return restMs - (nowMs % restMs)
   }
 
-  /** Sends receipts to other sets, without retries: the channel brings them again once stored. */
+  /** Sends receipts to other sets, without retries: the channel redelivers them once stored. */
   flush(leading: boolean): void {
     this.hasWork = false
     if (!leading) return

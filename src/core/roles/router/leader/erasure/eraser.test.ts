@@ -108,7 +108,7 @@ test('the messages of an erased user are not unread in any set', () => {
   for (const setId of ['s1', 's2']) world.lead(setId, 2)
   const read = { uid: dan, session: world.session, msgid: sent[1]! }
   expect(world.get(dan, 'READ', read)).toMatchObject({ unread: 1 })
-  // A back end may still write in the name of the user.
+  // A back end may still write on behalf of the user.
   write(bob)
   expect(counts()).toEqual([[1, 1], [1, 1], 1])
 })

@@ -43,14 +43,14 @@ const allRunsMax = 256
 const retryMs = 200
 const slotsPerTick = 64
 const checkedSessions = 500
-/** The work that a tenant pays for one step, which may scan the rooms of many slots. */
+/** The work charged to a tenant for one step, which may scan the rooms of many slots. */
 const stepWorkBytes = 64 * 1024
 /** The fraction of a tenant's work rate limit that its erasures may use. */
 const tenantShare = 0.5
 
 /**
- * Carries out the erasures of the users of this set. Each step is retried until it succeeds. The
- * progress is in the user's slot, so that another leader or set continues.
+ * Carries out the erasures of this set's users. Each step is retried until it succeeds. The
+ * progress is stored in the user's slot, so that another leader or set can continue.
  */
 export class Eraser {
   readonly #parts: RouterParts

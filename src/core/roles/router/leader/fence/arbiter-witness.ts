@@ -10,7 +10,7 @@ export const markReportMs = 1_000
 export class ArbiterWitness {
   readonly #parts: RouterParts
   readonly #arbiters: () => readonly EndpointId[]
-  /** The marks of the last answer; undefined before the first one. */
+  /** The marks of the last response; undefined before the first one. */
   #held: readonly SetMark[] | undefined
   /** The arbiter that has answered the last request. Only their leader answers. */
   #leader: EndpointId | undefined

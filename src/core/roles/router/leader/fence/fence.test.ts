@@ -13,7 +13,9 @@ const waitMs = 3_000
 const [ann, bob] = uidsOf(table, 's1', 2) as [string, string]
 const homeOf = (uid: string): string =>
   table.owner(table.slotOf(parseSession(p2pSession(ann, uid)).routingKey))!.setId
-/** Users of s2. The session of Ann with the first has its home in s1, with the second in s2. */
+/**
+ * Users of s2. Ann's session with the first is homed in s1, and her session with the second in s2.
+ */
 const [guest, host] = ['s1', 's2'].map(setId => {
   return uidsOf(table, 's2', 20).find(uid => homeOf(uid) === setId)!
 }) as [string, string]
@@ -26,7 +28,7 @@ class World extends RouterWorld {
     this.pass(200)
   }
 
-  /** Ann's message: its msgid, or the code of the error. */
+  /** Sends a message from Ann, and returns its msgid or the error code. */
   send(to: string): number | string | undefined {
     const { endpoint } = this.leader(to === host ? 's2' : 's1')
     const answer = this.append(endpoint, ann, to, ++this.#ids)
@@ -139,7 +141,7 @@ describe('a set that has gone back in time', () => {
     const world = new World()
     world.pass(1_200)
     const restoreStale = world.snapshot('s1')
-    // Only s2 learns of this message if the arbiters are met first.
+    // Only s2 learns of this message if the arbiters are contacted first.
     if (first !== 's2') world.cut.add('arbiter/1')
     world.send(guest)
     world.pass(1_200)

@@ -1,7 +1,7 @@
 /*
  * Detects that a whole set (a Raft group of routers) has been rolled back, and stops it. Raft
  * assumes that disks never forget. If all replicas start from older copies of their data, they
- * agree with each other, and would assign msgids again that users have already seen.
+ * agree with each other, and would reassign msgids that users have already seen.
  *
  * Only an outsider can notice that. Each leader begins a *branch* of the log, with a random id. A
  * branch and an index form a *mark*, which names one committed entry. The set gives marks to its
@@ -9,7 +9,7 @@
  * each new link, the leader asks for them back. A mark that its log lacks is a *proof* of a
  * rollback. The leader logs it (`SetHistory`), and the set is *fenced*: it refuses all requests.
  *
- * The first leader after a start waits up to `witnessWaitMs` for the answers. Then it serves
+ * The first leader after a start waits up to `witnessWaitMs` for the responses. Then it serves
  * *unchecked* and keeps asking, so that a dead witness does not take this set down too.
  *
  * Invariants:
@@ -75,9 +75,11 @@ export class Fence {
   readonly #questions = new Map<string, Question>()
   /** Witness → its proof, until that is proposed. */
   readonly #proofs = new Map<string, CommandOf<'fence'>>()
-  /** The witnesses whose last answer had a mark that this log lacks. */
+  /** The witnesses whose last response had a mark that this log lacks. */
   readonly #accusers = new Set<string>()
-  /** The era of the table's last recovery. A witness may have another history after a recovery. */
+  /**
+   * The era of the table's last recovery. A witness may have a different history after a recovery.
+   */
   #era = 0
   #isLeading = false
   /** The log has a proof, or will have one. */
@@ -164,7 +166,7 @@ export class Fence {
 
   /**
    * The mark to report to the arbiters, if any. Suppose the set runs on old disks by mistake: a
-   * mark from now would fence it after the right disks are put back. So an unchecked set reports
+   * mark from now would fence it after the right disks are restored. So an unchecked set reports
    * none until the arbiters have answered and it has a new message to protect.
    *
    * The mark names the last change by a user or an operator, because the loss of later elections
@@ -181,7 +183,7 @@ export class Fence {
 
   /**
    * The mark of the last applied entry, for the witnesses. Undefined unless this replica leads an
-   * `open` set: a mark from outdated disks would fence the newer ones when they are put back.
+   * `open` set: a mark from outdated disks would fence the newer ones when they are restored.
    */
   mark(): SetMark | undefined {
     const { machine, rows, replica } = this.#ports.parts
@@ -203,7 +205,7 @@ export class Fence {
 
   /**
    * Whether items from a set may be accepted. Their acknowledgement carries a mark, so an unchecked
-   * set first waits for the sender's answer as a witness.
+   * set first waits for the sender's response as a witness.
    */
   mayReceiveFrom(setId: string): boolean {
     return !this.#isUnchecked || this.maySendTo(setId)
@@ -214,7 +216,9 @@ export class Fence {
     return this.#isUnchecked && !this.#ofArbiters.hasAnswered
   }
 
-  /** Handles WITNESS_OK of an arbiter. Each answer is checked, not only the first one of a term. */
+  /**
+   * Handles WITNESS_OK of an arbiter. Each response is checked, not only the first one of a term.
+   */
   onArbiterAnswer(from: EndpointId, answer: Packet<'WITNESS_OK'>): void {
     if (!isFrom(from, 'arbiter') || !this.#branchStart.isWitnessed) return
     this.#ofArbiters.onAnswer(from, answer)
@@ -258,7 +262,7 @@ export class Fence {
 
   /**
    * Compares a witness's marks with the log, and records a proof if one is missing. Marks from
-   * before the last resumption are ignored: the operator has given up those histories.
+   * before the last resumption are ignored: the operator has abandoned those histories.
    */
   #check(witness: string, marks: readonly SetMark[]): void {
     const { machine, rows } = this.#ports.parts
@@ -339,7 +343,7 @@ export class Fence {
     return this.#ofArbiters.hasAnswered ? sets : [...sets, 'arbiters']
   }
 
-  /** Recomputes `state` from the log, the routing table and the answers so far. */
+  /** Recomputes `state` from the log, the routing table and the responses so far. */
   #update(): void {
     const { env, machine, rows, setId } = this.#ports.parts
     const facts = this.#isLeading ? machine.history.fence(rows) : undefined

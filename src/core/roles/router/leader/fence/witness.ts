@@ -53,7 +53,8 @@ export class Witness {
   onQuestion(from: EndpointId, request: Packet<'WITNESS'>): void {
     if (!isFrom(from, 'router')) throw new RingsetError('FORBIDDEN')
     const { parts, admission, replies } = this.#ports
-    // Do not answer from a history that an operator has given up: its marks must fence nobody.
+    // Do not answer from a history that an operator has abandoned: its marks must not fence any
+    // set.
     const mayAnswer = parts.env.table().table !== undefined && !isAbandoned(parts)
     const code = admission.leadership() ?? (mayAnswer ? undefined : 'NO_TABLE')
     if (code !== undefined) {

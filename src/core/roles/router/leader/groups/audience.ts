@@ -9,7 +9,7 @@ export type ConnectionRef = Pick<Route, 'transferBootId' | 'connId'>
 const isSame = (a: ConnectionRef, b: ConnectionRef): boolean =>
   a.connId === b.connId && a.transferBootId === b.transferBootId
 
-/** A page on its way to the active listeners, which may take several turns. */
+/** A page being sent to the active listeners, which may take several turns. */
 export interface Round {
   readonly page: Page
   /** The page ends with the newest message. */
@@ -25,7 +25,7 @@ export interface Round {
 export class Audience {
   readonly group: GroupRef
   /**
-   * The listeners who get each message. A connection is here until its gateway reports another
+   * The listeners who get each message. A connection is here until its gateway reports a different
    * interest.
    */
   readonly active = new Map<string, Listener>()

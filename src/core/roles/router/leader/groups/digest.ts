@@ -10,7 +10,7 @@ import {
   messageKinds
 } from '#protocol/packets/message-header.ts'
 
-/** A digest with this many entries is full. With one further page, it still fits a summary. */
+/** A digest with this many entries is full. With one more page, it still fits in a summary. */
 const entriesMax = 4_096
 /**
  * A digest tracks the replies of at most this many threads. The next heartbeat of a device finds
@@ -83,7 +83,7 @@ export class Digest {
     const personal = new Map<string, number[]>()
     if (this.last === 0) this.after = this.last = messages[0]!.msgid - 1
     for (const message of messages) {
-      // The digest has this message already. The leader repeats a message if some member may have
+      // The digest has this message already. The leader resends a message if some member may have
       // missed it, so the digest must be sent.
       if (message.msgid <= this.last) {
         this.#raise('soon')
@@ -147,9 +147,9 @@ export class Digest {
   }
 
   /**
-   * The users whom a join or a leave names, as far as they are online. Each returned user takes an
-   * entry in `sentTo`, so the offline users of a bulk change would fill the digest. They need no
-   * entry: every page contains the join and the leave of its reader (`PassiveListeners`).
+   * The online users named in a join or leave. Each returned user takes an entry in `sentTo`, so
+   * the offline users of a bulk change would fill the digest. They need no entry: every page
+   * contains the join and the leave of its reader (`PassiveListeners`).
    */
   #listenersIn(event: Message): readonly string[] {
     return usersConcerned(event).filter(this.#isListener)

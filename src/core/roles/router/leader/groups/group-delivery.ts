@@ -102,7 +102,7 @@ export class GroupDelivery {
     if (audience === undefined) return
     for (const uid of uids ?? []) audience.unread.add(uid)
     if (uids !== undefined) return
-    // The next audience repeats the page that some listeners have not received.
+    // The next audience resends the page that some listeners have not received.
     if (audience.round) this.add(audience.group, audience.round.page.messages[0]!.msgid)
     this.#audiences.remove(audience)
     for (const passive of Object.values(audience.passive ?? {})) this.#digests.delete(passive)

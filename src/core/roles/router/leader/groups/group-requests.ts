@@ -100,8 +100,8 @@ export class GroupRequests {
 
   /**
    * Proposes a change of a group.
-   * @param settle gets the result of the command, or a refusal. It is not called if the term ends
-   * first.
+   * @param settle receives the result of the command, or a refusal. It is not called if the term
+   * ends first.
    */
   propose(request: Packet<'GROUP_CHANGE'>, settle: Settle): void {
     const { session, change } = request.payload

@@ -17,7 +17,7 @@ const [owner, admin, local] = near
 const [bob, cid, stranger] = far
 const invite = 'a secret of 20 bytes'
 
-/** Message 1 creates the group, and message 2 makes `admin` one. */
+/** Message 1 creates the group, and message 2 makes `admin` an admin. */
 function world(settings = {}): GroupWorld {
   const made = new GroupWorld()
   made.change(owner, 'create', { uids: [admin, bob], settings })
@@ -369,7 +369,7 @@ describe('the cost of a group', () => {
   function costOfMessage(made: GroupWorld) {
     // The fifth id of a device gives it a row for deduplication.
     for (let i = 0; i < 5; i++) made.send(owner)
-    // Until the outbox was trimmed more than a second ago.
+    // Wait until more than a second after the outbox was trimmed.
     made.pass(2_500)
     const before = ['s1', 's2'].map(setId => new Map(made.leader(setId).disk.rows))
     made.outside = []

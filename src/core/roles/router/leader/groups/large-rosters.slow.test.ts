@@ -12,12 +12,12 @@ const [owner, writer, leaver] = near
 const [bob, cid] = far
 const retention = { ...defaultRouterLimits.retention, graceMs: 0, maxCount: 2 }
 
-/** All members are in the home set at first. Their roster has about 50 KB. */
+/** All members are in the home set at first. Their roster takes about 50 KB. */
 class RosterWorld extends GroupWorld {
   readonly locals = Array.from({ length: 1_200 }, (_, i) => `${i}`.padEnd(60, 'x')).filter(
     uid => this.view.owner(this.view.slotOf(uid))!.setId === 's1'
   )
-  /** The owner sends ten messages in a second. */
+  /** The owner sends ten messages per second. */
   isBusy = false
   /** Whether a piece would arrive after the timeout of its call. */
   isLate = (_piece: Buffer): boolean => false

@@ -19,8 +19,8 @@ interface Count {
 }
 
 /**
- * The slots whose sets need the messages of a group. The group lists the slots that its members had
- * when they joined. After a split these are not exact, so the roster is read instead.
+ * The slots whose sets need a group's messages. The group lists the slots that its members had when
+ * they joined. After a split these are not exact, so the roster is read instead.
  */
 export class MemberSlots {
   readonly #parts: RouterParts

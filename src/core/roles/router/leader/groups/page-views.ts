@@ -35,7 +35,7 @@ export class PageViews {
   readonly #whole: PageView
   readonly #others = new Map<string, PageView>()
   readonly #first: number
-  /** A member who may read from this message on gets the page as it is; 0: no member does. */
+  /** A member who may read from this message on gets the page as it is; 0 if no member does. */
   readonly #oldest: number
 
   constructor(page: Page) {

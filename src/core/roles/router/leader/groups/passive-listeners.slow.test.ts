@@ -46,7 +46,7 @@ it('the example in the documentation', () => {
   made.report(cid, 'shown')
   for (const uid of [bob, other]) made.report(uid, 'hidden')
   const seen = readers.map(uid => made.pushed(uid).length)
-  /** What each reader has got since the last call, with the msgids of the documentation. */
+  /** What each reader has received since the last call, with the msgids of the documentation. */
   const news = (afterMs = 20): string[] => {
     made.pass(afterMs)
     return readers.map((uid, i) => {

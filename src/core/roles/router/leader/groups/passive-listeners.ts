@@ -16,11 +16,11 @@ export interface PassiveOutput {
   send(views: PageViews): void
   /** Whether the user has a connection with any interest. */
   isListener(uid: string): boolean
-  /** Whether the users of a slot may get the messages up to this one now. */
+  /** Whether a slot's users may get the messages up to this one now. */
   isServed(userSlot: number, msgid: number): boolean
 }
 
-/** A digest on its way to all listeners. */
+/** A digest being sent to all listeners. */
 interface Round {
   readonly digest: Digest
   readonly listeners: Iterator<Listener>
@@ -128,8 +128,8 @@ export class PassiveListeners {
   }
 
   /**
-   * Adds messages to the digest, and returns those that are due to single users. A digest has no
-   * gap, so it restarts after one. The devices then request what they lack.
+   * Adds messages to the digest, and returns those that are due to individual users. A digest has
+   * no gap, so it restarts after one. The devices then request what they lack.
    */
   #take(messages: readonly Message[]): Map<string, number[]> {
     const { machine, rows } = this.#parts
@@ -164,7 +164,7 @@ export class PassiveListeners {
     const isUsual = from === digest.after + 1 && isPresent && !(isAdmin || joins || own)
     const key = isUsual ? '' : `${from} ${to} ${joins} ${isPresent} ${isAdmin} ${own}`
     const views = getOrInsert(batch, key, () => {
-      // The join and the leave of the reader are always sent as they are: no summary may stand for
+      // The join and the leave of the reader are always sent as they are: no summary may replace
       // them.
       const kept = [...digest.kept(isAdmin), ...(own ?? []), period.from, period.to]
       const page = digestPage(this.#parts, this.#group, digest, { from, to, kept, isPresent })

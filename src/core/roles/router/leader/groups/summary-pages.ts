@@ -24,8 +24,8 @@ import { type Digest, isReaction } from './digest.ts'
 const previewBytesMax = 16 * 1024
 
 /**
- * The stand-in member as whom a digest is read, once for all current members. `PageViews` then
- * hides what an individual member may not see.
+ * The stand-in member on whose behalf a digest is read, once for all current members. `PageViews`
+ * then hides what an individual member may not see.
  */
 const anyMember: Member = {
   uid: '',
@@ -42,7 +42,7 @@ export interface DigestPart extends MsgidRange {
   /** Messages that are sent as they are. */
   readonly kept: readonly number[]
   /**
-   * Whether the readers are current members. A former member learns nothing about the present
+   * Whether the readers are current members. A former member learns nothing about the current
    * state.
    */
   readonly isPresent: boolean
@@ -124,7 +124,7 @@ export function catchUpPage(
 /**
  * Fills the gaps between some messages of a range with summaries.
  * @param group the facts of the group at the end of the range.
- * @param contentOf gets a test for the msgids of a gap.
+ * @param contentOf receives a predicate that matches the msgids of a gap.
  */
 function withSummaries(
   range: MsgidRange,

@@ -14,7 +14,7 @@ import { currentNotification } from '../notifications/notification-view.ts'
 /** Estimated size of an event without its message. */
 const eventBytes = 64
 
-/** Collects events, with the messages that they refer to, up to the limits of an answer. */
+/** Collects events, with the messages that they refer to, up to the limits of a response. */
 export class EventPage {
   readonly events: JournalEvent[] = []
   /** The positions of the page's events that were previously dead-lettered. */
@@ -94,7 +94,7 @@ export class EventPage {
   #addMessage(slot: number, session: string, message: Buffer): void {
     const { machine, rows } = this.#state
     const { msgid } = decodeMessage(message)
-    // An aborted move from a set that was lost later can leave messages that never were visible.
+    // An aborted move from a set that was lost later can leave messages that were never visible.
     if (msgid > machine.sessions.peek(rows, slot, session).latest) return
     this.#push({ ...scanned(slot, session, msgid), message })
   }

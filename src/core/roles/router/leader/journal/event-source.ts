@@ -18,7 +18,9 @@ const leaseMs = 3_000
 /** One batch reads this much of the stored messages of a slot, and of this many slots. */
 const scanBytes = 64 * 1024
 const scansMax = 32
-/** No further slot is read after this time, so that the answer precedes a retry of the request. */
+/**
+ * No further slot is read after this time, so that the response precedes a retry of the request.
+ */
 const scanMs = 100
 /** Maximum dead-lettered events listed in a response. */
 const listedMax = 500
@@ -46,9 +48,9 @@ interface SinkState {
 /** A sink as the leader of one set sees it. */
 export interface SinkStatus {
   readonly sink: string
-  /** The endpoint that exports now; empty if there is none. */
+  /** The endpoint that is currently exporting; empty if there is none. */
   readonly exporter: EndpointId
-  /** The number of events that the sink lacks, and the age of the oldest one. */
+  /** The number of events that the sink has not received, and the age of the oldest one. */
   readonly waiting: number
   readonly lagMs: number
   /** Events that were deleted before the sink got them, since the last replay. */
@@ -149,7 +151,8 @@ export class EventSource {
 
   /**
    * Grants or renews the lease of an exporter. The lease only avoids repeated deliveries: two
-   * exporters would not lose or reorder events. One in a drained zone loses it to any other.
+   * exporters would not lose or reorder events. An exporter in a drained zone loses the lease to
+   * any other exporter.
    */
   #lease(from: EndpointId, request: Packet<'EVENTS_LEASE'>): void {
     const { sink, bootId, error, warning = '' } = request.payload

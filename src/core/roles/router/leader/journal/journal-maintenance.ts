@@ -8,7 +8,9 @@ import { reportedRows } from '../../state/journal/journal-rows.ts'
 import { slotRowKey, slotRowName } from '../../state/rows/row-keys.ts'
 import type { SharedPorts } from '../shared-ports.ts'
 
-/** Each slot is checked for expired events once in this time, or in `keepMs` if that is shorter. */
+/**
+ * Each slot is checked for expired events at this interval, or every `keepMs` if that is shorter.
+ */
 const trimRoundMs = 60_000
 const trimRoundMinMs = 1_000
 /** The trimming takes short steps at this interval, because messages wait meanwhile. */
@@ -70,7 +72,7 @@ export class JournalMaintenance {
     const { env, machine, rows } = this.#ports.parts
     if (machine.journal.settings.ofGroup(rows).enabled) this.#sweep()
     if (env.nowMs() < this.#trimAtMs) return
-    // The step follows the time that has passed, because an idle process has fewer ticks.
+    // The step is scaled by the elapsed time, because an idle process has fewer ticks.
     const passedMs = Math.min(trimStepMs + env.nowMs() - this.#trimAtMs, 3 * trimStepMs)
     this.#trimAtMs = env.nowMs() + trimStepMs
     this.#configure()

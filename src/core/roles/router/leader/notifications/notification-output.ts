@@ -14,7 +14,7 @@ import { currentNotification } from './notification-view.ts'
 
 /** A sender that has not answered in this time is replaced by the next one. */
 const answerMs = 2_000
-/** After this many attempts without an answer, notifications are dropped. */
+/** After this many attempts without a response, notifications are dropped. */
 export const handOversMax = 15
 /** Maximum notifications awaiting a sender's response. */
 export const unansweredMax = 16_384
@@ -35,7 +35,7 @@ export class NotificationOutput {
   readonly #proposals: Proposals
   #forSenders: Notification[] = []
   #forJournal: NotificationRef[] = []
-  /** The batches without an answer, by the number of their packet, the oldest first. */
+  /** The batches without a response, by the number of their packet, the oldest first. */
   readonly #unanswered = new Map<number, Batch>()
   #unansweredCount = 0
   /** Senders that have not answered their last packet. */
@@ -74,7 +74,7 @@ export class NotificationOutput {
     return this.#unanswered.size + this.#busy.size === 0
   }
 
-  /** Whether further notifications would only wait, in front of more urgent ones. */
+  /** Whether more notifications would only queue up ahead of more urgent ones. */
   get isBusy(): boolean {
     const answering = this.#answering()
     return answering.length > 0 && answering.every(sender => this.#busy.has(sender))

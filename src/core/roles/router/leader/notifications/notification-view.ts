@@ -43,7 +43,7 @@ export const examinedMessagesMax = 64
 /** An older message causes no notification. A slot move, for example, applies old ones again. */
 export const newsAgeMs = 600_000
 
-/** A conversation with unread messages, as far as its user wants to be notified of them. */
+/** A conversation with unread messages, filtered by its user's notification settings. */
 export class NotificationView {
   readonly #parts: RouterParts
   readonly #uid: string
@@ -91,7 +91,7 @@ export class NotificationView {
     return this.#state.latest
   }
 
-  /** The message to show of those from a msgid on: the newest mention, or else the newest one. */
+  /** Picks the message to show, starting at a msgid: the newest mention, or else the newest one. */
   newsFrom(from: number): number | undefined {
     if (this.#level === 'nothing') return undefined
     const oldest = Math.max(from, this.#seenTo + 1)
@@ -228,8 +228,8 @@ export class NotificationView {
 function contentOf({ type, body }: Message): Notification['content'] {
   const { payloadBytes } = notificationLimits
   const isText = type === messageTypes.text || type === messageTypes.url
-  // This cut only bounds the size. The sender of the notification cuts the text further, between
-  // characters.
+  // This truncation only bounds the size. The sender of the notification truncates the text
+  // further, at a character boundary.
   if (isText) return { type, body: body.subarray(0, payloadBytes) }
   return body.length <= payloadBytes ? { type, body } : undefined
 }

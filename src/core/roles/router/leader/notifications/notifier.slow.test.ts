@@ -22,7 +22,7 @@ const { deviceId } = route({})
 
 class PushWorld extends UserWorld {
   readonly options
-  /** What the senders answer. */
+  /** The backlog that the senders report. */
   backlog = 0
   #writes = 0
 
@@ -68,7 +68,7 @@ class PushWorld extends UserWorld {
     this.ask(this.leaderOf(uid), 'RECORDS_WRITE', write, this.routedBy(uid), 'control/n1')
   }
 
-  /** What the senders get in this time. */
+  /** Advances time, and returns the notifications that the senders received. */
   notifications(ms = later): Notification[] {
     this.pass(ms)
     for (const { from, to, packet } of this.outside) {

@@ -139,8 +139,7 @@ export class Notifier {
     const from = withdraws ? noMessage : msgid
     const { from: sender, header } = decoded
     if (!isOfGroup && callStepOf(decoded) !== undefined) {
-      // The start and the end of the ringing are notified at once, without the usual delay and
-      // pause.
+      // Notify immediately when ringing starts or stops, without the usual delay and pause.
       for (const uid of uids) {
         const watch = this.#watch(uid, session, uid === sender ? noMessage : msgid, 0)
         if (watch !== undefined) this.#schedule(watch, this.#ports.parts.env.nowMs())
@@ -227,8 +226,8 @@ export class Notifier {
   }
 
   /**
-   * Schedules a check of a user's conversation after a delay. The result is undefined at the limit
-   * `watchesMax`.
+   * Schedules a check of a user's conversation after a delay. The result is undefined at the
+   * `watchesMax` limit.
    */
   #watch(uid: string, session: string, from: number, delayMs: number): Watch | undefined {
     const known = this.#watches.get(keyOf({ uid, session }))

@@ -20,7 +20,7 @@ type Report = (row: SessionRow, msgid: number, message: Message) => void
 
 /**
  * Finds the messages whose notifications the previous leader may not have sent. It reads the change
- * log backwards, one block in a tick, so followers need not keep anything.
+ * log backwards, one block per tick, so followers need not keep anything.
  */
 export class RecentMessages {
   readonly #parts: RouterParts

@@ -26,7 +26,7 @@ export const cachedSubscribersMax = 200_000
 export const cachedUsersMax = 200_000
 /** Members that one tick looks up, or passes on. */
 const stepsPerTick = 512
-/** The further rows that `#isAttentive` reads count as this many steps. */
+/** The additional rows that `#isAttentive` reads count as this many steps. */
 const attentionSteps = 3
 
 const listKey = keyIn(pushRecords.list)

@@ -167,8 +167,8 @@ export class RecordRequests {
   }
 
   /**
-   * Answers RECORDS_DUE without confirming the leadership. That is safe, because the caller changes
-   * each record by its version before it acts.
+   * Answers RECORDS_DUE without confirming the leadership. That is safe, because the caller does a
+   * version-checked update of each record before it acts.
    */
   #findDue(from: EndpointId, request: Due): ErrorCode | undefined {
     const { admission, parts, replies } = this.#ports

@@ -24,7 +24,7 @@ import type { Wait } from '../search/searched-session.ts'
 
 type Answer = PayloadOf<'CONVERSATIONS_OK'>
 
-/** Size of a conversation in an answer, without the body of its message. */
+/** Size of a conversation in a response, without its message's body. */
 const overheadBytes = 320
 /** Conversations that one step of a page reads. */
 const stepConversations = 32
@@ -105,7 +105,7 @@ export class ConversationList {
     return { conversations, passed }
   }
 
-  /** Reads at least `count` stored positions, if there are as many. */
+  /** Reads at least `count` stored positions, if there are that many. */
   *#readStored(
     user: UserRef,
     begin: ListPosition | undefined,

@@ -81,8 +81,8 @@ export class HistoryAnswers {
         }
       : participantOf(this.#parts, row, uid)
     if (reader === undefined) {
-      // A copy may lack the user only because the join is on its way, so it answers with an empty
-      // page instead of an error.
+      // A copy may lack the user only because the join is still in flight, so it answers with an
+      // empty page instead of an error.
       if (stale) return { session, first: 0, latest: 0, messages: [], stale, readable: [] }
       return machine.groups.info(rows, row).version === 0 ? 'GROUP_NOT_FOUND' : 'NOT_MEMBER'
     }

@@ -102,7 +102,7 @@ export class MessagePlans {
     const { env, machine, rows } = this.#ports.parts
     const info = attempt(() => machine.groups.info(rows, group))
     if (info === undefined || info.isLarge || info.memberCount > plannedMembersMax) return
-    // The message of an outsider will be refused, and must not cost more than that.
+    // A non-member's message will be refused, and must not cost more than that.
     if (attempt(() => machine.groups.member(rows, group, group.from())) === undefined) return
     for (const shard of info.shards) {
       for (const uid of attempt(() => machine.groups.shard(rows, group, shard))?.keys() ?? []) {

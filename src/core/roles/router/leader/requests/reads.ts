@@ -77,9 +77,9 @@ interface PendingRead {
 }
 
 interface DueRead extends PendingRead {
-  /** The term in which leadership was confirmed; 0: it was not. */
+  /** The term in which leadership was confirmed; 0 if it was not. */
   readonly term: number
-  /** The time at which the caller stops waiting for the answer. */
+  /** The time at which the caller stops waiting for the response. */
   readonly lateMs: number
   /** The rest of a long read in progress. */
   rest: Generator<unknown, object | ErrorCode> | undefined
@@ -90,8 +90,8 @@ interface DueRead extends PendingRead {
 }
 
 /**
- * Reads may delay other work for this long. After that, other work has the same time before the
- * next reads.
+ * Reads may delay other work for this long. After that, other work gets the same amount of time
+ * before the next reads.
  */
 const sliceMs = 2
 /** A read gets this much even at the end of a slice, so that a short one needs no second turn. */
@@ -99,7 +99,7 @@ const turnMinMs = 0.5
 
 /**
  * Linearizable reads. The reads of one turn share one ReadIndex round, and are answered from the
- * rows after it is confirmed. Admission is checked on receipt and whenever work on the answer
+ * rows after it is confirmed. Admission is checked on receipt and whenever work on the response
  * continues, because the slot may have left in the meantime.
  */
 export class Reads {
@@ -254,9 +254,8 @@ export class Reads {
   }
 
   /**
-   * Whether a read is a retry of one in progress. Callers retry a read that takes long, and the
-   * answer to the first attempt serves all of them. Executing each one would make a busy leader
-   * slower still.
+   * Whether a read is a retry of one in progress. Callers retry a slow read, and the response to
+   * the first attempt serves all of them. Executing each one would make a busy leader slower still.
    */
   #isRepeated(read: PendingRead): boolean {
     if (!isLong(read.request)) return false
@@ -439,7 +438,7 @@ export class Reads {
       case 'REACTIONS': {
         const { uid, session } = request.payload
         checkUid(uid)
-        // A visitor of a group sends this read to the home of the group.
+        // A visitor of a group sends this read to the group's home.
         const home = this.#routes.homeSlot(session)
         const own = this.#slotOf(uid)
         const slot = isGroup(session) ? this.#admission.homeOrOwn(request, home, own) : own

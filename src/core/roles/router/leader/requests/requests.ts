@@ -9,9 +9,9 @@
  * 4. `settle` turns the result into the response.
  *
  * Invariants:
- * - A request that becomes a command succeeds only after that is committed and applied.
+ * - A request that becomes a command succeeds only after that command is committed and applied.
  * - Whatever depends on the routing table or the configuration, such as target sets and quotas, is
- *   decided here and written into the command, so that all replicas apply the same.
+ *   decided here and written into the command, so that all replicas apply it identically.
  * - A queued message is admitted again before it is proposed, since its slot may have moved.
  */
 
@@ -254,7 +254,7 @@ export class Requests {
     return this.#appends.peek()!.reads.isReady
   }
 
-  /** Fills the next log entry with waiting messages, in fair shares of their senders. */
+  /** Fills the next log entry with waiting messages, sharing it fairly among senders. */
   submit(): void {
     const nowMs = this.#with.parts.env.nowMs()
     while (this.#appends.size > 0 && this.maySubmit) {
@@ -434,8 +434,8 @@ export class Requests {
     }
     const blocks = isUser ? blocksAtHome(this.#with.parts, route, { session, uid }) : [false]
     if (blocks[0]) throw new RingsetError('USER_BLOCKED')
-    // A blocked user must not delete the messages of the blocker by a policy. The answer is that of
-    // a conflict, so that it does not reveal the block.
+    // A blocked user must not delete the messages of the blocker through a retention policy. The
+    // response looks like a version conflict, so that it does not reveal the block.
     if (blocks.includes(true)) {
       this.settle(from, request, {})
       return

@@ -39,10 +39,10 @@ const allocationsMax = 10_000
 const waitingMax = 10_000
 
 /**
- * Assigns numbers below ceilings that this leader has raised through the log. A range ends with the
- * leadership: the next leader starts above the ceiling, so numbers may jump but never repeat.
- * Before it assigns numbers from memory, a leader confirms that it still leads. Otherwise a lower
- * number could follow the higher ones of its successor.
+ * Assigns numbers below ceilings that this leader has raised through the log. A range is discarded
+ * when leadership is lost: the next leader starts above the ceiling, so numbers may jump but never
+ * repeat. Before it assigns numbers from memory, a leader confirms that it still leads. Otherwise a
+ * lower number could follow the higher ones of its successor.
  */
 export class SequenceAllocator {
   hasWork = false
@@ -50,7 +50,7 @@ export class SequenceAllocator {
   readonly #allocations = new Map<string, Allocation>()
   /** Requests that the ranges in memory can serve, once leadership is confirmed. */
   #unconfirmed: Pending[] = []
-  /** Requests without an answer, including `#unconfirmed`. */
+  /** Requests without a response, including `#unconfirmed`. */
   #waiting = 0
 
   constructor(ports: SharedPorts) {

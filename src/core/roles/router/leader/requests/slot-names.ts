@@ -35,7 +35,7 @@ function* namesOfSlot(
   { slot, groups, after }: PayloadOf<'NAMES'>
 ): Generator<Wait, PayloadOf<'NAMES_OK'>> {
   const names: string[] = []
-  // The kinds of rows are in the order of their keys, so that one cursor serves all of them.
+  // The kinds of rows are listed in key order, so that one cursor serves all of them.
   for (const kind of groups ? [groupInfoRows] : [recordRows.name, userRows]) {
     const first = slotRowKey(slot, kind, '')
     // The character `0` follows `/`, so this key is after all keys of the kind.
@@ -54,7 +54,7 @@ function* namesOfSlot(
   return { names, next: '' }
 }
 
-/** A profile stands only for a user without a conversation, so each user has one row. */
+/** A profile is used only for a user without a conversation, so each user has one row. */
 function listedUser(parts: RouterParts, { slot, kind, id }: SlotRowName): string | undefined {
   const { rows } = parts
   const [uid = '', key = ''] = id.split(recordSeparator)

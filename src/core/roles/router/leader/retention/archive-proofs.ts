@@ -20,7 +20,8 @@ export class ArchiveProofs {
 
   /**
    * Asks the archive for a proof.
-   * @param done gets the proven sessions, and the pause of the others. It may be called at once.
+   * @param done receives the proven sessions, and the retry delay for the others. It may be called
+   *   at once.
    */
   request(
     ranges: readonly SessionRange[],

@@ -21,7 +21,7 @@ export interface ArchiveHealth {
   readonly refilling: number
   /** When the archive was last found to have lost rows; 0 = never. */
   readonly behindAtMs: number
-  /** Lost messages of all sets, without those whose loss is accepted. */
+  /** Lost messages of all sets, excluding those whose loss is accepted. */
   readonly missing: number
   /** The set has used an archive, but the configuration has none. */
   readonly isRemoved: boolean

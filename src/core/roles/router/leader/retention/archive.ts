@@ -25,7 +25,7 @@ export interface ArchivedPage {
   readonly replies?: readonly (Reply & { readonly root: number; readonly withheld?: boolean })[]
   /** The last message of the session in the archive, if that belongs to this cluster. */
   readonly newest?: number | undefined
-  /** The ranges have no further messages than those of this page. */
+  /** The ranges have no messages beyond this page. */
   readonly isComplete: boolean
 }
 
@@ -44,8 +44,8 @@ export interface Candidates {
   /** Session → the newest message in the archive. */
   readonly archivedTo: ReadonlyMap<string, number>
   /**
-   * The candidates in the order of the results. Each has one message, of which some version has all
-   * keys.
+   * The candidates in the order of the results. Each has one message, with at least one version
+   * that contains all the keys.
    */
   readonly candidates: readonly (SearchPosition & Omit<ArchivedPage, 'isComplete'>)[]
   /** No further candidates follow. */
@@ -67,7 +67,7 @@ export interface SenderPage {
 export interface Inventory {
   /** The position of the archive in each slot. */
   readonly positions: ReadonlyMap<number, ArchivePosition>
-  /** Lost messages of all sets, without those whose loss is accepted. */
+  /** Lost messages of all sets, excluding those whose loss is accepted. */
   readonly missing: number
 }
 

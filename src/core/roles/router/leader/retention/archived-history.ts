@@ -20,8 +20,8 @@ interface HistoryRequest {
 
 /**
  * Extends a page of the history into the archive.
- * @param stored the answer from the rows of the router. It has the permissions of the reader.
- * @param done gets undefined if the archive has failed. It may be called at once.
+ * @param stored the response from the rows of the router. It has the permissions of the reader.
+ * @param done receives undefined if the archive has failed. It may be called at once.
  */
 export function withArchive(
   parts: RouterParts,
@@ -74,7 +74,7 @@ export function withArchive(
   })
 }
 
-/** Answers EXTENT at the home of a session. */
+/** Answers EXTENT at a session's home. */
 export function extentOf(parts: RouterParts, session: string): SessionExtent {
   const { slot, first, latest } = sessionRowOf(parts, session)
   const hasBase = parts.machine.retention.base(parts.rows, { slot, session }).first > 0

@@ -30,7 +30,7 @@ export class ArchivedMessages {
   readonly row: SessionRow
   readonly rows = temporaryRows()
   readonly amendments: Amendments
-  /** The ranges of the query have no further messages than these. */
+  /** The ranges of the query have no messages beyond these. */
   readonly isComplete: boolean
   readonly #parts: RouterParts
   readonly #msgids: number[] = []
@@ -97,7 +97,7 @@ export class ArchivedMessages {
     for (const { body } of stored) this.#storedBytes += body.length + messageOverheadBytes
     for (const amendment of [...archived.filter(({ msgid }) => msgid < first), ...stored]) {
       const { msgid, header } = amendment
-      // A pin ends when its message leaves the routers.
+      // A pin is removed when its message leaves the routers.
       if (header?.target !== target || header.kind === messageKinds.pin) continue
       this.#put(msgid, encodeMessage(amendment))
       const unindexed = { ...amendment, header: { ...header, late: undefined } }
@@ -157,9 +157,9 @@ export function isInArchive(parts: RouterParts, row: SessionRow, msgid: number):
 }
 
 /**
- * Whether an amendment may be missing from both an answer of the archive and the rows, because it
+ * Whether an amendment may be missing from both a response of the archive and the rows, because it
  * has moved to the archive in between.
- * @param first of the session when the archive was asked.
+ * @param first the session's `first` when the archive was queried.
  */
 export function mayLackAmendment(parts: RouterParts, row: SessionRow, first: number): boolean {
   return row.first > first && parts.machine.amendments.late.newest(parts.rows, row) >= first
@@ -182,7 +182,9 @@ export function lacksErasure({ rows }: RouterParts, row: SessionRow, newest: num
   return false
 }
 
-/** The callback for a query of the archive. The query and its answer are charged to the request. */
+/**
+ * The callback for a query of the archive. The query and its response are charged to the request.
+ */
 export function archiveAnswer<T>(
   { work }: RouterParts,
   done: (answer: T) => void

@@ -28,7 +28,7 @@ export class ArchivedTargets {
     this.#parts = parts
   }
 
-  /** Whether a message amends an archived one. Only messages on the routers have pins. */
+  /** Whether a message amends an archived one. Only messages on the routers can be pinned. */
   isNeededFor(sent: Amendment): boolean {
     const kind = sent.header?.kind
     if (kind === messageKinds.pin || kind === messageKinds.unpin) return false
@@ -78,7 +78,7 @@ export class ArchivedTargets {
 
   /**
    * A thread continues without its root. If the sender of a reply can read an earlier reply, that
-   * stands for the root, with the root's author.
+   * reply stands in for the root, with the root's author.
    */
   #readableReply(found: ArchivedMessages, sent: Amendment, root: Message): Message | undefined {
     if (sent.header?.thread === undefined) return undefined

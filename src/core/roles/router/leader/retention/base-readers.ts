@@ -13,7 +13,7 @@ export const expiryHoldMaxMs = 600_000
 
 /**
  * The large groups whose bases other sets are reading in pieces. Their messages do not expire
- * meanwhile, because each expiry makes the readers begin again.
+ * meanwhile, because each expiry makes the readers start over.
  */
 export class BaseReaders {
   readonly #env: RoleEnv

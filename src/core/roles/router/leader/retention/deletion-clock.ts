@@ -25,7 +25,7 @@ const aheadMaxMs = 60_000
 const scheduleJumpMs = 3_600_000
 const scheduleGraceMs = 300_000
 
-/** A wall clock that follows a forward jump only if it lasts. */
+/** A wall clock that follows a forward jump only if it persists. */
 class SteadyClock {
   /** The wall clock minus the monotonic one, before a jump. */
   offsetMs: number

@@ -32,7 +32,7 @@ export interface DeletionLimits {
 const budgetMs = 5_000
 /** Slots that are read at the same time. Each read takes a turn, even for an empty slot. */
 const slotsAtOnce = 8
-/** One read has about 40 sessions, so that requests do not wait for long. */
+/** One read covers about 40 sessions, so that requests do not wait for long. */
 const pageBytes = 4 * 1024
 
 /** Counts the current data that these limits would delete at the end of their grace period. */

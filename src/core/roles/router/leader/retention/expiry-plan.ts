@@ -41,8 +41,8 @@ function missesArchive(
 }
 
 /**
- * The time before which all sinks have the messages of a session. A dead-lettered event holds back
- * only its own session.
+ * The time before which all sinks have a session's messages. A dead-lettered event holds back only
+ * its own session.
  */
 function exportedBeforeMs({ machine, rows }: RouterParts, row: SessionRow): number {
   const { journal, divisions } = machine

@@ -46,7 +46,7 @@ describe('a stricter limit', () => {
     limit(dayMs)
     world.pass(12_000)
     expect(pending()).toEqual([])
-    // As after a restart with another file.
+    // Simulate a restart with a different configuration file.
     limit(90)
     world.lead('s1', 2)
     world.pass(8_000)

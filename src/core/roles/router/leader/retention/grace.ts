@@ -9,8 +9,8 @@ export interface PendingDeletion {
 
 /**
  * The grace period between tightening a retention limit and deleting by it, in which an operator
- * can undo a mistake. It follows the monotonic clock, and begins again with each change and each
- * term, so nothing but `retention.graceMs` can shorten it.
+ * can undo a mistake. It follows the monotonic clock, and restarts with each change and each term,
+ * so nothing but `retention.graceMs` can shorten it.
  */
 export class Grace {
   readonly #env: RoleEnv
@@ -42,7 +42,7 @@ export class Grace {
     this.hold([])
   }
 
-  /** Sets the limits that are to come into force. @returns true if they begin a new period. */
+  /** Sets the limits that should take effect. @returns true if they begin a new period. */
   want(limits: readonly unknown[]): boolean {
     const wanted = JSON.stringify(limits)
     if (wanted === this.#wanted) return false

@@ -25,8 +25,8 @@ export function checkRetention({ uid, session, policy }: PayloadOf<'RETENTION'>)
 }
 
 /**
- * Whether a change of the policy counts toward the storage quota, as each event does. A user over
- * quota may still turn off a timer, and retry a request.
+ * Whether a change of the policy counts toward the storage quota, as each event does. A user who is
+ * over quota may still turn off a timer, and retry a request.
  */
 export function needsQuota(
   parts: RouterParts,

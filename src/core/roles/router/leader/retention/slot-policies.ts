@@ -27,7 +27,7 @@ function tenantOf({ env }: RouterParts, slot: number): string | undefined {
   return table && tenantOfSlot(table, slot)?.id
 }
 
-/** The policy that the settings give to the sessions of a slot. */
+/** The policy that the settings give to a slot's sessions. */
 export function inheritedPolicy(
   parts: RouterParts,
   { retention }: { readonly retention: Policies },
@@ -37,8 +37,8 @@ export function inheritedPolicy(
 }
 
 /**
- * Writes the retention settings into the slots of this set. The sessions of a slot are visited only
- * when its policy has changed, or when it has arrived here.
+ * Writes the retention settings into the slots of this set. A slot's sessions are visited only when
+ * its policy has changed, or when it has arrived here.
  */
 export class SlotPolicies {
   readonly grace: Grace

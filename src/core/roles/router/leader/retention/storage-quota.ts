@@ -5,7 +5,7 @@ import type { RouterParts } from '../admission.ts'
 
 /** The usage of a user in another set. */
 interface Estimate {
-  /** The usage according to the last answer of the user's set. */
+  /** The usage according to the last response of the user's set. */
   usedBytes: number
   /** What this leader has accepted since it last asked. */
   addedBytes: number

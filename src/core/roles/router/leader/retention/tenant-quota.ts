@@ -11,7 +11,7 @@ import { writeCommand } from '../../state/commands.ts'
 import { storedOverheadBytes } from '../../state/retention/stored-bytes.ts'
 import type { SharedPorts } from '../shared-ports.ts'
 
-/** While a tenant writes, its usage is added up again after this time. */
+/** While a tenant writes, its usage is recomputed at this interval. */
 const refreshMs = 1_000
 /** What a tenant may still write for its administration, in each set, when it is at its quota. */
 const rationBytesPerHour = 1024 * 1024
@@ -20,19 +20,19 @@ const rationBytesPerHour = 1024 * 1024
 interface Estimate {
   /** The usage in this set at the last refresh, plus what the leader has accepted since. */
   ownBytes: number
-  /** The last answer of each other set. */
+  /** The last response of each other set. */
   readonly otherBytes: Map<string, number>
   refreshedAtMs: number
 }
 
 /**
- * Applies `retention.quotas`. The data of a tenant is spread over the sets, each of which counts
- * its part in `TenantBytes`. A leader asks the other sets in the background, so no write waits for
- * them (I-5), and a tenant can exceed its quota by what it writes there in a second.
+ * Applies `retention.quotas`. A tenant's data is spread over the sets, each of which counts its
+ * part in `TenantBytes`. A leader asks the other sets in the background, so no write waits for them
+ * (I-5), and a tenant can exceed its quota by what it writes there in a second.
  */
 export class TenantQuota {
   readonly #ports: SharedPorts
-  /** By the prefix of the tenant. */
+  /** Keyed by the prefix of the tenant. */
   readonly #estimates = new Map<string, Estimate>()
   readonly #rations: Limiter
   #isStarting = false

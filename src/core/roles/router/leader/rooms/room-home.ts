@@ -163,7 +163,7 @@ export class RoomHome {
       return 'STORAGE_QUOTA_EXCEEDED'
     }
     const rate = this.#rates.of(`${isUser ? 'users' : 'back ends'} in ${room}`)
-    // A large message may overdraw the bucket. Otherwise small ones would always displace it.
+    // A large message may overdraw the bucket. Otherwise small ones would always starve it.
     if (rate.waitMsAfter(leastCostBytes) > 0) {
       rate.report('refused')
       return 'ROOM_BUSY'

@@ -258,7 +258,7 @@ function* messageAt(
   return (source.showArchived(place) ?? (yield* results.fetch(source, place.msgid)))[0]
 }
 
-/** The place of a message among the results. An edit stands for its target. */
+/** The place of a message among the results. An edit takes the position of its target. */
 function* placeFor(
   source: SearchedSession,
   message: Message,

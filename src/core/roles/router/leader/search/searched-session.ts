@@ -18,7 +18,7 @@ import {
 /** A step of a long read may wait for an event. It calls `resume` once, in a later turn. */
 export type Wait = (resume: () => void) => void
 
-/** A session as the user who searches may read it. It reads from the newest message. */
+/** A session as visible to the searching user. It reads from the newest message. */
 export class SearchedSession {
   readonly row: SessionRow
   readonly view: MessageView

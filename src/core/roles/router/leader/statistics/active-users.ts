@@ -4,9 +4,9 @@ import { UserSketch } from '#protocol/statistics/user-sketch.ts'
 import type { RouterParts } from '../admission.ts'
 
 /**
- * The users who were connected on each of the last days, in memory. Every replica records connects
- * and disconnects, so that a new leader has what the former one had not saved yet. The leader also
- * records heartbeats, for connections that last all day.
+ * The users who were connected on each of the last few days, in memory. Every replica records
+ * connects and disconnects, so that a new leader has what the former one had not saved yet. The
+ * leader also records heartbeats, for connections that last all day.
  */
 export class ActiveUsers {
   readonly #env: RouterParts['env']

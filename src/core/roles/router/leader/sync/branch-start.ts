@@ -6,7 +6,7 @@ import type { RouterParts } from '../admission.ts'
 import type { WarmUp } from '../fence/warm-up.ts'
 import type { Proposals } from '../proposals.ts'
 
-/** Begins a branch of the log in each term of leadership, before the requests of that term. */
+/** Begins a branch of the log in each term of leadership, before that term's requests. */
 export class BranchStart {
   /** The branch of this term is applied, and witnesses may get marks in it. */
   isWitnessed = false

@@ -4,14 +4,14 @@
  *
  * Comparing all sessions in each heartbeat would be too expensive. So a device sends its
  * *position*, the place in this set's log up to which it knows all changes, and only some *cursors*
- * (the msgid up to which it has a session). The answer has a new position, a *head* (the newest
- * msgid) for sessions that changed, and the messages after the cursors. If the position is too old
- * or from another log, the answer says `compare`. The device then reports all its cursors, one
- * *share* (a hash partition of its sessions) at a time.
+ * (the msgid up to which it has a session). The response contains a new position, a *head* (the
+ * newest msgid) for sessions that changed, and the messages after the cursors. If the position is
+ * too old or from another log, the response says `compare`. The device then reports all its
+ * cursors, one *share* (a hash partition of its sessions) at a time.
  *
  * Invariants:
- * - A change is either covered by the answer, or comes after the returned position.
- * - The work of an answer is bounded. A long SYNC has several *parts*: `next` says where the
+ * - A change is either covered by the response, or comes after the returned position.
+ * - The work of a response is bounded. A long SYNC has several *parts*: `next` says where the
  *   gateway continues.
  */
 
@@ -44,7 +44,7 @@ export interface SyncPorts extends SharedPorts {
   readonly leftGroups: LeftGroups
 }
 
-/** The answer to a SYNC in progress. */
+/** The response to a SYNC in progress. */
 interface Found {
   readonly pages: Page[]
   readonly heads: Cursor[]
@@ -274,7 +274,7 @@ export class DeviceSync {
         found.roomBytes
       )
     }
-    // A state from an earlier step of this answer may be older than the page.
+    // A state from an earlier step of this response may be older than the page.
     found.reads.push(shownState(parts, uid, participant))
     return catchUpPage(parts, this.#pages, participant, { ...range, from }, found.roomBytes)
   }
@@ -303,7 +303,7 @@ export class DeviceSync {
 
 /**
  * Whether a device may start at a time instead of with cursors. Only its first request qualifies,
- * because the answer cannot be continued.
+ * because the response cannot be continued.
  */
 function canStartByTime({ fromNewest, startMs, share, cursors, skip }: Request): boolean {
   return fromNewest && startMs === 0 && share === wholeShare && cursors.length === 0 && skip === 0

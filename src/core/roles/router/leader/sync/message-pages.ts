@@ -14,7 +14,7 @@ import type { RouterParts } from '../admission.ts'
 import { messageViewOf } from '../conversations/user-views.ts'
 import type { SessionRoute } from '../session-routes.ts'
 
-/** Size of a message in an answer, without its body. */
+/** Size of a message in a response, without its body. */
 export const messageOverheadBytes = 160
 
 /** Messages that one step of a long page reads. */
@@ -43,7 +43,7 @@ export class MessagePages {
   /**
    * Messages from `from` on, within the limits; at least one if there is any.
    * @param ranges the page omits all other messages.
-   * @param view of the reader. Default: the messages as they are stored.
+   * @param view the view of the reader. Default: the messages as they are stored.
    */
   page(
     { slot }: Pick<SessionRoute, 'slot'>,

@@ -21,7 +21,7 @@ interface StartTime {
   readonly index: number
 }
 
-/** Remembers how far the log was applied in the last minutes of this term. */
+/** Remembers how far the log was applied in the last few minutes of this term. */
 export class StartTimes {
   readonly #parts: RouterParts
   readonly #clock: DeletionClock

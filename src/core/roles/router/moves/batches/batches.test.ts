@@ -7,7 +7,7 @@ import { batchLimits } from '#protocol/work/batch-sizes.ts'
 import { withMoves, withMovesFinished } from '#roles/arbiter/moves.ts'
 import { nextBatch } from './next-batch.ts'
 
-/** Two sets, of which s1 gives all its slots to s2. The test is the arbiter. */
+/** Two sets, of which s1 gives all its slots to s2. The test acts as the arbiter. */
 class Migration {
   readonly world: RouterWorld
   readonly users: [string, string]
@@ -52,7 +52,7 @@ class Migration {
     return batches
   }
 
-  /** @returns the msgid of a further message. */
+  /** @returns the msgid of a new message. */
   send(setId: string, id: number): unknown {
     const { payload } = this.world.append(`router/${setId}/1`, ...this.users, id)
     return 'msgid' in payload ? payload.msgid : payload

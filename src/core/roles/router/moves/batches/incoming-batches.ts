@@ -16,7 +16,7 @@ import {
 
 /** Maximum number of batches that arrive at once; other slots stay in service at the old set. */
 const batchesMax = 4
-/** Maximum batches sealed at once. With more, each would be sealed for longer. */
+/** Maximum batches sealed at once. With more, each would be sealed longer. */
 const sealsMax = 2
 /** The pause after a request for sizes has failed. */
 const retryMs = 100

@@ -205,7 +205,7 @@ export class SlotBatch {
 
   /**
    * Sends SLOT_READ to the old set.
-   * @param onSealed gets only an answer of a replica in which all these slots are sealed.
+   * @param onSealed called only with a response from a replica on which all these slots are sealed.
    */
   #ask(part: 'seal' | 'plain', slots: number[], onSealed: (answer: Answer) => void): void {
     const { calls } = this.#ports.parts

@@ -26,14 +26,16 @@ export interface SlotContents {
 /** One scan reads this many pages, and as many again for split slots. */
 const pagesMax = 8
 const emptyBytesMax = 1_024
-/** These kinds of rows lead to copies of sessions, which are stored in the slots of their homes. */
+/**
+ * These kinds of rows refer to copies of sessions, which are stored in the slots of their homes.
+ */
 const referringKinds = [slotGroupRows.name, listingRows, 'user-page', importedCopyRows.name]
 
 /**
  * Reads many slots with shared range reads, so that the cost depends on the number of rows and not
  * of slots. The rows are at least as new as the call.
  * @param pageBytes the limit for the rows of one slot.
- * @param done gets the contents of at least one slot. Call again for those that are missing.
+ * @param done receives the contents of at least one slot. Call again for those that are missing.
  */
 export function scanSlots(
   parts: ScanParts,

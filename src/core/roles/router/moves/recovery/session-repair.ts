@@ -1,7 +1,7 @@
 /*
  * Repairs the sessions of a set that an operator has resumed after a rollback (set-resumption.ts).
  * Each session has a *home* set, which assigns its msgids, and *copies* in the sets of its other
- * members. After a rollback, a copy may have messages that the home has lost, or other messages
+ * members. After a rollback, a copy may have messages that the home has lost, or different messages
  * under the same msgids. Before the set serves again, its leader:
  *
  * 1. compares the sessions whose home is here with all copies. A copy that continues the chosen
@@ -74,7 +74,7 @@ export class SessionRepair {
 
   *run(): Steps {
     const { env, machine, rows, setId } = this.#ports.parts
-    // Any entry brings the splits of the table into the log.
+    // Any entry records the table's splits in the log.
     yield* this.#commit('routeEpoch', { epoch: 0 })
     yield* this.#completeDrop()
     const slots = machine.ownership.slotsIn(rows, 'importing')
@@ -164,7 +164,7 @@ export class SessionRepair {
       if (answer === undefined) break
       const found = new Map(answer.messages.map(({ session, message }) => [session, message]))
       const expired = new Set(answer.bases?.map(({ session }) => session))
-      // An answer may end early, but covers the first range.
+      // A response may end early, but covers the first range.
       open = open.filter((place, at) => {
         const theirs = found.get(place.session)
         if (expired.has(place.session)) return false

@@ -141,7 +141,7 @@ const unrestricted: SenderPermissions & {
   readonly blocksPeer: boolean
   readonly isOverQuota?: boolean
   readonly isToDeactivated?: boolean
-  /** A message under a timer gets the field `lifetimeMs`. Old log entries lack this flag. */
+  /** A message under a timer gets the `lifetimeMs` field. Old log entries lack this flag. */
   readonly statesLifetime?: boolean
   readonly archived?: ArchivedTarget | undefined
   /** Present if the message's key must be kept: see `appendKeyed`. */
@@ -264,7 +264,7 @@ function readAppend(reader: ByteReader, data: Buffer): Append {
   }
 }
 
-/** The uid of the sender. It follows its length, which always has one byte. */
+/** The sender's uid. It follows its length, which always takes one byte. */
 function uidOf({ data, fromStart, uidEnd }: Append): string {
   return data.toString('utf8', fromStart + 1, uidEnd)
 }
@@ -515,8 +515,8 @@ function duplicateResult(
   // Damage has destroyed the message, so its content is unknown.
   if (ordinal === undefined) return { msgid, duplicate: true, atMs: 0 }
   const again = messageIn(layTimelineRow(msgid, first.atMs, ordinal, sent))
-  // Ignore the fields in which an honest retry may differ. The leader sets `notice` on a recall by
-  // what it knows of the target at that time.
+  // Ignore the fields in which a legitimate retry may differ. The leader sets `notice` on a recall
+  // by what it knows of the target at that time.
   const isRecall = again.header?.kind === messageKinds.recall
   const notice = (isRecall ? first : again).header?.notice
   // A client sets `deferred` once a message has waited, which may be after the first attempt.

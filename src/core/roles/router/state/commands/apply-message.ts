@@ -155,7 +155,7 @@ export function publishMessage(
   if (row.localMembers !== 0) state.appended(row, msgid, message)
 }
 
-/** Publishes the messages up to `latest` that a slot move has stored, as far as they exist. */
+/** Publishes the messages up to `latest` that a slot move has stored, if they exist. */
 export function publishStored(
   state: RouterState,
   entry: AppliedEntry,

@@ -94,7 +94,7 @@ export function plannedItem(
 export const channelCommands = {
   import: importBatch,
 
-  /** Adds messages that a copy lacks. `slot` is the home of the session. */
+  /** Adds messages that a copy lacks. `slot` is the session's home. */
   fill: command({
     number: 6,
     layout: struct({ slot: u16(), localMembers: uint(), session, messages: list(sizedMessage) }),
@@ -115,7 +115,7 @@ export const channelCommands = {
 
   /**
    * Sends a message of an outbox once more, to the sets where its members live now. `slot`: the
-   * home of the session.
+   * session's home.
    */
   redirect: command({
     number: 16,
@@ -214,7 +214,7 @@ function importItem(
 }
 
 /**
- * Lists a group for a user. While the introduction was on its way, the home may have sent messages
+ * Lists a group for a user. While the introduction was in flight, the home may have sent messages
  * to a set that had the user's slot in the meantime. So the copy is compared with the home.
  */
 function takeIntroduction(

@@ -56,7 +56,7 @@ export const cursorCommands = {
       // would mark the messages that have arrived since as read.
       if (msgid <= member.readTo || msgid > row.latest)
         return readStateOf(new PairParticipant(row, position))
-      // The other member may be on the way to another set, which would miss the change.
+      // The other member may be moving to another set, which would miss the change.
       if (state.members.sealed(rows, session, localMembers, space)) {
         return commandError('SLOT_SEALED')
       }

@@ -94,7 +94,7 @@ export const groupCommands = {
   }),
 
   /**
-   * Like `groupChange`, with a higher member limit. With more than `largeAbove` of them, a group
+   * Like `groupChange`, with a higher member limit. With more than `largeAbove` members, a group
    * becomes large.
    */
   largeGroupChange: ownerCommand({
@@ -194,7 +194,7 @@ export const groupCommands = {
       const { rows } = entry
       const row = state.sessions.get(rows, homeSlot, session)
       const reader = GroupParticipant.of(state, rows, row, { slot, uid })
-      // The user's join may be on its way to this set, so the result is an empty state and not an
+      // The user's join may be in flight to this set, so the result is an empty state and not an
       // error.
       if (!reader?.isListed) {
         return { session, latest: 0, unread: 0, readTo: 0, peerReadTo: 0, peerDeliveredTo: 0 }

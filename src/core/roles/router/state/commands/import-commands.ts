@@ -79,8 +79,8 @@ function judged(
 ): readonly [Message, ErrorCode?] {
   const { from, header } = message
   const at = { groups: state.groups, rows, group: row }
-  // A message of an outsider is stored without its sender and content, because the erasure of a
-  // user examines only the conversations of that user.
+  // A non-member's message is stored without its sender and content, because the erasure of a user
+  // examines only the conversations of that user.
   const isKnown = isGroup(row.session)
     ? state.groups.member(rows, row, from)
     : memberIndexOf(row.session, from) >= 0

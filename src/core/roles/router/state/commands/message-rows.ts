@@ -36,8 +36,8 @@ export interface PlannedMessage extends SessionRef {
 }
 
 /**
- * Attempts the reads that applying a message needs. While the row of the session is not in memory,
- * it assumes that the session exists, and attempts all other reads with it, so that one round is
+ * Attempts the reads that applying a message needs. While the session's row is not in memory, it
+ * assumes that the session exists, and attempts all other reads with it, so that one round is
  * enough.
  */
 export function planMessage(planning: Planning, message: PlannedMessage): void {
@@ -45,7 +45,7 @@ export function planMessage(planning: Planning, message: PlannedMessage): void {
   const { slot, session } = message
   const row = attempt(() => state.sessions.get(rows, slot, session))
   if (message.senders !== undefined) {
-    // The state of other senders is nearly always in the row of the session.
+    // The state of other senders is nearly always in the session's row.
     const isLikely = message.isKeyed || isGroup(session)
     if (row === undefined ? isLikely : hasSenderRows(row.senders)) {
       for (const sender of message.senders())
@@ -107,7 +107,7 @@ function planGroup({ state, rows, attempt }: Planning, message: PlannedMessage):
 
 /**
  * Attempts the reads for the indexes of the members: a new session is added to them, and any other
- * one changes its place.
+ * one is repositioned.
  */
 function planIndexes(
   { state, rows, space, attempt }: Planning,

@@ -33,7 +33,7 @@ export const recoveryCommands = {
     }
   }),
 
-  /** The sessions of this set are listed for the users of the recovery with this era. */
+  /** This set's sessions are listed for the users of the recovery with this era. */
   relisted: command({
     number: 226,
     layout: struct({ era: uint() }),

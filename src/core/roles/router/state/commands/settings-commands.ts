@@ -126,8 +126,8 @@ export const settingsCommands = {
   }),
 
   /**
-   * Changes the privacy settings together with the user's notification level. Devices learn of that
-   * by the state of the user's own session, whose home is `homeSlot`.
+   * Changes the privacy settings together with the user's notification level. Devices learn of the
+   * change through the state of the user's own session, whose home is `homeSlot`.
    */
   privacyWithLevel: ownerCommand({
     number: 211,

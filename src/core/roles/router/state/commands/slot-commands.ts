@@ -31,7 +31,7 @@ export interface ArrivingSlot {
 export const arriving = { slot: u16(), move: uint() }
 const rowKey = text(hardLimits.rowKeyBytes)
 const movedRows = list(struct({ key: rowKey, value: blob(hardLimits.frameBytes) }))
-/** The fields of a session in a slot move. `slot` is the home of the session. */
+/** The fields of a session in a slot move. `slot` is the session's home. */
 const movedSession = struct({
   slot: u16(),
   session,
@@ -61,7 +61,7 @@ export const slotCommands = {
     apply: (state, { slot, ...step }, entry) => ({ done: takeStep(state, entry, slot, step) })
   }),
 
-  /** Each slot takes the step or not, by its own state. `done`: all have taken it. */
+  /** Each slot takes the step only if its own state allows it. `done`: all have taken it. */
   slotSteps: command({
     number: 240,
     layout: struct({ step: oneOf(slotSteps), slots: list(u16()), move: uint(), epoch: uint() }),
@@ -376,7 +376,7 @@ function dropRow(state: RouterState, entry: AppliedEntry, slot: number, name: Sl
     case 'copied':
     case 'appended':
     case 'discarded': {
-      // A split may have taken the row out of the slot since the leader has listed it.
+      // A split may have taken the row out of the slot since the leader listed it.
       const isHeld = of === 'slot' || state.ownership.holds(entry.rows, slot, of.nameOf(name.id))
       if (name.slot === slot && isHeld) replaceRow(state, entry, name, undefined)
       break
@@ -417,7 +417,7 @@ function dropSession(state: RouterState, entry: AppliedEntry, slot: number, row:
   const home = state.ownership.state(rows, row.slot)
   if (isGroup(row.session)) state.copies.dropSlots(rows, row)
   else {
-    // An aborted move from before a split has also brought the members in the slots of that split.
+    // An aborted move from before a split also imported the members in the slots of that split.
     for (const member of slotFamily(slot, space)) {
       const hasLeft = ['gone', 'none'].includes(state.ownership.state(rows, member))
       if (hasLeft) row.localMembers &= ~membersIn(row.session, member, space)

@@ -33,7 +33,7 @@ export interface Verdict {
   /** Whether the amendment changes anything. Otherwise only its msgid is stored. */
   readonly hasEffect: boolean
   readonly withheld: boolean
-  /** The field `late` of `MessageHeader`. */
+  /** The `late` field of `MessageHeader`. */
   readonly late?: readonly number[] | undefined
   readonly thread?: ThreadLink | undefined
   /** The message that a recall erases. */

@@ -25,7 +25,7 @@ import { LateAmendments } from './late-amendments.ts'
 
 /**
  * `viewers`, here and below: bit i = member i of a direct session sees it. The members of a group
- * share bit 0. The bits differ only after an amendment of a blocked user.
+ * share bit 0. The bits differ only after an amendment by a blocked user.
  */
 const shownMessage = struct({ msgid: uint(), viewers: u8() })
 type ShownMessage = ValueOf<typeof shownMessage>

@@ -138,7 +138,7 @@ export class UserSettings {
 
   /**
    * The restriction of a user as another slot has it.
-   * @param slot that of the other member, or the home of the group.
+   * @param slot the slot of the other member, or the home of the group.
    */
   restriction(rows: RowReader, slot: number, session: string, by: string): Restriction {
     return this.#restrictions.peek(rows, slot, `${session}/${by}`)

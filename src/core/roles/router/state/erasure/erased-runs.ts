@@ -11,7 +11,7 @@ const erasedRun = struct({ first: uint(), last: uint(), viewers: u8() })
 export type ErasedRun = ValueOf<typeof erasedRun>
 export const erasedRuns = list(erasedRun)
 
-/** Adds a message to the runs. @param runs are ascending, as the result is. */
+/** Adds a message to the runs. @param runs in ascending order, like the result. */
 export function withErased(runs: ErasedRun[], msgid: number, viewers: number): ErasedRun[] {
   const at = runs.findLastIndex(({ first }) => first <= msgid)
   const run = runs[at]

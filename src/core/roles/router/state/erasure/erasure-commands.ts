@@ -27,7 +27,7 @@ const stepMessages = 256
 const stepBytes = 1024 * 1024
 
 /**
- * An erasure waits for the user's messages that are still on their way: longer if the user was
+ * An erasure waits for the user's messages that are still in flight: longer if the user was
  * connected, because a gateway retries a message for 5 s.
  */
 const delayMs = { connected: 7_000, offline: 1_000 } as const
@@ -178,7 +178,7 @@ function withdrawalOf(
   | undefined {
   const { msgid, from, header, body } = message
   // The recall of a message erases its edits. So an edit that is left belongs to a message that has
-  // expired, and is recalled by itself.
+  // expired, and is recalled separately.
   const isEdit = header?.kind === messageKinds.edit
   if (isEdit || (isContent(message) && !isRecalled(message))) {
     return { kind: messageKinds.recall, target: msgid, body: noBody }

@@ -1,13 +1,13 @@
 /*
  * The log commands with which a set drops its copy of a session that conflicts with the chosen
- * history of the session's home. The whole copy goes, because the conflicting messages may have
- * edited earlier ones, or changed the roster. The set pulls it again when the home serves.
+ * history of the session's home. The whole copy is dropped, because the conflicting messages may
+ * have edited earlier ones, or changed the roster. The set pulls it again when the home serves.
  * `CopyDropper` proposes the commands in the order in which they are declared here.
  *
  * Invariants:
  * - One copy is dropped at a time, and no slot begins to arrive or is sealed meanwhile.
  * - A device is reset only after the copy is empty, so it cannot load the same messages again.
- * - Read cursors go back to the last common message, and no further.
+ * - Read cursors are rewound to the last common message, and no further.
  */
 
 import { list, struct, u16, uint, type ValueOf } from '#base/fields.ts'

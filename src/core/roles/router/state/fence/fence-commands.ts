@@ -42,7 +42,8 @@ export const fenceCommands = {
   }),
 
   /**
-   * The set begins to serve without the answers of all witnesses, or has received the last of them.
+   * The set begins to serve without the responses of all witnesses, or has received the last of
+   * them.
    */
   setUnchecked: command({
     number: 227,

@@ -2,9 +2,9 @@
  * Distinguishes housekeeping from changes by users and operators. A forked log with only
  * housekeeping is discarded automatically (docs/internals/lineage.md).
  *
- * A command is housekeeping if every history repeats it when needed: it follows from earlier
- * entries, the routing table, the clock or the open connections. Any other command is a change,
- * so an omission here can halt a group but never loses data.
+ * A command is housekeeping if every history regenerates it when needed: it follows from earlier
+ * entries, the routing table, the clock or the open connections. Any other command is a change, so
+ * an omission here can halt a group but never loses data.
  */
 
 import { ByteReader } from '#base/bytes.ts'

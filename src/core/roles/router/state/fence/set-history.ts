@@ -1,17 +1,17 @@
 /*
- * The replicated state of rollback detection. A set whose replicas all start from older disks
- * cannot notice that alone. So it leaves *marks* with *witnesses* (the arbiters and the other
+ * The replicated state of rollback detection. A set whose replicas all start from stale disks
+ * cannot notice that on its own. So it leaves *marks* with *witnesses* (the arbiters and the other
  * sets), and is *fenced*, refusing all requests, if one of them has a mark that its log lacks. A
  * mark is a log index and a *branch*: the random id of the entries from one leader.
  *
- * leader/fence/fence.ts runs that protocol. These rows hold what must survive a change of leader:
- * the set's branch and message counts, the reason for a fence, and the marks that it keeps for
- * other sets. The counts tell an operator how many messages a rollback has cost.
+ * leader/fence/fence.ts runs that protocol. These rows hold what must survive a leader change: the
+ * set's branch and message counts, the reason for a fence, and the marks that it keeps for other
+ * sets. The counts tell an operator how many messages a rollback has cost.
  *
  * Invariants:
  * - Only applied commands change these rows, so all replicas agree on them.
  * - `suspectStart` stays while the set is unchecked or fenced, so a restart cannot hide a fork.
- * - A further proof never lowers the recorded loss.
+ * - An additional proof never lowers the recorded loss.
  */
 
 import { bool, id48, list, optional, struct, uint, type ValueOf } from '#base/fields.ts'
@@ -45,8 +45,8 @@ const fenceFacts = struct({
 export type FenceFacts = ValueOf<typeof fenceFacts>
 
 /**
- * The earliest start of the whole set at which it may have gone back in time. That is the last
- * start, unless the set has served since an earlier one without the answers of all witnesses.
+ * The earliest start of the whole set at which it may have been rolled back. That is the last
+ * start, unless the set has served since an earlier one without the responses of all witnesses.
  * - `index`: the first entry of its branch.
  * - `messages`: the count of the set at that entry.
  * - `hasAssigned`: the set has assigned a msgid since, to a message of any kind.

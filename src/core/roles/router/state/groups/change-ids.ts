@@ -9,7 +9,10 @@ import type { SessionRow } from '../sessions/sessions.ts'
 type Tables = Pick<RouterState, 'dedup' | 'keptKeys'>
 type Change = Pick<PayloadOf<'GROUP_CHANGE'>, 'uid' | 'id' | 'digest'>
 
-/** Added to an id in `KeptKeys`. All ids then have equally many digits, and none is a message's. */
+/**
+ * Added to an id in `KeptKeys`. All ids then have the same number of digits, and none collides with
+ * a message id.
+ */
 const keptIdBase = 2 ** 48
 
 /**

@@ -152,7 +152,7 @@ export function introductionId({ uid, session }: Introduction): string {
   return `${introductionPrefix}${escapeUid(uid)}/${session}`
 }
 
-/** Decodes a result of `introductionId`; undefined for the id of a session. */
+/** Decodes a result of `introductionId`; undefined for a session's id. */
 export function introductionOf(id: string): Introduction | undefined {
   if (!id.startsWith(introductionPrefix)) return undefined
   const slash = id.indexOf('/', introductionPrefix.length)

@@ -9,8 +9,8 @@ import type { GroupRef } from './groups.ts'
 
 export const groupNameKey = keyIn(teamRecords.groupName)
 /**
- * The directory has this many characters of a description. JSON may need six bytes for a character,
- * and a record has 4 KiB.
+ * The directory stores this many characters of a description. JSON may need six bytes for a
+ * character, and a record is limited to 4 KiB.
  */
 const descriptionLength = 512
 
@@ -38,7 +38,7 @@ export function reserveName(
   return true
 }
 
-/** Makes the entry in the directory of open groups agree with the group. */
+/** Syncs the group's entry in the open group directory. */
 export function updateListing(
   { groups, records }: RouterState,
   entry: AppliedEntry,

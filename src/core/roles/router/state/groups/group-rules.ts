@@ -28,8 +28,8 @@ type Decision = GroupEvent | ErrorCode | undefined
 type Draft = Partial<GroupEvent> | ErrorCode | undefined
 
 /**
- * Maximum members per shard. Uids can be chosen to share a shard, and its row must stay below the
- * size of a message.
+ * Maximum members per shard. Uids can be chosen to share a shard, and its row must stay below a
+ * message's size.
  */
 export const membersPerShard = 1_024
 export const bucketBytesMax = 64 * 1024
@@ -40,7 +40,9 @@ export const requestPauseMs = 60_000
 /** An error code that makes callers retry without throttling this set, unlike OVERLOADED. */
 export const retryLater = 'SLOT_SEALED'
 
-/** The event of a new group states these settings. It must have the same bytes in all versions. */
+/**
+ * A group's creation event includes these settings. It must have the same bytes in all versions.
+ */
 const statedDefaults: SettingsPatch = Object.fromEntries(
   Object.entries(defaultGroupSettings).filter(([name]) => isPositional(name))
 )

@@ -72,7 +72,7 @@ interface StagedRow extends Row {
   first: number
   next: number
   area: number
-  /** When the last piece has arrived, by the wall clock. */
+  /** When the last piece arrived, by the wall clock. */
   atMs: number
 }
 
@@ -365,8 +365,8 @@ export class Groups {
   }
 
   /**
-   * Makes the staged area the roster of the group. Only the number of the area changes, so the cost
-   * does not depend on the number of members.
+   * Makes the staged area the group's roster. Only the number of the area changes, so the cost does
+   * not depend on the number of members.
    */
   installStaged(rows: RowReader, group: GroupRef, fields: InfoFields): void {
     const info = this.info(rows, group)

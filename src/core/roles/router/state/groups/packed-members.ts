@@ -45,7 +45,7 @@ export function pack(members: readonly Member[]): Buffer {
     const at = writer.length
     writer.u8(0)
     memberFields.write(writer, member)
-    // The longest uid with all intervals has 220 bytes.
+    // The longest uid with all intervals takes 220 bytes.
     const sizeBytes = writer.length - at - 1
     assert(sizeBytes <= 0xff, 'the size of a packed member fits in one byte', { sizeBytes })
     writer.target[at] = sizeBytes
@@ -90,7 +90,7 @@ function mayBeginWith(packed: Buffer, start: number, end: number, beginning: str
   for (let at = start, i = 0; i < beginning.length; i++) {
     if (at >= end) return false
     const first = packed[at++]!
-    // A character of four bytes is a surrogate pair, in either case.
+    // A four-byte character is a surrogate pair, in either case.
     if (first >= 0xf0) return (beginning.charCodeAt(i) & 0xfc00) === 0xd800
     let unit = first
     if (first >= 0xc0) unit = ((first & 0x1f) << 6) | (packed[at++]! & 0x3f)

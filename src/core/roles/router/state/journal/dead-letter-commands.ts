@@ -39,8 +39,8 @@ export const deadLetterCommands = {
   }),
 
   /**
-   * Updates dead-lettered events. Position 0 stands for all events of a slot. The result has the
-   * slots that are not here.
+   * Updates dead-lettered events. Position 0 means all events in a slot. The result has the slots
+   * that are not here.
    */
   changeSetAside: command({
     number: 172,

@@ -25,8 +25,8 @@ export const journalCommands = {
   }),
 
   /**
-   * Moves the cursors of a sink that has confirmed a batch. Slots that have left are skipped: their
-   * new set redelivers the batch.
+   * Moves the cursors of a sink that has confirmed a batch. Slots that have moved away are skipped:
+   * their new set redelivers the batch.
    */
   advanceSink: command({
     number: 91,
@@ -43,7 +43,7 @@ export const journalCommands = {
     }
   }),
 
-  /** Moves the cursors of a sink. An archive that goes back to the oldest event scans the slot. */
+  /** Moves the cursors of a sink. An archive that is rewound to the oldest event scans the slot. */
   moveSink: command({
     number: 92,
     layout: struct({ sink: name, cursors: list(struct({ slot: u16(), position: uint() })) }),
@@ -94,7 +94,7 @@ export const journalCommands = {
     }
   }),
 
-  /** Adds the events for a gateway of APNs or FCM. */
+  /** Adds the events for an APNs or FCM gateway. */
   requestPushes: command({
     number: 135,
     layout: struct({ notifications: list(struct(notificationFields)) }),

@@ -51,7 +51,7 @@ const cursor = struct({
 export type SinkCursor = ValueOf<typeof cursor>
 
 /**
- * The state of the journal of a slot.
+ * The state of a slot's journal.
  *
  * - `deleted`, `latest`: the journal has the positions above the first, up to the second.
  * - `newestMs`: the time of the newest item.

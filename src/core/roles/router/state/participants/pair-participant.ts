@@ -10,7 +10,7 @@ type Member = SessionRow['state']['members'][number]
 
 export const allMessages: readonly MsgidRange[] = [{ from: 1, to: endless }]
 
-/** A member of a direct conversation. The row of the session has the state of both. */
+/** A member of a direct conversation. The session's row has the state of both. */
 export class PairParticipant implements Participant {
   readonly row: SessionRow
   readonly isPresent = true

@@ -15,13 +15,13 @@ export interface ReadProgress {
   readonly readTo: number
   /** The user's own newest content message; 0 for none. In a group it is not a deferred one. */
   readonly sentTo: number
-  /** The number of content messages of others above the cursor. */
+  /** The number of content messages from other users above the cursor. */
   unread(): number
   /** The unread messages that mention the user, ascending. Undefined: they are not counted. */
   mentions(): readonly number[] | undefined
 }
 
-/** The message that stands for a conversation in the list. */
+/** The message that represents a conversation in the list. */
 export interface Preview {
   readonly msgid: number
   readonly atMs: number
@@ -36,8 +36,8 @@ export interface Participant extends ReadProgress {
   /** Whether the user is a member now. */
   readonly isPresent: boolean
   /**
-   * Whether the conversation is in the user's index. It is not while the user's set has the event
-   * of a join, but not yet the introduction.
+   * Whether the conversation is in the user's index. False while the user's set has received the
+   * join event but not the introduction.
    */
   readonly isListed: boolean
   /** The role and the periods of membership, if the conversation has a roster. */

@@ -34,7 +34,7 @@ export class RecordCounts {
 
   /**
    * The count of an owner in a collection.
-   * @param key that of a record of the collection, or the common prefix of all.
+   * @param key the key of a record of the collection, or the common prefix of all.
    */
   of(rows: RowReader, { slot, owner }: Owner, key: string): number {
     return this.#table.peek(rows, slot, collectionPrefixOf(key) + owner).count

@@ -52,7 +52,7 @@ function baseGroup({ groups }: RouterState, rows: RowReader, row: SessionRow): G
 }
 
 /**
- * Applies a message of the kind `expiry`.
+ * Applies an `expiry` message.
  * @param isReplaced the caller replaces the roster of the base.
  */
 export function deleteExpired(
@@ -105,7 +105,7 @@ export function hasLargeBase(state: RouterState, rows: RowReader, row: SessionRo
 }
 
 /**
- * The base for a copy that needs the messages from `from` on; undefined if they are stored. Of a
+ * The base for a copy that needs the messages from `from` on; undefined if they are stored. For a
  * large group it is the piece at the cursor, or the first one if the base has changed.
  */
 export function encodeBase(

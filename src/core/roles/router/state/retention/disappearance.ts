@@ -16,9 +16,9 @@ import type { SessionRow } from '../sessions/sessions.ts'
 import { messagesOf, readMessage, replaceMessage } from '../sessions/timelines.ts'
 
 /**
- * What a `disappearance` leaves of a stored message: of a content message in its range, or of an
- * edit of one, which may come after the range. Undefined if the message stays as it is. A stub
- * keeps what the copies count, and readers get a placeholder for it.
+ * The stub that a `disappearance` leaves in place of a content message in its range, or of an edit
+ * to one, which may come after the range. Undefined if the message stays as it is. A stub keeps
+ * what the copies count, and readers get a placeholder for it.
  */
 export function stubOf(
   { first, last }: Pick<Disappearance, 'first' | 'last'>,
@@ -33,7 +33,7 @@ export function stubOf(
   return withoutContent(stored, { ...blankStatus, recalledAtMs: atMs })
 }
 
-/** Applies a message of the kind `disappearance` to a copy. Idempotent. */
+/** Applies a `disappearance` message to a copy. Idempotent. */
 export function applyDisappearance(
   { amendments, groups, retention, storedBytes }: RouterState,
   entry: AppliedEntry,

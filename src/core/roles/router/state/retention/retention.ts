@@ -15,7 +15,7 @@ import { tombstoneRows } from './tombstones.ts'
 
 type Policy = { -readonly [K in keyof RetentionPolicy]: RetentionPolicy[K] }
 
-/** The policy of the cluster or the tenant for the sessions of a slot. */
+/** The policy of the cluster or the tenant for a slot's sessions. */
 export interface SlotPolicyRow extends Row, Policy {
   /**
    * The epoch of the table with these settings. A leader with an older table does not change them.

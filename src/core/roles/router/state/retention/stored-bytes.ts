@@ -29,7 +29,7 @@ interface Applying {
 
 /**
  * The size of the stored messages of each user. The user's set has a copy of all of them, and
- * counts them as they arrive and expire. It misses those of the moment in which the user's slot is
+ * counts them as they arrive and expire. It misses those that arrive while the user's slot is
  * sealed. Each change is also reported to `TenantBytes`.
  */
 export class StoredBytes {
@@ -59,7 +59,7 @@ export class StoredBytes {
 
   /**
    * Whether the stored bytes are counted. Counting costs a row for each message, so it begins with
-   * the first quota. It never ends.
+   * the first quota. Once started, it never stops.
    */
   isCounting(rows: RowReader): boolean {
     return this.#switch.ofGroup(rows).isCounting

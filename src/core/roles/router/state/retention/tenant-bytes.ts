@@ -37,7 +37,7 @@ export class TenantBytes {
     })
   }
 
-  /** Whether the log has reached the command `countTenantBytes`. Counting never ends. */
+  /** Whether the log has reached the `countTenantBytes` command. Counting never stops. */
   isCounting(rows: RowReader): boolean {
     return this.#switch.ofGroup(rows).isCounting
   }
@@ -53,7 +53,8 @@ export class TenantBytes {
 
   /**
    * Adds data to the usage of a slot, or subtracts it if the size is negative.
-   * @param storedAtMs the time of a message. One from before the counting is not subtracted.
+   * @param storedAtMs the time of a message. A message from before counting began is not
+   *   subtracted.
    */
   change(rows: RowReader, slot: number, sizeBytes: number, storedAtMs?: number): void {
     const row = sizeBytes === 0 ? undefined : this.#rowOf(rows, slot)
@@ -68,7 +69,8 @@ export class TenantBytes {
 
   #rowOf(rows: RowReader, slot: number): UsageRow | undefined {
     const { slotCount, tenants } = this.#ownership.space(rows)
-    // Declared tenants have the last of the original slots, and added ones have all further slots.
+    // Declared tenants have the last of the original slots, and added ones have all additional
+    // slots.
     const isOfTenant = slot >= slotCount || tenants.some(({ first }) => first <= slot)
     if (!isOfTenant || !this.isCounting(rows)) return undefined
     const isHere = this.#ownership.state(rows, slot) === 'owned'

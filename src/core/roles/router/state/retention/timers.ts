@@ -22,7 +22,7 @@ const timer = struct({
   next: uint(),
   ordinal: uint(),
   /**
-   * The field `emptyFrom` of the next `disappearance`: the msgid after the last event or break that
+   * The `emptyFrom` field of the next `disappearance`: the msgid after the last event or break that
    * was examined.
    */
   emptyFrom: uint()

@@ -40,8 +40,8 @@ export function tombstoneKey({ slot, session }: SessionRef, message: Message): s
 }
 
 /**
- * A tombstone that erases all that a user has sent up to a time. It is in no timeline. An erasure
- * leaves it if the archive has gaps, whose messages may return with a copy of the database.
+ * A tombstone that erases all that a user has sent up to a time. It is not part of any timeline. An
+ * erasure leaves it if the archive has gaps, whose messages may return with a copy of the database.
  */
 export function senderTombstone(from: string, atMs: number): Message {
   return { msgid: 0, from, deviceId: '', clientMsgId: 0, type: 0, atMs, body: Buffer.alloc(0) }

@@ -69,7 +69,7 @@ export class RevocationLog {
 
   /**
    * Logs a change in the entry that makes it. A grant is logged only if it follows a revocation.
-   * @param slot that of `change.name`. The set must own it.
+   * @param slot the slot of `change.name`. The set must own it.
    */
   add(entry: Entry, slot: number, change: AccessChange): void {
     const { rows, wallMs: atMs } = entry

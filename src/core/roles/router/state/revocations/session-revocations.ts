@@ -28,8 +28,8 @@ export function logRecall(
 
 /**
  * Call this before an accepted change of a group is applied, and the returned function afterwards.
- * A group that ends because its last member leaves logs only that departure: in another history, it
- * may have more members.
+ * A group that is dissolved because its last member leaves logs only that departure: in another
+ * history, it may have more members.
  */
 export function watchGroupChange(
   { groups, revocations }: RouterState,

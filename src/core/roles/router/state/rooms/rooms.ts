@@ -32,7 +32,7 @@ export interface RoomRequest {
   readonly nonce: number
 }
 
-/** The result of a request. */
+/** A request's result. */
 interface Accepted {
   readonly id: number
   readonly atMs: number
@@ -252,8 +252,8 @@ export class Rooms {
 }
 
 /**
- * A hash of 48 bits that identifies a request. Equal nonces of different users or rooms give
- * different values.
+ * A 48-bit hash that identifies a request. Equal nonces of different users or rooms give different
+ * values.
  */
 function hashOf({ room, uid, nonce }: RoomRequest): number {
   const salt = hashValue(extendHash(emptyHash, `${room}\n${uid}`))

@@ -44,7 +44,7 @@ export type MoveRule = Move['move']
 export type SlotRowKind = RowFormat &
   Move & {
     /**
-     * Whose row it is. The row of a name follows that name into a split slot. A row of the `slot`
+     * Who owns the row. The row of a name follows that name into a split slot. A row of the `slot`
      * itself stays.
      */
     readonly of: RowOwner | 'slot'

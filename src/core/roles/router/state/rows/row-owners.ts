@@ -28,7 +28,7 @@ export function restrictionOwner(session: string, uid: string): string {
 export const rowOwners = {
   /** The id is the name. */
   name: { nameOf: id => id },
-  /** The id begins with a session. The row is in its home slot, also in a copy. */
+  /** The id begins with a session. The row is in its home slot, even in a copy. */
   session: {
     nameOf: id => parseSession(splitAtSession(id).session).routingKey,
     endOf: id => {

@@ -17,7 +17,7 @@ const space = {
 const { keys } = new RouterState({} as never)
 keys.useSlotCount(space.slotCount)
 
-/** Names of which one begins with another, and with the characters around the slash. */
+/** Names that are prefixes of each other, and that use the characters adjacent to the slash. */
 const name = fc.constantFrom('a', 'a0', 'a.', 'a/', 'a/0', 'a%', 'b', 'b0', 'b/', 'b-1')
 const keyOf = (owner: string, kind: string, id: string): string =>
   slotRowKey(slotOfKey(owner, space), kind, id)

@@ -5,13 +5,13 @@ import type { RowCatalog, SlotRowKind } from './row-kind.ts'
 
 type ReadRows = (range: RowRange, done: (page: RowPage) => void) => void
 
-/** A scan that has met rows of other slots reads at least this much at a time. */
+/** A scan that has encountered rows of other slots reads at least this much at a time. */
 const skippingBytes = 32 * 1024
 
 /**
  * Where the rows of slots are in the store. A split rewrites no row: the row of a name stays under
  * the prefix of the name's original slot forever. All other code uses keys that begin with the
- * present slot, and this class translates them.
+ * current slot, and this class translates them.
  */
 export class StoredKeys {
   readonly #catalog: RowCatalog

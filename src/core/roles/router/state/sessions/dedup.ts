@@ -51,12 +51,12 @@ const scratch = new ByteWriter()
  * (I-4).
  *
  * It works like the anti-replay window of IPsec, but it also stores the msgid of each id. A device
- * counts its clientMsgIds, so it used or abandoned an id below a full window long ago. Keys have no
- * order: a full window drops the key that was used first. It then counts as new, unless
- * `KeptKeys` has it.
+ * assigns its clientMsgIds sequentially, so it used or abandoned an id below a full window long
+ * ago. Keys have no order: a full window drops the key that was used first. It then counts as new,
+ * unless `KeptKeys` has it.
  *
- * The state of a sender is in the row of its session while it is small and recent, so that most
- * messages change only that row. Otherwise it has a row in this table.
+ * A sender's state is in the row of its session while it is small and recent, so that most messages
+ * change only that row. Otherwise it has a row in this table.
  */
 export class Dedup extends SlotTable<DedupRow> {
   readonly #sessions: Sessions
@@ -90,7 +90,7 @@ export class Dedup extends SlotTable<DedupRow> {
     return recordOf(session, sender, isBlank(row) ? blankState() : row)
   }
 
-  /** A sender's dedicated row. It is blank while the state is in the row of the session. */
+  /** A sender's dedicated row. It is blank while the state is in the session's row. */
   stored(rows: RowReader, session: SessionRef, sender: string): Readonly<SenderState> {
     return this.peek(rows, session.slot, rowId(session, sender))
   }
@@ -242,7 +242,7 @@ function readDedup(row: SenderState, reader: ByteReader): void {
 }
 
 /**
- * Encodes the state of a sender. Ids and msgids are stored as differences. Those of msgids use the
+ * Encodes a sender's state. Ids and msgids are stored as differences. Those of msgids use the
  * zigzag encoding, because an id that arrived late has the higher msgid.
  */
 function writeDedup(row: SenderState, writer: ByteWriter): void {

@@ -50,7 +50,7 @@ export class Gaps extends SetWideTable<GapsRow> {
     return this.ofGroup(rows).gaps
   }
 
-  /** Records that a copy lacks messages. @returns false if the limit `gapsMax` is reached. */
+  /** Records that a copy lacks messages. @returns false if the `gapsMax` limit is reached. */
   open(
     rows: RowReader,
     slot: number,

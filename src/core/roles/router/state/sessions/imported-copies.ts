@@ -5,7 +5,7 @@ import { slotRowKey } from '../rows/row-keys.ts'
 import type { SessionRef } from './timelines.ts'
 
 /**
- * One row for each copy of a direct session that a move has brought for the users of a slot. If the
+ * One row for each copy of a direct session that a move has imported for a slot's users. If the
  * move is aborted before the user index arrives, only this row leads to the copy. The copy must be
  * deleted then, because no recall would reach it. The id is the session, the content the move.
  */

@@ -1,5 +1,5 @@
 /*
- * Keeps the idempotency keys that applications choose, for a time. `Dedup` remembers only a
+ * Keeps the idempotency keys that applications choose, for a limited time. `Dedup` remembers only a
  * sender's last 255 keys, which is too few for a queue consumer that replays its backlog.
  *
  * The keys of one sender in one session form a tree of small *buckets*. A key goes into the first

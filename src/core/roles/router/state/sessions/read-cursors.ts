@@ -46,7 +46,7 @@ export function advanceCursor(rows: Rows, row: SessionRow, position: number, msg
 
 /**
  * The cursors of a member, moved back to `msgid` if they are beyond it. After a long rewind, `seen`
- * is too high until the member reads on.
+ * is too high until the member reads further.
  */
 export function rewoundCursor(rows: Rows, row: SessionRow, position: number, msgid: number) {
   const { readTo, seen, deliveredTo } = row.state.members[position]!

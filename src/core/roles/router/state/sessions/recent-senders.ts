@@ -1,13 +1,14 @@
 import { ByteReader, type ByteWriter } from '#base/bytes.ts'
 
 /*
- * The senders that wrote last to a session, with their deduplication state. They are one latin1
- * text in the row of the session, because most uses of the row do not need them decoded:
+ * The senders that wrote last to a session, with their deduplication state. They are packed into
+ * one latin1 string in the row of the session, because most uses of the row do not need them
+ * decoded:
  *
  *   flags  (length  sender  length  state)*
  *
- * Flags and lengths have one byte. The newest sender is first. The text is empty before the first
- * message, and in a copy of a session.
+ * Flags and lengths take one byte each. The newest sender is first. The text is empty before the
+ * first message, and in a copy of a session.
  */
 
 /**
@@ -54,7 +55,7 @@ export function stateReader(senders: string, stateAt: number): ByteReader {
 /**
  * Returns the packed string with this sender as the newest.
  * @param state empty: the sender has a row of its own now, and is removed.
- * @param evicted gets the oldest senders if there is no room for them. Each must get a row.
+ * @param evicted receives the oldest senders if there is no room for them. Each must get a row.
  */
 export function withSender(
   senders: string,

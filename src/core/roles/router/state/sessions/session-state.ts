@@ -14,7 +14,8 @@ export function copyOf(state: OwnState): SessionState {
 
 /**
  * Counts a message that was added to the timeline. Only a content message is unread, becomes the
- * preview or makes its sender a contact. A withheld one is only the newest of its sender.
+ * preview or makes its sender a contact. A withheld message only updates its sender's newest
+ * message.
  * @returns bit i = member i can see the receipts of the other member from now on; see `isContact`.
  */
 export function countMessage(
@@ -50,7 +51,7 @@ export function takeCounts(
 }
 
 /**
- * Adds what another set knows about the members of a session.
+ * Adds what another set knows about a session's members.
  * @param arriving bit i = member i moves here from that set, whose data is authoritative.
  * @param owned bit i = this group has the authoritative data of member i.
  * @returns whether anything has changed.

@@ -94,8 +94,8 @@ export class Sessions extends SlotTable<SessionRow> {
   }
 
   /**
-   * The row of a session. Its `slot` is always the home according to the log.
-   * @param slot the home by any table, also one from before or after a split.
+   * A session's row. Its `slot` is always the home according to the log.
+   * @param slot the home slot according to any table, even one from before or after a split.
    */
   get(rows: RowReader, slot: number, session: string): SessionRow {
     const cached = this.cached(session)
@@ -105,14 +105,15 @@ export class Sessions extends SlotTable<SessionRow> {
     return this.load(rows, session, sessionKey(home, session))
   }
 
-  /** The row of a session; undefined unless it is in the cache. */
+  /** A session's row; undefined unless it is in the cache. */
   ifCached(session: string): SessionRow | undefined {
     return this.cached(session)
   }
 
   /**
-   * Whether the next message needs no read plan. Its session has had one since the caches last
-   * dropped rows, and that has brought the rows which all messages of the session need.
+   * Whether the next message needs no read plan. That is so if the session has had a message since
+   * the caches last dropped rows, because it loaded the rows which all messages of the session
+   * need.
    */
   isWarm(session: string): boolean {
     const row = this.young.get(session)

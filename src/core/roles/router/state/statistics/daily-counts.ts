@@ -29,8 +29,8 @@ interface Tables {
 const dayCounts = struct({ day: uint(), messages: uint(), newUsers: uint() })
 
 /**
- * The messages and the new users of the last days, with one row for each partition. The commands
- * that store a message count it, so a failover can neither lose nor repeat a count.
+ * The messages and the new users of the last few days, with one row for each partition. The
+ * commands that store a message count it, so a failover can neither lose nor repeat a count.
  */
 export class DailyCounts {
   readonly #table: SetWideTable<CountsRow>
@@ -63,7 +63,7 @@ export class DailyCounts {
   }
 
   /**
-   * Whether the log has reached the command `countRealUsers`. Until then, every name counts,
+   * Whether the log has reached the `countRealUsers` command. Until then, every name counts,
    * because replicas of version 2.2.0 must write the same rows.
    */
   countsRealUsers(rows: RowReader): boolean {

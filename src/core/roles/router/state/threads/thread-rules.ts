@@ -33,7 +33,7 @@ export function contentRefusal(
   if (header?.thread === undefined) return undefined
   const isReadable = ({ msgid }: Reply): boolean => member === undefined || mayRead(member, msgid)
   const replies = groups.threads.repliesFor(rows, group, header.thread.root, from, 'get')
-  // A thread continues without its root, also for members who have joined after it.
+  // A thread continues without its root, even for members who joined after it.
   if (!replies.some(isReadable)) {
     const root = archivedRoot ?? readMessage(rows, group, header.thread.root)
     const isRoot = root && isContent(root) && !isBreak(root) && !root.header?.thread

@@ -63,7 +63,7 @@ export const allMembers = ''
 
 /**
  * The threads and the mentions of conversations. Each copy derives them from its timeline; only
- * `marks` belongs to the slot of a user. Applying a message is idempotent.
+ * `marks` belongs to a user's slot. Applying a message is idempotent.
  */
 export class Threads {
   /** The replies to each root, ascending, without recalled ones. */

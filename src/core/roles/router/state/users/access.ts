@@ -23,7 +23,7 @@ interface AccessRow extends Row {
   notBeforeMs: number
   /** Number of changes so far: a request names the number that it is based on. */
   changes: number
-  /** The latest change, and its answer, for retries. */
+  /** The latest change, and its response, for retries. */
   change: AnyUserChange
   answer: Answer
   /** Whether contacts see the user's presence. The user sets this. */
@@ -197,7 +197,7 @@ export class Access extends SlotTable<AccessRow> {
 
   /**
    * Applies a change. USER_CHANGED means that another one came after number `after`.
-   * @param disconnect ends the connections of the user, and returns their number.
+   * @param disconnect closes the connections of the user, and returns their number.
    */
   change(
     rows: RowReader,

@@ -12,10 +12,11 @@ import type { RecordOwner } from '../records/records.ts'
 import type { RouterState } from '../router-state.ts'
 
 /**
- * Makes the `Access` row of a user agree with the user's guest record, in the entry that writes the
- * record. A gateway learns at the sign-in that a user is a guest, so older connections end. After
- * a demotion clients reconnect; after an invitation they are somebody else's, and are kicked.
- * They also end when an erasure deletes the record, which must not act as a promotion.
+ * Syncs a user's `Access` row with the user's guest record, in the entry that writes the record. A
+ * gateway learns at the sign-in that a user is a guest, so older connections are closed. After a
+ * demotion clients reconnect; after an invitation the connections belong to someone else, and are
+ * kicked. They are also closed when an erasure deletes the record, which must not act as a
+ * promotion.
  */
 export function followGuestRecord(
   state: RouterState,

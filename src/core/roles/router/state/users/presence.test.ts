@@ -150,7 +150,7 @@ describe('presence', () => {
     expect(routesOf(harness, 'bob')).toEqual([])
     harness.machine.reset()
     expect(harness.apply(register(table, 'cid', route()))).toEqual([{ error: 'TRANSFER_EXPIRED' }])
-    // A new start of the same gateway is another instance, and the old one's connSeq is ignored.
+    // A restarted gateway is a new instance, and the old one's connSeq is ignored.
     const restarted = route({ transferBootId: 12, connSeq: 3 })
     expect(harness.apply(register(table, 'ann', restarted))).toEqual([{ replaced: [] }])
     expect(routesOf(harness)).toEqual([elsewhere, restarted])

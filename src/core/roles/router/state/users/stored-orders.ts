@@ -16,7 +16,7 @@ import { type RowReader, SetWideTable, SlotTable } from '../rows/row-table.ts'
 import type { SessionRow, Sessions } from '../sessions/sessions.ts'
 import type { UserIndex } from './user-index.ts'
 
-/** Where a session stands in the list: the pinned ones and the newest message first, then by id. */
+/** A session's position in the list: the pinned ones and the newest message first, then by id. */
 export interface ListPosition {
   readonly atMs: number
   readonly session: string
@@ -52,8 +52,8 @@ interface TimeRow extends Row {
 }
 
 /**
- * Hashes of the users who have had a sort index in this set. Messages of others read no further
- * row.
+ * Hashes of the users who have had a sort index in this set. Messages for other users need no extra
+ * row read.
  */
 interface FilterRow extends Row {
   hashes: Set<number>
@@ -108,7 +108,7 @@ export function positionIn(user: UserRef, key: string): ListPosition {
 
 /**
  * An index by time for users with many conversations. It has their direct conversations and the
- * groups that they have left. It lacks their present groups, so that a message to a group writes no
+ * groups that they have left. It omits their current groups, so that a message to a group writes no
  * row for each member. It matches the copies in this set, and does not move with a slot.
  */
 export class StoredOrders {
@@ -190,7 +190,7 @@ export class StoredOrders {
 
   /**
    * Records that the entry may have changed the position of a conversation.
-   * @param uid undefined: for both members of two.
+   * @param uid undefined for both members of a direct conversation.
    */
   note(row: SessionRow, uid?: string): void {
     if (uid !== undefined || !isGroup(row.session)) this.#noted.push({ row, uid })

@@ -39,7 +39,7 @@ export function instanceId(transferId: string, transferBootId: number): string {
  */
 export class Transfers extends SetWideTable<TransfersRow> {
   /**
-   * The number of instances that this process has seen expire. It is not a part of the replicated
+   * The number of instances that this process has seen expire. It is not part of the replicated
    * state.
    */
   expiries = 0

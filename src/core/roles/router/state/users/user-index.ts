@@ -44,7 +44,7 @@ const userPage = {
   codec: struct({ sessions: list(session) })
 } as const
 
-/** The sessions in a stored page of the index of a user. */
+/** The sessions in a stored page of a user's index. */
 export function sessionsOfPage(page: Buffer): string[] {
   return decodeRow(userPage, page).sessions
 }
@@ -124,7 +124,7 @@ export class UserIndex {
   }
 
   /**
-   * Adds a session to the index of a user. The caller must know that it is not there yet.
+   * Adds a session to a user's index. The caller must know that it is not there yet.
    * @returns true if it is the user's first.
    */
   add(rows: RowReader, slot: number, uid: string, session: string): boolean {
@@ -156,8 +156,8 @@ export class UserIndex {
   }
 
   /**
-   * The sessions with other users, then the groups. The iteration may last over several entries:
-   * entries never remove sessions.
+   * The sessions with other users, then the groups. The iteration may span several entries: entries
+   * never remove sessions.
    *
    * @param skip the number of sessions to begin after.
    */
