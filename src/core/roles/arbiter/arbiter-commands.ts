@@ -65,8 +65,8 @@ const replicas = list(
 )
 
 /**
- * A change to a set; see sets.ts. `clean`: its routers reported that the set is empty according to
- * the table of `epoch`. Zone, weight (in hundredths) and the voters of its router group are used
+ * A change to a set; see sets.ts. The step `clean` means that its routers found the set empty at
+ * table epoch `epoch`. Zone, weight (in hundredths) and the voters of its router group are used
  * only for `add`; for `lose`, `routers` is the replica with the remaining data.
  */
 const setChange = struct({
@@ -81,7 +81,8 @@ export type SetChange = ValueOf<typeof setChange>
 
 /**
  * Commands in the arbiters' log. A released layout never changes. A command's type byte is its
- * entry in `numbers`, or else its position among the commands without one, so new ones go last.
+ * entry in `numbers`, or else its position among the commands not listed there, so new commands
+ * must be appended.
  */
 const layouts = {
   /** The complete first table, encoded, with epoch 1. Has no effect if a table exists. */
@@ -104,11 +105,11 @@ const layouts = {
   addKey: struct({ key: apiKeyField }),
   revokeKey: struct({ hash: text(64) }),
   takeOver: struct({}),
-  /** Another cluster has taken over; see `withReplacement`. */
+  /** Records that another cluster has taken over; see `withReplacement`. */
   replaced: struct({ knownEpoch: uint() }),
   keyScopes: struct({ hash: text(64), scopes: list(text(64), apiKeyLimits.scopes) }),
   zone: struct({ change: zoneChange }),
-  /** A set has committed an entry of its own log. The table does not change. */
+  /** Records how far a set has committed its own log. Does not change the table. */
   mark: struct({ setId: text(idBytes), mark: setMark }),
   stable: struct({ changes: stableChanges }),
   /** Ends a canary release and marks its version as rejected. */
@@ -120,12 +121,12 @@ const layouts = {
   moves: struct({ slots: list(uint()), to: text(idBytes) }),
   /** Like `endMove`, for each of these moves. */
   endMoves: struct({ moves: list(struct({ slot: uint(), epoch: uint() })), done: bool() }),
-  /** Like `takeOver`, with the wall clock of the leader: see `withAncestorsReplaced`. */
+  /** Like `takeOver`, but includes the leader's wall-clock time; see `withAncestorsReplaced`. */
   takeOverAt: struct({ atMs: uint() }),
   resume: struct({ request: resumeCommand }),
   access: struct({ request: accessCommand, atMs: uint() }),
   suspend: suspension,
-  /** Logs the revocations of the preceding command, if that has succeeded. It has no result. */
+  /** Logs the preceding command's revocations if that command succeeded. Produces no result. */
   logRevocations: struct({ logged: loggedRevocations }),
   /** Stores the records of another history, which a recovery has replayed or declined. */
   copyRevocations: struct({ logged: loggedRevocations }),
@@ -175,7 +176,7 @@ export function encodeCommands(given: readonly ArbiterCommand[]): Buffer {
   return writer.copy()
 }
 
-/** Throws for an entry that `encodeCommands` cannot have written. */
+/** Decodes a log entry. Throws if it is malformed. */
 export function decodeCommands(data: Buffer): ArbiterCommand[] {
   const reader = new ByteReader(data)
   const version = reader.u8()

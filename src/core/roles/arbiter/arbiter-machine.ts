@@ -59,8 +59,8 @@ import { applyMark } from './witness/witnessed-sets.ts'
 import { withZoneChange } from './zones/zone-drains.ts'
 
 /**
- * `done`: the table is as the command requires (with or without a change). `replaced`: a newer
- * incarnation of that process is known.
+ * The result of a command. `done` means that the table is now in the requested state, even if
+ * nothing changed. `replaced` means that a newer incarnation of the process is known.
  */
 export type ArbiterResult =
   | 'done'
@@ -74,7 +74,7 @@ export type ArbiterResult =
   | SettingsRefusal
   | KeyRefusal
 
-/** Row with the encoded routing table. */
+/** The key of the row that stores the encoded routing table. */
 export const tableRow = 'table'
 export const tableFormat: RowFormat = { name: tableRow, version: 1 }
 
@@ -93,8 +93,8 @@ const bootsFormat = { name: 'boots', version: 1, codec: list(id48()) } as const
 const bootsKept = 8
 
 /**
- * Row with the highest replica number that a group has ever had; absent while the group still has
- * its initial replicas.
+ * The key of the row that stores the highest replica number a group has ever used. The row is
+ * absent while the group still has its initial replicas.
  */
 const highestRow = (setId: string): string => `${highestFormat.name}/${setId}`
 const highestFormat = { name: 'replicas', version: 1, codec: u8() } as const
@@ -109,9 +109,9 @@ const housekeeping: readonly ArbiterCommand['type'][] = [
 ]
 
 /**
- * A lone arbiter restored from a snapshot can elect itself at any later time, and issue tables. So
- * the group skips this many epochs when it grows, and no node prefers those tables to its current
- * one.
+ * The number of epochs that the arbiter group skips when it grows. A lone arbiter restored from a
+ * snapshot can elect itself at any later time and issue tables. The skip ensures that no node
+ * prefers those tables to its current table.
  */
 const epochsSkippedAtGrowth = 100_000
 
@@ -127,7 +127,10 @@ export class ArbiterMachine implements StateMachine {
     this.#knownLevel = knownLevel
   }
 
-  /** The table as of the last applied entry. @param getRow reads rows that are at least as new. */
+  /**
+   * Returns the table as of the last applied entry.
+   * @param getRow reads a row, and must reflect at least that entry.
+   */
   table(getRow: GetRow): RoutingTable | undefined {
     if (this.#table === undefined) {
       const encoded = storedTable(getRow)
@@ -185,7 +188,7 @@ export class ArbiterMachine implements StateMachine {
   }
 }
 
-/** The effect of an announcement: a new table, the same object (no change), or a refusal. */
+/** Dry-runs an announcement. Returns the new table, the same table if unchanged, or a refusal. */
 export function judgeAnnounce(
   table: RoutingTable,
   process: AnnouncedProcess,
@@ -255,7 +258,7 @@ function applyCommand(
   return next
 }
 
-/** The effect of a placement, as for `judgeAnnounce`. */
+/** Dry-runs a replica placement. The result is the same as for `judgeAnnounce`. */
 export function judgePlace(
   table: RoutingTable,
   router: PlacedReplica,

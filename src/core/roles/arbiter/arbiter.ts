@@ -92,7 +92,7 @@ export interface ArbiterOptions {
   readonly replicaId: number
   /** This arbiter's node and the current address of its peer port. */
   readonly identity: Pick<ReplicaEntry, 'nodeId' | 'address'>
-  /** The arbiters of a new cluster. Later the table lists the arbiters. */
+  /** The initial arbiters of a new cluster, used until a routing table exists. */
   readonly founders: readonly ReplicaEntry[]
   /**
    * The plan for the first table. Pass it only for a cluster that has never run: starting again at
@@ -106,12 +106,13 @@ export interface ArbiterOptions {
    * least 2 × `announceMs`.
    */
   readonly downAfterMs: number
-  /** The process's table keeper; it gets each applied table. */
+  /** The process's table keeper, which receives every applied table. */
   readonly keeper: TableKeeper
   /** The highest feature level the node supports. Defaults to this release's level. */
   readonly knownLevel?: number | undefined
   /**
-   * Whether the level increases only after `permitLevel`. Default: as soon as all nodes know it.
+   * If true, the feature level is raised only after `permitLevel` is called. By default it is
+   * raised as soon as all nodes support it.
    */
   readonly holdsLevel?: boolean | undefined
   /** Nodes outside the table that must also support a level before the cluster adopts it. */
@@ -304,7 +305,7 @@ export class Arbiter implements Role {
   flush(): void {
     this.#propose()
     this.#replica.flush()
-    // Changes that waited for the last entry are proposed now, not with the next packet.
+    // Propose the changes that were queued behind the last entry, without waiting for a packet.
     if (!this.#inFlight && this.#waiting.size > 0) {
       this.#propose()
       this.#replica.flush()
@@ -324,7 +325,7 @@ export class Arbiter implements Role {
     return storedTable(this.#getRow)
   }
 
-  /** What an operator needs to choose between histories: see `ArbiterStatus` in control.proto. */
+  /** Returns the facts needed to choose between histories; see `ArbiterStatus` in control.proto. */
   history(): { decisionsHash: number; witnessed: { set: string; messages: number }[] } {
     const table = this.#table()
     const witnessed = (table?.sets ?? []).map(({ id }) => {
@@ -399,7 +400,7 @@ export class Arbiter implements Role {
     return entry.nodeId !== identity.nodeId || entry.address !== identity.address
   }
 
-  /** Logs once that this arbiter was removed. With term 0 it is new, and only waits to be added. */
+  /** Logs this arbiter's removal once. An arbiter at term 0 is new and has yet to be added. */
   #noticeRemoval(): void {
     const term = this.#replica.term()
     if (this.#removalLogged || term === 0) return
@@ -526,7 +527,7 @@ export class Arbiter implements Role {
   #propose(): void {
     const table = this.#table()
     if (this.#inFlight || this.#waiting.size === 0 || table === undefined) return
-    // The next epoch exists already, so this leader is deposed, or its log has been rolled back.
+    // If the next epoch already exists, this leader was deposed or its log was rolled back.
     if (this.#options.keeper.view().epoch > table.epoch) return
     const batch: Change[] = []
     for (const [subject, change] of this.#waiting) {
@@ -626,7 +627,7 @@ export class Arbiter implements Role {
     this.#inFlight = refusal === undefined
   }
 
-  /** Lets this leader raise the feature level up to `level`, once all nodes know it. */
+  /** Lets this leader raise the feature level up to `level`, once all nodes support it. */
   permitLevel(level: number): void {
     this.#levelPoll.permit(level)
   }

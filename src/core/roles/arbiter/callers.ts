@@ -22,7 +22,7 @@ export interface Change {
   /** What is changed, such as a process or a slot. Only the latest change per subject is queued. */
   readonly subject: string
   readonly command: ArbiterCommand
-  /** The permissions that the command changes if it is applied to this table. */
+  /** Returns the permission changes that applying the command to `table` would cause. */
   accessChanges?(table: RoutingTable): readonly AccessChange[]
   readonly caller: Caller | undefined
 }

@@ -27,8 +27,8 @@ export interface TenantPlan {
 /** The initial state of a new cluster. */
 export interface BootstrapPlan {
   /**
-   * 12 lowercase hex digits. By default each arbiter proposes a random one, and the first logged
-   * one wins.
+   * The cluster id, as 12 lowercase hex digits. By default each arbiter proposes a random id, and
+   * the first proposal in the log wins.
    */
   readonly clusterId?: string
   readonly slotCount: number
@@ -37,8 +37,8 @@ export interface BootstrapPlan {
 }
 
 /**
- * The table of epoch 1: slots according to the ring, routers known but not yet announced. Throws
- * CONFIG_INVALID when the plan gives no valid table.
+ * Builds the table for epoch 1. Slots are assigned by the hash ring, and routers are listed as not
+ * yet announced. Throws CONFIG_INVALID if the plan produces an invalid table.
  */
 export function firstTable(
   plan: BootstrapPlan & { readonly clusterId: string },

@@ -6,7 +6,7 @@ import type { RoutingTable } from '#protocol/table/table.ts'
 import { IndirectProbes } from './indirect-probes.ts'
 import { knownProcesses } from './processes.ts'
 
-/** Gateways t1 to t4 on nodes x1 to x4; the arbiters are on n1, which leads, n2 and n3. */
+/** Creates gateways t1 to t4 on nodes x1 to x4, and arbiters on n1 (the leader), n2 and n3. */
 function cluster(): ArbiterNode {
   const { node } = leading()
   announce(node, ['1', '2', '3', '4'])
@@ -19,7 +19,7 @@ function announce(node: ArbiterNode, numbers: readonly string[]): void {
   node.env.take()
 }
 
-/** Advances the time while the leader gets messages only from some gateways. */
+/** Advances the clock while the leader hears only from the gateways in `heard`. */
 function pass(node: ArbiterNode, forMs: number, heard: readonly string[]): void {
   for (let passedMs = 0; passedMs < forMs; passedMs += 500) {
     announce(node, heard)
@@ -110,10 +110,7 @@ const process = (n: number, state: 'up' | 'down' = 'up') => ({
   clientAddresses: []
 })
 
-/**
- * Sets s1 with nodes x1 to x4, and s2 with x5 to x7, of which the last is down; arbiters on a1 and
- * a2.
- */
+/** Set s1 has nodes x1 to x4, and s2 has x5 to x7. x7 is down. The arbiters are on a1 and a2. */
 const table = {
   arbiters: [1, 2].map(replicaId => ({ replicaId, nodeId: `a${replicaId}`, address: '' })),
   sets: [
@@ -130,7 +127,7 @@ class Harness {
     return knownProcesses(table).filter(({ nodeId }) => nodeIds.includes(nodeId))
   }
 
-  /** One round of probe requests, by observer. */
+  /** Runs one probe round, and returns the requests keyed by observer. */
   attend(...nodeIds: string[]): Map<string, Packet<'OBSERVE'>> {
     this.env.now += 500
     this.opinions.attend(table, this.#suspects(nodeIds), this.env.now)

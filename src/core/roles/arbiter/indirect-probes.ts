@@ -98,7 +98,7 @@ export class IndirectProbes {
 
   /**
    * Updates the suspects, and sends the probe requests that are due.
-   * @param suspected all processes that are suspected now.
+   * @param suspected the complete list of currently suspected processes.
    */
   attend(table: RoutingTable, suspected: readonly KnownProcess[], nowMs: number): void {
     this.#updateSuspects(suspected, nowMs)
@@ -124,7 +124,7 @@ export class IndirectProbes {
 
   /**
    * Whether an overdue process may be marked down: other nodes cannot reach it either, or there is
-   * no node to ask. The process must have been in the last call of `attend`.
+   * no node to ask. The process must have been passed to the last call of `attend`.
    */
   agree(process: KnownProcess, nowMs: number): boolean {
     const opinion = this.#opinionOf(process, nowMs)
@@ -154,7 +154,7 @@ export class IndirectProbes {
         awaited++
       }
     }
-    // The leader counts as one node that cannot reach it.
+    // The leader itself counts as one node that cannot reach the suspect.
     if (silent > 0 && silent + 1 > heard + awaited) return 'silent'
     if (heard > 0) return 'heard'
     const noAnswerMs = noAnswerFactor * this.#downAfterMs

@@ -4,7 +4,7 @@ import type { RoleEnv } from '#protocol/role.ts'
 import { nodesInUse, type RoutingTable } from '#protocol/table/table.ts'
 
 interface LevelPollOptions {
-  /** The highest feature level that this process knows. */
+  /** The highest feature level that this process supports. */
   readonly knownLevel: number
   /** Whether the level increases only as far as `permit` allows. */
   readonly holdsLevel: boolean
@@ -15,7 +15,7 @@ interface LevelPollOptions {
 
 /** The first sequence number of polls, far above those of the arbiter's other requests. */
 const firstSequence = 2 ** 46
-/** A permission lasts this long, unless the operator's command renews it. */
+/** The number of rounds for which `permit` stays in effect, unless it is called again. */
 const permittedRounds = 10
 
 /**
@@ -26,7 +26,7 @@ const permittedRounds = 10
 export class LevelPoll {
   readonly #env: RoleEnv
   readonly #options: LevelPollOptions
-  /** Observer of a node → its response in this round. */
+  /** The level that each node reported in this round, keyed by its observer endpoint. */
   readonly #levels = new Map<EndpointId, number>()
   #sequence = firstSequence
   #askedMs = Number.NEGATIVE_INFINITY

@@ -8,7 +8,7 @@ const changeBurst = 4
 
 interface Heard {
   lastMs: number
-  /** Its node has since refused a connection, so the process is known to be down. */
+  /** Whether the process is known to be down because its node has since refused a connection. */
   gone: boolean
   /**
    * A leaky bucket that damps a flapping process. Each table change for the process moves this time
@@ -40,8 +40,8 @@ export class Liveness {
   }
 
   /**
-   * Each process gets a full `downAfterMs` from now on: this process was stalled and may not have
-   * read received packets.
+   * Restarts every process's failure timeout. Called after the local process has stalled, because
+   * received packets may still be unread.
    */
   grace(nowMs: number): void {
     this.#graceFromMs = nowMs
@@ -79,7 +79,7 @@ export class Liveness {
     entry.changesPaidMs = Math.max(entry.changesPaidMs, nowMs) + this.#downAfterMs
   }
 
-  /** How long a change for this process must wait because it is flapping; 0 if it need not. */
+  /** Returns how long to delay a change because the process is flapping, or 0 for no delay. */
   changeWaitMs(endpoint: EndpointId, nowMs: number): number {
     const entry = this.#heard.get(endpoint)
     if (entry === undefined) return 0

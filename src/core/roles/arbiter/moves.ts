@@ -73,13 +73,13 @@ export function withMoves(
   return { ...table, moves: [...table.moves, ...begun].sort((a, b) => a.slot - b.slot) }
 }
 
-/** What identifies a move. */
+/** The fields that identify a move. */
 export type MoveId = Pick<SlotMove, 'slot' | 'epoch'>
 
 /**
  * Completes or cancels moves. With `done` their slots belong to the target sets from `nextEpoch`
- * on; otherwise they keep their owners. Moves that have already finished are skipped, and the
- * result is the same object if all have.
+ * on; otherwise they keep their owners. Moves that have already finished are skipped, and the same
+ * table is returned if none remain.
  */
 export function withMovesFinished(
   table: RoutingTable,

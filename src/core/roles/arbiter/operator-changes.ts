@@ -54,7 +54,7 @@ interface ChangePorts {
   leading(): boolean
   /** Campaigns against the leader if it is on one of these nodes, and this arbiter is not. */
   replaceLeaderOn(nodes: readonly string[]): void
-  /** The group has lost its state: no changes are allowed. */
+  /** Whether changes are blocked because the group has lost its state. */
   frozen(): boolean
   table(): RoutingTable | undefined
   /** Queues a change, replacing any queued change with the same subject. */
@@ -89,7 +89,7 @@ export class OperatorChanges {
   /** Takes, renews or releases the maintenance lease; `leaseHolder` then shows the result. */
   changeLease(change: LeaseChange, done: Done): void {
     const { id } = change.holder
-    // Restarting the timer now keeps an expiry from following this renewal in the log.
+    // Restart the timer now, so that no expiry is logged right after this renewal.
     if (!change.isRelease) this.#leaseExpiry.renew(id)
     const caller: Done = refusal => {
       if (refusal === undefined) this.#leaseExpiry.renew(id)
@@ -111,7 +111,7 @@ export class OperatorChanges {
 
   /** Places a router replica or an arbiter in the table. */
   place(router: PlacedReplica, done: Done): void {
-    // A separate key, so that an announcement of the replica does not replace this change.
+    // Use a separate key, so that the replica's announcement does not replace this change.
     const subject = `place/${router.setId}/${router.replicaId}`
     const change = { subject, command: { type: 'place', router }, caller: done } as const
     this.#submit(change, table => judgePlace(table, router, this.#ports.getRow))
@@ -136,7 +136,8 @@ export class OperatorChanges {
 
   /**
    * Stores or removes the stable versions of handlers.
-   * @param origin a later change of the same origin replaces this one while it waits.
+   * @param origin identifies the requester. A newer change from the same origin replaces this
+   *   change if it is still queued.
    */
   changeStable(changes: readonly StableChange[], origin: string, done: Done): void {
     const command: Change['command'] = { type: 'stable', changes: [...changes] }
@@ -153,7 +154,8 @@ export class OperatorChanges {
 
   /**
    * Adds the next version of the cluster-wide settings.
-   * @param listed its changes of `accessLists`. They depend on the configuration file too.
+   * @param listed the resulting changes to `accessLists`, which also depend on the configuration
+   *   file.
    */
   changeSettings(
     revision: SettingsRevision,
@@ -205,7 +207,7 @@ export class OperatorChanges {
 
   /**
    * Closes or opens slots, or signs many users out.
-   * @param beforeMs the original time of a replayed sign-out.
+   * @param beforeMs when a sign-out is replayed, the time at which it was first issued.
    */
   changeAccess(params: AccessCommand, done: Done, beforeMs = Number.POSITIVE_INFINITY): void {
     const command = {
@@ -274,7 +276,7 @@ export class OperatorChanges {
     return { settings, history: settingsHistory(table, this.#ports.getRow) }
   }
 
-  /** Cancels the moves of slots that are not complete yet; the table shows the result. */
+  /** Cancels the unfinished moves of these slots. The table shows the result. */
   abort(slots: readonly number[], done: Done): void {
     const named = new Set(slots)
     this.#request(done, table => {
@@ -306,7 +308,7 @@ export class OperatorChanges {
 
   /**
    * Handles a router's report about moving slots. Only the new set may report that the data has
-   * arrived, only the old one that the move is stuck.
+   * arrived, and only the old set may report that the move is stuck.
    */
   onReport(from: EndpointId, request: Packet<'MOVE_REPORT'>): void {
     const caller: Caller = { from, request, ok: 'MOVE_REPORT_OK' }
@@ -371,7 +373,8 @@ export class OperatorChanges {
 
 /**
  * Builds the change that completes (`done`) or cancels these moves. Both have the same subject, so
- * the later replaces one that still waits. If both reach the log, the first one wins.
+ * the later change replaces the earlier if that is still queued. If both reach the log, the first
+ * one wins.
  */
 function ended(all: readonly SlotMove[], done: boolean, caller: Caller): Change | undefined {
   const moves = all.map(({ slot, epoch }) => ({ slot, epoch }))

@@ -52,7 +52,7 @@ function known(
   return { endpoint: endpointOf({ role, id }), setId: set.id, nodeId, bootId, state }
 }
 
-/** The boot id of an announced process in the table; 0 when it has never announced itself. */
+/** Returns the process's boot id in the table, or 0 if it has never announced itself. */
 export function bootIdOf(table: RoutingTable, process: AnnouncedProcess): number {
   if (process.role === 'arbiter') return 0
   for (const set of table.sets) {

@@ -18,16 +18,16 @@ import { tableFault, tableLimits } from '#protocol/table/table-rules.ts'
 import type { RaftStatus } from '#raft/raft-api.ts'
 
 /**
- * The lost arbiters may have issued tables that no reachable node has. A recovery skips their
- * epochs, so that no epoch is reused for a different table (E-3).
+ * The number of epochs that a recovery skips. The lost arbiters may have issued tables that no
+ * reachable node has seen, and an epoch must never be reused for a different table (E-3).
  */
 export const skippedEpochs = 1_000_000
 
 /** An operator command to recover the arbiter group from one replica. */
 export interface Recovery {
-  /** The newest table of any node. */
+  /** The newest table found on any node. */
   readonly table: RoutingTable
-  /** Other arbiters of that table that stay in the group, as learners. */
+  /** The other arbiters in `table` that stay in the group, as learners. */
   readonly kept: readonly number[]
   /** The highest term of these arbiters. */
   readonly term: number
@@ -72,7 +72,7 @@ export function recoveredTable(
 /**
  * Validates a recovery and builds its command for replica `own`. Throws WRONG_CLUSTER,
  * REPLICA_USED, REPLICA_UNKNOWN, USAGE.
- * @param known the table of the process, if it has one.
+ * @param known the local process's current table, if any.
  */
 export function judgeRecovery(
   { table, kept }: Recovery,

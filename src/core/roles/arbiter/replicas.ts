@@ -25,8 +25,7 @@ export function highestReplica(table: RoutingTable, setId: string): number {
 /**
  * Adds, updates or removes a replica in the table. Returns the same object if nothing changes. A
  * new replica enters as a learner, with a number above all earlier ones.
- *
- * @param highestEver the highest number that has ever left the table, 0 if unknown.
+ * @param highestEver the highest replica number ever removed from the table, or 0 if unknown.
  */
 export function withPlaced(
   table: RoutingTable,
@@ -55,7 +54,7 @@ export function withPlaced(
       set.routers.filter(entry => entry !== before)
     )
   }
-  // The same number on another node would be another replica.
+  // Reject an attempt to reuse the replica number on a different node.
   const newcomer = router.nodeId !== '' && router.nodeId !== before.nodeId
   if (newcomer) return 'usedReplica'
   if (before.role === role) return table

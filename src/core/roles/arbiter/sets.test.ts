@@ -16,7 +16,7 @@ const routersOf = (setId: string) =>
     return { replicaId, nodeId: `${setId}-${replicaId}`, address: `127.0.0.1:7${replicaId}00` }
   })
 
-/** A user of each slot. */
+/** Returns one uid for each slot. */
 const uidsIn = (table: RoutingTable): string[] =>
   Array.from({ length: 64 }, (_, i) => `u${i}`).filter((uid, i, all) => {
     return all.findIndex(other => slotOfKey(other, table) === slotOfKey(uid, table)) === i
@@ -35,7 +35,7 @@ class Scene extends ArbiterLog {
     return this.apply({ type: 'set', change })[0]!
   }
 
-  /** Moves slots there immediately. */
+  /** Moves the slots to the set `to` immediately. */
   move(slots: readonly number[], to: string): void {
     for (const slot of slots) this.apply({ type: 'move', slot, to })
     for (const { slot, epoch } of this.table.moves) {
@@ -49,7 +49,7 @@ class Scene extends ArbiterLog {
     )
   }
 
-  /** A drained set whose routers have reported that it is empty. */
+  /** Drains a set, and reports it as empty on behalf of its routers. */
   emptied(setId: string): void {
     expect(this.change('drain', setId)).toBe('done')
     this.move(this.slotsOf(setId), 's1')

@@ -77,7 +77,7 @@ export function judgeSet(
   if (step === 'lose') return lost(table, set, change, epoch)
   const clean = note?.state === 'leaving' && note.clean
   if (step === 'remove') return removed(table, set, clean)
-  // A report that is based on a table from before the set began to leave is ignored.
+  // Ignore a report that is based on a table from before the drain began.
   if (note?.state !== 'leaving' || change.epoch < note.epoch || clean || inUse(table, setId)) {
     return unchanged(table)
   }
@@ -100,7 +100,7 @@ export function applySet(
 
 /**
  * Reconciles the stored set notes with a table that did not come from the log.
- * @param former the last table of the log, if any.
+ * @param former the last table that the log produced, if any.
  */
 export function restoreNotes(
   former: RoutingTable | undefined,
@@ -119,8 +119,8 @@ function unchanged(table: RoutingTable): JudgedSet {
 }
 
 /**
- * Adds a set without slots. An existing set with the same routers stays unchanged, or is restored
- * when it was leaving.
+ * Adds a set without slots. An existing set with the same routers stays unchanged, or is
+ * reactivated if it was draining.
  */
 function added(
   table: RoutingTable,
@@ -162,7 +162,8 @@ function added(
 }
 
 /**
- * Distinguishes a new set from a predecessor whose note a recovery of the arbiters may have lost.
+ * Distinguishes a new set from an earlier set with the same id, whose note may have been lost in an
+ * arbiter recovery.
  */
 function withIncarnation(table: RoutingTable, setId: string, epoch: number): RoutingTable {
   if (epoch <= skippedEpochs || !hasLevel(table, featureLevels.setIncarnations)) return table
@@ -203,11 +204,11 @@ function lost(
   const sets = table.sets.map(other => (other === set ? entry : other))
   const moves = table.moves.filter(({ to }) => to !== set.id)
   const recovery = table.level >= tableLevels['2.2.0'] && { recovery: nextRecovery(table, epoch) }
-  // Earlier reports of its routers are no longer valid.
+  // Delete the note, because earlier reports from the set's routers are no longer valid.
   return { table: { ...table, sets, moves, ...recovery }, note: null }
 }
 
-/** Why a set can be neither drained nor declared lost; undefined if it can. */
+/** Returns the reason why a set cannot be drained or declared lost, if there is one. */
 function heldBack(table: RoutingTable, set: SetEntry): SetRefusal | undefined {
   if (sharedSets(table).every(({ id }) => id === set.id)) return 'lastSet'
   return isPinned(table, set.id) ? 'pinnedSet' : undefined
@@ -219,7 +220,7 @@ function isPinned({ pins, placements = [] }: RoutingTable, id: string): boolean 
 
 function removed(table: RoutingTable, set: SetEntry, clean: boolean): JudgedSet | SetRefusal {
   if (isPinned(table, set.id)) return 'pinnedSet'
-  // No router of a lost set can report that it is clean.
+  // A lost set need not be clean, because it has no routers that could report that.
   const left = set.state === 'lost' || (set.state === 'draining' && clean)
   if (!left || inUse(table, set.id)) return 'setNotEmpty'
   assert(table.sets.length > 1, 'the last set is never removed')

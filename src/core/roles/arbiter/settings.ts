@@ -6,7 +6,7 @@ import { decodeRow, encodeRow } from '#raft/replica/row-format.ts'
 import type { Rows } from '#raft/replica/state-machine.ts'
 
 export const commentBytes = 256
-/** Number of versions in the history. */
+/** The number of settings versions kept in the history. */
 export const versionsKept = 100
 
 /**

@@ -11,11 +11,11 @@ import type { Cutoff, RoutingTable } from '#protocol/table/table.ts'
 
 /** An operator command that closes or reopens slots, or adds a sign-out cutoff. */
 export const accessCommand = variant({
-  /** Closes the current slots of these sets; without sets, the whole cluster. */
+  /** Closes the slots that these sets currently own, or the whole cluster if `sets` is empty. */
   close: struct({ sets: list(text(64)), sinceMs: optional(uint()) }),
   /** Lifts the closure with this epoch, which is the one the operator reviewed. */
   open: struct({ epoch: uint(), voidsSignIns: bool() }),
-  /** Signs out all users of a tenant; without one, those of the cluster. */
+  /** Signs out all users of a tenant, or of the whole cluster if no tenant is specified. */
   signOut: struct({ tenant: optional(text(64)) })
 })
 export type AccessCommand = ValueOf<typeof accessCommand>
@@ -29,7 +29,7 @@ const recoveryCutoffsMax = 4
 
 /**
  * Applies an access command to the table. Returns the same object if nothing changes.
- * @param atMs the wall clock of the leader.
+ * @param atMs the leader's wall-clock time.
  * @param epoch the epoch of the new table.
  */
 export function withAccessCommand(
@@ -62,8 +62,8 @@ export function withSuspension(
 }
 
 /**
- * Closes a cluster that is about to take over. Even if it was opened as a trial, it lacks what the
- * cluster in production has revoked since.
+ * Closes a cluster that is about to take over. Even if it was opened as a trial, it is missing the
+ * revocations that the production cluster has made since.
  */
 export function closedForTakeover(table: RoutingTable, epoch: number): RoutingTable {
   const mode = modeOf(table)
@@ -91,7 +91,7 @@ function withClosure(
   return { ...table, closure: { slots, sinceMs, epoch } }
 }
 
-/** Adds a cutoff, and drops those that it covers. Revoked credentials stay revoked. */
+/** Adds a cutoff, and drops the cutoffs that it supersedes. Revoked credentials stay revoked. */
 function withCutoff(table: RoutingTable, added: Cutoff): RoutingTable {
   const { cutoffs: before = [] } = table
   const isCovered = ({ prefix, isVoid }: Cutoff): boolean =>

@@ -30,7 +30,7 @@ const queueRow = {
   codec: struct({ first: uint(), next: uint(), sequence: uint() })
 } as const
 
-/** The records in a row of the queue, as JSON. */
+/** Returns the JSON-encoded records in a queue row. */
 export const revocationsInRow = (row: Buffer): string[] => decodeRow(revocationRows, row).records
 
 const rowKey = (number: number): string => `${revocationRows.name}/${number}`
@@ -51,7 +51,7 @@ export function appendRevocations(logged: LoggedRevocations, rows: Rows): void {
   rows.put(queueRow.name, encodeRow(queueRow, { first, next: next + 1, sequence }))
 }
 
-/** Turns changes into the records of the next entry. No other entry may be in flight. */
+/** Builds the revocation records for the next log entry. No other entry may be in flight. */
 export function stamped(
   changes: readonly AccessChange[],
   { atMs, branch }: Pick<RevocationRecord, 'atMs' | 'branch'>,

@@ -4,7 +4,7 @@ import type { RoleEnv } from '#protocol/role.ts'
 import { noStableVersion, type StableChange } from '#protocol/table/handlers/stable-changes.ts'
 import type { OperatorChanges } from '../operator-changes.ts'
 
-/** Poll timeout. After it, the next report replaces an incomplete poll. */
+/** The poll timeout. Once it expires, the next report replaces the unfinished poll. */
 const pollMs = 3_000
 
 interface Poll {

@@ -21,11 +21,11 @@ const leaseFormat = { name: 'maintenance', version: 1, codec: holder } as const
 /** See `LeaseHolder` in control.proto. */
 export type LeaseHolder = ValueOf<typeof holder>
 
-/** Takes or renews the lease, or releases it. It has no effect on the lease of another holder. */
+/** Acquires, renews or releases the lease. Has no effect if someone else holds it. */
 export const leaseChange = struct({ holder, isRelease: bool() })
 export type LeaseChange = ValueOf<typeof leaseChange>
 
-/** Undefined if the lease is free. */
+/** Returns the lease holder, or undefined if the lease is free. */
 export function leaseHolder(getRow: Rows['get']): LeaseHolder | undefined {
   const row = getRow(leaseFormat.name)
   return row && decodeRow(leaseFormat, row)

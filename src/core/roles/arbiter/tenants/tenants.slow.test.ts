@@ -20,7 +20,7 @@ const first: RoutingTable = {
   tenants: [{ id: 'old', prefix: 'c', first: 24, count: 40 }]
 }
 
-/** The table after some commands, or the first refusal. */
+/** Applies the commands, and returns the resulting table or the first refusal. */
 function changed(table: RoutingTable, ...commands: RoutingCommand[]): RoutingTable | string {
   return commands.reduce<RoutingTable | string>((before, request) => {
     if (typeof before === 'string') return before
@@ -76,7 +76,7 @@ describe('the changes of tenants', () => {
           const next = 'type' in one ? changed(table, one) : moved(table, one)
           if (typeof next === 'string') continue
           expect(decodeTable(encodeTable(next))).toEqual(next)
-          // This part is all that an earlier logic client reads.
+          // An older logic client reads only this part of the table.
           const { original } = separateAdditions(next)
           expect(tableFault({ ...original, splits: undefined, placements: undefined })).toBe(
             undefined

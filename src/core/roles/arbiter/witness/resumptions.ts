@@ -4,8 +4,8 @@ import { ownersOf, runsOf, slotEpochsOf } from '#protocol/table/runs.ts'
 import type { RoutingTable } from '#protocol/table/table.ts'
 
 /**
- * The sets that an operator resumes together. `slots` return to a set from another one of them,
- * because only its chosen history has their data.
+ * The sets that an operator resumes together. `slots` lists the slots that a set takes back from
+ * another resumed set, because only its own chosen history contains their data.
  */
 export const resumeCommand = list(struct({ ...chosenHistory, slots: list(uint()) }))
 export type ResumeCommand = ValueOf<typeof resumeCommand>
@@ -48,13 +48,13 @@ export function withResumed(
     runs: runsOf(owners, slotEpochs),
     moves: table.moves.filter(({ slot, to }) => !isResumed(slot) && !resumed.has(to)),
     // A slot counts as recovered if its ownership epoch is above the recovery's. These slots get
-    // `epoch`, so the recovery gets the one before.
+    // `epoch`, so the recovery gets `epoch - 1`.
     recovery: nextRecovery(table, epoch - 1),
     resumptions
   }
 }
 
-/** The next recovery of a table. Recoveries that overlap share the epoch of the first one. */
+/** Returns the table's next recovery record. Overlapping recoveries keep the earliest epoch. */
 export function nextRecovery({ recovery, origin, sets }: RoutingTable, epoch: number) {
   const era = Math.max(recovery?.era ?? 0, origin?.era ?? 0) + 1
   const isRunning = recovery !== undefined && sets.some(({ state }) => state === 'lost')
