@@ -10,8 +10,8 @@ import type { RequestOptions, RouteEnv, RouteResult } from '../route/route-types
 const namedRefusals = 2
 
 /**
- * One request of a user that needs several requests to routers, one after the other. Each step is
- * idempotent, so a retry begins with the first one again.
+ * A user request that requires several sequential router requests. Each step is idempotent, so a
+ * retry simply starts over.
  */
 export class CompoundRequest<K extends RequestKind> {
   /** How long the message waited for the hook. Reported in the response. */
@@ -31,7 +31,7 @@ export class CompoundRequest<K extends RequestKind> {
     this.#onDone = onDone
   }
 
-  /** Answers the user. Only the first call counts. */
+  /** Responds to the user. Calls after the first are ignored. */
   readonly finish = (result: RouteResult<K>): void => {
     if (this.#isDone) return
     this.#isDone = true
@@ -77,8 +77,8 @@ export class CompoundRequest<K extends RequestKind> {
 }
 
 /**
- * Handles QUOTA_NEEDED from the home set: the set of the sender counts the new conversation.
- * @param needsProfile the set of the recipient must first confirm that it knows this user.
+ * Handles QUOTA_NEEDED from the home set by charging the new conversation in the sender's set.
+ * @param needsProfile if true, first checks with the recipient's set that the recipient exists.
  */
 export function beginConversation(
   request: CompoundRequest<'APPEND'>,
@@ -102,8 +102,8 @@ export function beginConversation(
 }
 
 /**
- * Stores the settings in the user's set. A block and a clear are then copied to the slot that needs
- * them too, and cleared messages are marked as read. Throws BAD_SESSION.
+ * Stores the settings in the user's set. Blocking and clearing are then propagated to the other
+ * slot that needs them, and cleared messages are marked as read. Throws BAD_SESSION.
  */
 export function changeSettings(
   request: CompoundRequest<'SETTINGS'>,
@@ -113,7 +113,7 @@ export function changeSettings(
   const parts = parseSession(session)
   const otherKey = peerOf(parts, uid) ?? parts.routingKey
   const restricts = patch.blocked !== undefined || patch.clearedTo !== undefined
-  // The first step has taken effect, and has stored a task for the others.
+  // Used once the first step has taken effect and stored a task for the remaining steps.
   const fail = (): void => request.finish(new RingsetError('TIMEOUT'))
   request.send(uid, 'SETTINGS', change, stored => {
     if (stored instanceof RingsetError || !restricts || stored.payload.settings === undefined) {
@@ -177,13 +177,13 @@ function addUnlessRefused(
   else if (refused.length > 0) request.finish(addRefused(refused))
   else if (newPeers.length === 0) countGroup()
   else {
-    // The session makes the router count conversations instead of a group.
+    // Passing a direct session makes the router charge for conversations, not for a group.
     const counted = { uid, session: p2pSession(uid, newPeers[0]!), newPeers }
     request.step(uid, 'QUOTA', counted, countGroup)
   }
 }
 
-/** An objection does not count if its user has asked to join, or is a member already. */
+/** Adds the users, ignoring objections for those who asked to join or are already members. */
 function addDespiteObjections(
   request: CompoundRequest<'GROUP_CHANGE'>,
   payload: PayloadOf<'GROUP_CHANGE'>,
@@ -229,7 +229,7 @@ function findMembers(
   }
   const members: string[] = []
   let open = parts.length
-  // A copy may not know yet that a member has left.
+  // Confirm with the home set, because a copy may not know yet that a member has left.
   const confirm = (uid: string): void =>
     request.send(
       parseSession(session).routingKey,
@@ -245,7 +245,7 @@ function findMembers(
     )
   if (open === 0) next(members)
   for (const uids of parts) {
-    // Only the membership of a current member includes every future message.
+    // Query the highest possible msgid, which only current members can read.
     const query = { session, msgid: Number.MAX_SAFE_INTEGER, uids }
     request.step(uids[0]!, 'GROUP_READERS', query, ({ unread }) => {
       open += unread.length - 1

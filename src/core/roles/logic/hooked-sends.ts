@@ -35,17 +35,16 @@ const hookedKinds = new Map<number, HookedMessage['kind']>([
 const groupFields = ['title', 'description'] as const
 
 /**
- * Passes the messages of users through a hook. The message's home set first reports whether it
- * would accept it, and whether it has it already. So the hook sees neither forbidden messages nor
- * retries of stored ones.
+ * Passes user messages through a hook. The home set first checks whether the message is allowed and
+ * whether it is already stored, so the hook sees neither forbidden messages nor duplicates.
  */
 export class HookedSends {
   readonly #hook: Hook
   readonly #options: LogicOptions
   readonly #nowMs: () => number
   /**
-   * The open messages of one device to one session. The hook examines them concurrently, but they
-   * are forwarded in order: the router would refuse one that overtakes another.
+   * The pending messages per device and session. The hook examines them concurrently, but they are
+   * forwarded in order, because the router rejects out-of-order messages.
    */
   readonly #lanes = new Map<string, Turn[]>()
   readonly #calls = new HookCalls()
@@ -102,7 +101,7 @@ export class HookedSends {
     })
   }
 
-  /** Like `changeGroup`, after the hook has seen a new title or description. */
+  /** Like `changeGroup`, but first passes a new title or description through the hook. */
   changeGroup(request: CompoundRequest<'GROUP_CHANGE'>, payload: PayloadOf<'GROUP_CHANGE'>): void {
     const { uid, session, change } = payload
     const isUpdate = change.action === 'update'
@@ -206,7 +205,7 @@ export class HookedSends {
     })
   }
 
-  /** Returns a function that runs its argument after those of all earlier messages of the lane. */
+  /** Joins a lane. The returned function runs its callback after all earlier ones in the lane. */
   #enter(key: string): (proceed: () => void) => void {
     const lane = this.#lanes.get(key) ?? []
     const turn: Turn = { proceed: undefined }

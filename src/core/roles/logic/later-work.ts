@@ -3,8 +3,8 @@ import type { Packet } from '#protocol/packets/packet.ts'
 import { prices } from '#protocol/work/work.ts'
 
 /**
- * The work that a successful request causes after its response, or for other users. No meter of the
- * request sees it, so it is estimated here and charged to the actor in advance (ADR 310).
+ * Estimates the work that a successful request causes after its response, or for other users. The
+ * request's meter misses this work, so the actor is charged for it in advance (ADR 310).
  */
 export function laterWorkOf(request: Packet): number {
   if (request.kind === 'APPEND') {

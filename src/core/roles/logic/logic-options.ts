@@ -7,16 +7,16 @@ export interface LogicOptions {
   /** `host:port` of the node's peer listener. */
   readonly address: string
   readonly version: string
-  /** Arbiters to contact before a table names them. */
+  /** The arbiters to contact until a routing table is available. */
   readonly arbiters: readonly EndpointId[]
   readonly bodyLimitBytes: number
   /** See `RouterLimits`. */
   readonly refusesUnknownUsers: boolean
   /** Maximum number of messages per history page. */
   readonly historyMessages: number
-  /** Maximum number of requests to routers in flight or waiting. */
+  /** The maximum number of in-flight and queued router requests. */
   readonly maxPending: number
-  /** Deadline of a request whose packet has none. */
+  /** The timeout for requests that do not specify a deadline. */
   readonly defaultDeadlineMs: number
   readonly announceMs: number
   /** How long a stopping logic waits for its pending requests. */

@@ -52,7 +52,7 @@ export class Logic implements Role {
   readonly #history: HistoryReads
   readonly #announcer: Announcer
   readonly #hooked: HookedSends | undefined
-  /** Undefined while the logic is not stopping. */
+  /** The shutdown deadline. Undefined unless the logic is stopping. */
   #stopByMs: number | undefined
 
   constructor(env: RoleEnv, options: LogicOptions, hook?: Hook) {
@@ -153,7 +153,7 @@ export class Logic implements Role {
     }
   }
 
-  /** The key whose slot the request is for. Throws the error for an invalid request. */
+  /** Validates a request and returns its routing key. Throws if the request is invalid. */
   #checkedKey(request: Packet<ForwardedKind>): string {
     switch (request.kind) {
       case 'ROOM_PUBLISH':
@@ -163,7 +163,7 @@ export class Logic implements Role {
       case 'REGISTER': {
         const { uid } = request.payload
         const view = this.#env.table()
-        // A gateway serves only users of its own set; this one used a different table.
+        // A gateway serves only its own set's users, so a mismatch means that our tables differ.
         if (view.owner(view.slotOf(uid))?.setId === this.#options.setId) return uid
         throw new RingsetError('MOVED')
       }
@@ -278,7 +278,7 @@ export class Logic implements Role {
     })
   }
 
-  /** Asks the first of the groups' homes that is not down. */
+  /** Sends the search to the first available home set among those of the groups. */
   #searchOpenGroups(from: EndpointId, request: Packet<'SEARCH_OPEN'>): void {
     const { payload } = request
     const view = this.#env.table()
@@ -329,8 +329,8 @@ export class Logic implements Role {
   }
 
   /**
-   * Slightly less than the caller's timeout, so that it gets a response before it tries another
-   * logic.
+   * Returns slightly less than the caller's timeout, so that the caller gets a response before it
+   * tries another logic.
    */
   #budgetMs(request: Packet): number {
     return request.deadlineMs === 0 ? this.#options.defaultDeadlineMs : request.deadlineMs * 0.9
@@ -357,7 +357,7 @@ export class Logic implements Role {
   }
 }
 
-/** The routing key of a session of the user. Only the routers know a group's members. */
+/** Validates a user's session and returns its routing key. Routers check group membership. */
 function checkedKeyOf(session: string, uid: string): string {
   const routingKey = routingKeyOf(session)
   if (routingKey === undefined) throw new RingsetError('BAD_SESSION')
