@@ -9,9 +9,9 @@ type Readers = PayloadOf<'READ_BY_OK'>
 type Limits = Pick<RequestOptions<'READ_BY'>, 'deadlineMs' | 'meter' | 'signal'>
 
 /**
- * Answers READ_BY: asks the home for the members of the group, and then their sets for the read
+ * Answers READ_BY: asks the home set for the group's members, and then their sets for the read
  * cursors. Throws BAD_SESSION.
- * @param onDone runs once, with the sorted uids or the first error.
+ * @param onDone called once, with the sorted uids or the first error.
  */
 export function findReaders(
   env: RouteEnv,

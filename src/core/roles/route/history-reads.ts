@@ -28,9 +28,9 @@ const silenceMs = 5_000
 export class HistoryReads {
   readonly #env: RouteEnv
   readonly #route: RouteClient
-  /** The time until which each silent home set is skipped. Each has one probe in progress. */
+  /** The time until which each unresponsive home set is skipped. Each set has a probe in flight. */
   readonly #skippedUntilMs = new Map<string, number>()
-  /** The number of pending requests whose read the other source has answered. */
+  /** The number of pending requests that are obsolete because the other source answered first. */
   #abandoned = 0
 
   constructor(env: RouteEnv, route: RouteClient) {
@@ -38,12 +38,12 @@ export class HistoryReads {
     this.#route = route
   }
 
-  /** Number of pending requests of the route client for which no caller waits. */
+  /** The number of pending router requests that no caller is waiting for. */
   get probes(): number {
     return this.#skippedUntilMs.size + this.#abandoned
   }
 
-  /** Options as for `RouteClient.request`. Throws BAD_SESSION. */
+  /** Reads a page of history. Takes the options of `RouteClient.request`. Throws BAD_SESSION. */
   read(range: PayloadOf<'HISTORY_READ'>, options: RequestOptions<'HISTORY_READ'>): void {
     const view = this.#env.table()
     const { uid, session } = range
@@ -102,7 +102,7 @@ export class HistoryReads {
     this.#route.request({ key: keys[source] }, 'HISTORY_READ', payload, { ...options, ...attempt })
   }
 
-  /** Skips the home set for further reads, until it answers a probe or nobody reads any more. */
+  /** Skips the home set in later reads, until it answers a probe or reads stop arriving. */
   #skipHome(read: Read): void {
     const isProbed = this.#skippedUntilMs.has(read.homeSet)
     this.#skippedUntilMs.set(read.homeSet, this.#env.nowMs() + silenceMs)
@@ -129,7 +129,7 @@ export class HistoryReads {
   }
 }
 
-/** Whether a retry, or another replica, may give a response. */
+/** Whether the result is a temporary error, so that a retry or another replica may succeed. */
 function isSilence(result: object): boolean {
   return result instanceof RingsetError && errorCodes[result.code].retry
 }

@@ -11,16 +11,17 @@ export function carriesMessage(kind: KindName): boolean {
 
 /**
  * Whether a process that forwards a request retries it after this error. After OUT_OF_ORDER only
- * the sender of the message can: it knows whether the predecessor is still open.
+ * the original sender can retry, because it knows whether the preceding message is still pending.
  */
 export function isRetriedInTransit(code: ErrorCode): boolean {
   return errorCodes[code].retry && code !== 'OUT_OF_ORDER'
 }
 
 /**
- * The final error of a message.
- * @param maybeDone an earlier attempt had no response. If the caller then assumed that the message
- * was not stored, it would send it again under a new id, and the session would have it twice.
+ * Returns the final error to report for a message.
+ * @param maybeDone whether an earlier attempt went unanswered. If so, the error must not claim that
+ *   the message was not stored, or the caller would resend it under a new id and create a
+ *   duplicate.
  */
 export function refusal(error: RingsetError, maybeDone: boolean): RingsetError {
   if (!maybeDone || error.outcome === 'unknown') return error

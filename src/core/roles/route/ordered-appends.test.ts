@@ -8,7 +8,7 @@ import { OrderedAppends } from './ordered-appends.ts'
 import type { RouteClient } from './route-client.ts'
 import type { RequestOptions, RouteEnv } from './route-types.ts'
 
-/** Appends whose requests the test answers. */
+/** Runs `OrderedAppends`, and lets the test answer its requests. */
 class Harness {
   nowMs = 0
   readonly requests: (PayloadOf<'APPEND'> & RequestOptions<'APPEND'>)[] = []

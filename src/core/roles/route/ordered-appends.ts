@@ -7,7 +7,7 @@ import type { RouteClient } from './route-client.ts'
 import type { RequestOptions, RouteEnv, RouteResult } from './route-types.ts'
 import { OrderedMessage, SendWindow } from './send-window.ts'
 
-/** A message of a back end. */
+/** A message sent by a back end. */
 export interface BackendMessage extends Omit<PayloadOf<'APPEND'>, 'order'> {
   /** Minimum number of message ids that the router must remember. */
   readonly minWindow?: number
@@ -18,9 +18,9 @@ class Append extends OrderedMessage {
   readonly deadlineAtMs: number
   readonly onDone: (result: RouteResult<'APPEND'>) => void
   signal: RequestOptions<'APPEND'>['signal']
-  /** An earlier attempt had no response, and may still be stored. */
+  /** Whether an earlier attempt went unanswered, so that the message may still be stored. */
   maybeDone = false
-  /** The next call that waits for the window. */
+  /** The next call in the queue for the send window. */
   next: Append | undefined
 
   constructor(message: BackendMessage, deadlineAtMs: number, onDone: Append['onDone']) {
@@ -35,7 +35,7 @@ interface SessionQueue {
   readonly session: string
   readonly routingKey: string
   readonly window: SendWindow<Append>
-  /** The calls that wait for the window, as a linked list. */
+  /** The calls that are waiting for space in the send window, as a linked list. */
   first: Append | undefined
   last: Append | undefined
   pumping: boolean

@@ -7,8 +7,8 @@ import type { RouteClient } from './route-client.ts'
 import type { RouteEnv } from './route-types.ts'
 
 /**
- * Sends a one-way packet to a router of the set: the leader, or any other one while no leader is
- * known. False when the packet was certainly dropped.
+ * Sends a one-way packet to the set's leader, or to any of its routers if the leader is unknown.
+ * Returns false if the packet was definitely dropped.
  */
 export function postOnce(env: RouteEnv, route: RouteClient, setId: string, sent: Packet): boolean {
   const voters = (env.table().set(setId)?.routers ?? []).filter(({ role }) => role === 'voter')
@@ -19,7 +19,8 @@ export function postOnce(env: RouteEnv, route: RouteClient, setId: string, sent:
 
 /**
  * Sends a signal, such as typing, without retries. It goes to the other member's set, or for a
- * group to the sender's set. Any router there can deliver it. False if it was certainly dropped.
+ * group to the sender's set. Any router there can deliver it. Returns false if the signal was
+ * definitely dropped.
  */
 export function postSignal(
   env: RouteEnv,

@@ -166,7 +166,7 @@ export class RouteClient {
     this.#attempt(pending, nowMs)
   }
 
-  /** Handles a response (or a WELCOME with leader hints). False when it is not for this client. */
+  /** Handles a response, or a WELCOME with leader hints. Returns false for unrelated packets. */
   onPacket(from: EndpointId, received: Packet): boolean {
     if (received.kind === 'WELCOME') {
       for (const hint of received.payload.hints) this.learn(hint)
@@ -187,8 +187,8 @@ export class RouteClient {
   }
 
   /**
-   * Handles a leader hint from any source; the newest term wins. True when it was new: requests
-   * that wait for a leader were sent to it immediately.
+   * Handles a leader hint from any source; the newest term wins. Returns true if the hint was new,
+   * in which case requests waiting for a leader are sent immediately.
    */
   learn(hint: LeaderHint): boolean {
     const flow = this.#flows.learn(hint)
@@ -198,7 +198,7 @@ export class RouteClient {
     return true
   }
 
-  /** The replica that leads `setId` as far as known; 0 = unknown. */
+  /** Returns the replica id of the set's last known leader, or 0 if unknown. */
   leaderOf(setId: string): number {
     return this.#flows.leaderOf(setId)
   }
@@ -265,7 +265,7 @@ export class RouteClient {
     }
     const now = this.#env.nowMs()
     if (pending.phase === 'sent' && now < pending.deadlineAtMs) {
-      // The round trip may have grown since the request was sent.
+      // Recompute the timeout: the round-trip time may have grown since the request was sent.
       const overdueAtMs = pending.sentAtMs + pending.flow!.timeoutMs
       if (now < overdueAtMs || this.#triageOverdue(pending, now)) {
         this.#wakeAt(pending, now < overdueAtMs ? overdueAtMs : now + this.#options.firstAttemptMs)
@@ -301,9 +301,9 @@ export class RouteClient {
   /**
    * Decides whether an overdue request keeps waiting for its response (true) or is sent again.
    *
-   * If the leader answers other requests, but no later one, this request is probably still in its
-   * queue. If the leader is silent, it is dropped from the cache. A few requests then become probes
-   * that search for the new leader, and the others wait for the result.
+   * If the leader is responding, but only to earlier requests, this request is probably still in
+   * its queue. If the leader is silent, it is dropped from the cache. A few requests then become
+   * probes that search for the new leader, and the others wait for the result.
    */
   #triageOverdue(pending: Pending, now: number): boolean {
     const flow = pending.flow!
@@ -392,7 +392,7 @@ export class RouteClient {
     this.#finish(pending, new RingsetError('OVERLOADED', undefined, { retryAfterMs }))
   }
 
-  /** Sends to the known leader, else to the voters in turn, those that seem to be down last. */
+  /** Sends a request to the known leader. Otherwise tries each voter, the unreachable ones last. */
   #dispatch(pending: Pending, flow: SetFlow): void {
     if (pending.signal?.aborted) {
       this.#finish(pending, new RingsetError('CANCELLED'))
@@ -481,7 +481,7 @@ export class RouteClient {
   }
 
   /**
-   * Tries another replica immediately, until each was tried. The first hop of a round is not
+   * Tries another replica immediately, until all have been tried. The first hop of a round is not
    * charged to the budget, because the refusal gave new information.
    */
   #tryNextReplica(pending: Pending): void {
@@ -499,7 +499,7 @@ export class RouteClient {
   #redirectToLeader(flow: SetFlow): void {
     for (const pending of this.#pending.values()) {
       if (pending.flow !== flow) continue
-      // The replica that has failed a request may be the leader after all.
+      // The replica on which the request failed may be the leader after all.
       pending.avoid = 0
       if (pending.phase === 'queued') continue
       if (pending.phase === 'waiting') {
@@ -544,7 +544,7 @@ export class RouteClient {
     this.#pending.wake(pending, Math.min(atMs, pending.deadlineAtMs))
   }
 
-  /** Takes a request out of the window or the queue of its set, and leaves it `waiting`. */
+  /** Removes a request from its set's window or queue, and sets its phase to `waiting`. */
   #releasePlace(pending: Pending): void {
     if (pending.phase === 'sent') pending.flow!.inFlight--
     else if (pending.phase === 'queued') pending.flow!.unqueue(pending)

@@ -4,7 +4,7 @@ import type { Role } from '#protocol/role.ts'
 import { RouteClient } from './route-client.ts'
 import type { RouteEnv } from './route-types.ts'
 
-/** A role that sends requests to routers and answers none. */
+/** A role that only sends requests to routers, and serves no requests itself. */
 export class RouteRole implements Role {
   protected readonly route: RouteClient
 

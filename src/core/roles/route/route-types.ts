@@ -12,20 +12,20 @@ export interface RouteEnv {
   /** Monotonic milliseconds. */
   nowMs(): number
   readonly random: Random
-  /** Random at each start of the process; first half of all idempotency ids. */
+  /** A random number chosen at process start. It forms the first half of every idempotency id. */
   readonly bootId: number
-  /** False when the packet was certainly dropped. Must not call back before it returns. */
+  /** Returns false if the packet was definitely dropped. Must not call back synchronously. */
   send(to: EndpointId, packet: Packet): boolean
   table(): TableView
   readonly metrics?: Metrics
-  /** The client has learned a set's leader. */
+  /** Called when the client learns a set's leader. */
   onLeader?(): void
 }
 
 /**
- * Keyed by key: the set that owns the slot of a uid or another name; both may change during the
- * request. Keyed by slot: the set that owns it. By set: that set's group, for requests that belong
- * to no slot.
+ * Where a request is sent. `key` targets the set that owns the slot of a uid or other name; the
+ * slot and its owner may both change during the request. `slot` targets the slot's owner. `setId`
+ * targets that set's router group, for requests that belong to no slot.
  */
 export type RouteTarget =
   | { readonly key: string }
@@ -39,39 +39,39 @@ export type RouteTarget =
 export type RouteResult<K extends RequestKind> = Packet<AnswerKind<K>> | RingsetError
 
 export interface RequestOptions<K extends RequestKind> {
-  /** Timeout for all attempts together. */
+  /** The total timeout across all attempts. */
   readonly deadlineMs: number
-  /** 0 most urgent … 15; default 8. */
+  /** From 0 (most urgent) to 15. Defaults to 8. */
   readonly priority?: number
   /** Accumulates the work that the routers report in their responses, including refusals. */
   readonly meter?: WorkMeter | undefined
-  /** Once it is aborted, the request is not sent again, and ends with CANCELLED instead. */
+  /** Once the signal is aborted, the request fails with CANCELLED instead of being resent. */
   readonly signal?: { readonly aborted: boolean } | undefined
   /**
-   * The request has keys of several slots of one set. It fails after one of `slotRefusals`, because
-   * only the caller can split it.
+   * Whether the request contains keys from several slots of one set. Such a request is not retried
+   * after an error in `slotRefusals`, because only the caller can split it.
    */
   readonly spansSlots?: boolean | undefined
   /**
-   * Runs exactly once, at the latest one tick after the deadline; inside `request` only when the
-   * request is refused immediately (OVERLOADED).
+   * Called exactly once, no later than one tick after the deadline. It is called synchronously only
+   * if the request is refused immediately with OVERLOADED.
    */
   readonly onDone: (result: RouteResult<K>) => void
 }
 
 export interface RouteOptions extends RetryBudgetOptions {
-  /** Requests in flight or waiting; more are refused with OVERLOADED. */
+  /** The maximum number of in-flight and queued requests. Further requests get OVERLOADED. */
   readonly maxPending: number
-  /** The same limit per set: a set that does not answer must leave room for the others. */
+  /** Like `maxPending`, but per set, so that an unresponsive set cannot starve the others. */
   readonly maxPendingPerSet: number
   /** Bounds of the per-attempt timeout, which tracks the round trip and doubles on failure. */
   readonly firstAttemptMs: number
   readonly maxAttemptMs: number
   readonly minBackoffMs: number
   readonly maxBackoffMs: number
-  /** The longest backoff of a request that searches for the leader while others wait. */
+  /** The maximum backoff for a probe, a request that searches for the leader while others wait. */
   readonly maxProbeMs: number
-  /** Initial number of requests in flight to one set; the number adapts between both limits. */
+  /** The initial in-flight limit per set. It then adapts between `minWindow` and `maxWindow`. */
   readonly firstWindow: number
   readonly minWindow: number
   readonly maxWindow: number
@@ -98,7 +98,7 @@ export interface RouteCounters {
   readonly requests: number
   /** Packets sent. */
   readonly sends: number
-  /** Sends after the first one of a request: the cost of outdated information and of faults. */
+  /** The number of resends, which are caused by faults and stale routing information. */
   readonly extraHops: number
   readonly pending: number
 }

@@ -23,8 +23,8 @@ import { type MessageOrder, windowMax } from '#protocol/message-order.ts'
 const restartWindow = 8
 /**
  * Replaces `windowMax` when the new message has an idempotency key. It is half the number of keys
- * that a router remembers, so that a restarted sender can retry all open messages without creating
- * duplicates.
+ * that a router remembers, so that a restarted sender can retry all pending messages without
+ * creating duplicates.
  */
 const keyedWindow = 128
 
@@ -32,15 +32,15 @@ const keyedWindow = 128
 export class OrderedMessage {
   /** The message's position in its stream; 0 until it is added to a window. */
   position = 0
-  /** `sent`: waits for its response · `due`: must be sent · `backoff`: becomes due later. */
+  /** `sent` is awaiting a response, `due` is ready to send, and `backoff` becomes due later. */
   phase: 'sent' | 'due' | 'backoff' = 'due'
-  /** Number of its last transmission among those of the window; 0 = none. */
+  /** The window-wide sequence number of the message's last transmission, or 0 if never sent. */
   transmission = 0
-  /** The position of the predecessor that its last transmission named; 0 = none. */
+  /** The predecessor position sent with the last transmission, or 0 if there was none. */
   after = 0
 }
 
-/** The open messages of one sender to one session, oldest first. */
+/** The unacknowledged messages from one sender to one session, oldest first. */
 export class SendWindow<T extends OrderedMessage> {
   readonly #stream: number
   readonly #messages: T[] = []
@@ -48,7 +48,7 @@ export class SendWindow<T extends OrderedMessage> {
   #transmissions = 0
   #limit = windowMax
 
-  /** @param lastPosition at least the highest one that the stream has used in this session. */
+  /** @param lastPosition at least the highest position that the stream has used in this session. */
   constructor(stream: number, lastPosition: number) {
     this.#stream = stream
     this.#lastPosition = lastPosition
@@ -86,21 +86,22 @@ export class SendWindow<T extends OrderedMessage> {
     message.after = after
   }
 
-  /** The message was refused or not answered, and has to be sent again. */
+  /** Schedules a retry for a message that was refused or went unanswered. */
   failed(message: T, phase: 'due' | 'backoff'): void {
     message.phase = phase
     this.#limit = restartWindow
   }
 
-  /** All messages have to be sent again on a new connection. */
+  /** Marks all messages for resending on a new connection. */
   restart(): void {
     for (const message of this.#messages) message.phase = 'due'
     this.#limit = windowMax
   }
 
   /**
-   * The next message to retry. It is either the oldest one, or its predecessor has been resent
-   * since its own last attempt. Any other would probably get OUT_OF_ORDER again.
+   * Returns the next message to retry: either the oldest message, or a message whose predecessor
+   * has been resent since its last attempt. Any other message would probably get OUT_OF_ORDER
+   * again.
    */
   nextDue(): T | undefined {
     const messages = this.#messages

@@ -5,9 +5,9 @@ import type { Packet } from '#protocol/packets/packet.ts'
 type Sent = { to: string; packet: Packet }
 
 /**
- * Simulates a set of three routers until no request is left: the leader takes `perTurn` requests in
- * 10 ms, in order, and refuses others while `capacity` wait. Returns the highest number that
- * waited.
+ * Simulates a set of three routers until all requests finish. The leader serves `perTurn` requests
+ * every 10 ms, in order, and refuses new requests while `capacity` are queued. Returns the peak
+ * queue length.
  */
 function serve(
   harness: RouteHarness,

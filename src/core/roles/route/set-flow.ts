@@ -37,9 +37,9 @@ export class Pending implements PendingEntry {
   /** The target key, if any. Its `slot` is computed again when a new table has tenant splits. */
   readonly key: string | undefined
   slot: number
-  /** Set for a request to a set's group instead of a slot's owner. */
+  /** The target set, if the request is addressed to a set instead of a slot. */
   readonly setId: string | undefined
-  /** Limits on the set that the request was for when it was created. */
+  /** The quota of the set that the request originally targeted. */
   readonly quota: SetQuota
   readonly kind: RequestKind
   readonly payload: Packet['payload']
@@ -50,11 +50,11 @@ export class Pending implements PendingEntry {
   meter: WorkMeter | undefined
   signal: RequestOptions<RequestKind>['signal']
   spansSlots: boolean | undefined
-  /** Flow of the set that owns the slot now. */
+  /** The flow of the set that currently owns the slot. */
   flow: SetFlow | undefined
-  /** `queued`: waits for the window. `sent`: a response may arrive. `waiting`: in a backoff. */
+  /** `queued` is waiting for the window, `sent` is in flight, and `waiting` is backing off. */
   phase: 'queued' | 'sent' | 'waiting' = 'waiting'
-  /** Its place among the requests that wait for their first send. */
+  /** The request's entry in the queue of first attempts. */
   queued: Queued<Pending> | undefined
   sends = 0
   /** Number of attempts without a response; determines timeouts and backoff. */
@@ -66,7 +66,7 @@ export class Pending implements PendingEntry {
   sentAtMs = 0
   sentEpoch = 0
   sentTerm = 0
-  /** A replica that just failed this request; 0 = none. */
+  /** The replica on which this request just failed, or 0 if none. */
   avoid = 0
   /** Whether an earlier attempt may have taken effect, for example because it got no response. */
   maybeDone = false
@@ -117,13 +117,13 @@ export class Pending implements PendingEntry {
   }
 }
 
-/** Above this mean round trip the window stops growing: more requests would only queue up. */
+/** The mean round-trip time above which the window stops growing, as requests would only queue. */
 const roundTripMaxMs = 200
 
 /** Limit on sets that are known only from leader hints; further hints are dropped. */
 const maxHintedSets = 1_000
 
-/** The flows of all sets, and the available routers according to the table and the links. */
+/** Holds each set's flow, and tracks router availability from the table and the peer links. */
 export class SetFlows {
   readonly #bySet = new Map<string, SetFlow>()
   readonly #down = new Set<EndpointId>()
@@ -162,13 +162,13 @@ export class SetFlows {
     return flow.learn(hint) ? flow : undefined
   }
 
-  /** The link to a router was lost or restored. */
+  /** Called when the link to a router goes down or comes back up. */
   onPeer(peer: EndpointId, up: boolean): void {
     if (up) this.#down.delete(peer)
     else this.#down.add(peer)
   }
 
-  /** False when the link to the replica was lost; also true when there never was one. */
+  /** Returns false if the link to the replica was lost. A replica never contacted counts as up. */
   isUp(flow: SetFlow, replicaId: number): boolean {
     return this.#down.size === 0 || !this.#down.has(flow.endpoint(replicaId))
   }
@@ -178,7 +178,9 @@ export class SetFlows {
     return routers.filter(({ role }) => role === 'voter').map(({ replicaId }) => replicaId)
   }
 
-  /** How many requests may search for the set's leader at a time; undefined when it is known. */
+  /**
+   * Returns the maximum number of concurrent leader probes, or undefined if the leader is known.
+   */
   probeLimit(flow: SetFlow): number | undefined {
     const known = flow.leader !== 0 && this.isUp(flow, flow.leader)
     return known ? undefined : this.voters(flow.setId).length
@@ -186,7 +188,7 @@ export class SetFlows {
 
   /**
    * The voters in the order in which a probe tries them: each probe starts at a different voter.
-   * The replica to avoid comes late, and those without a link last.
+   * The replica `avoid` moves to the back, followed only by replicas whose link is down.
    */
   rotateVoters(flow: SetFlow, avoid: number): number[] {
     const voters = this.voters(flow.setId)
@@ -210,7 +212,7 @@ export class SetFlow {
   lastAnswerMs = 0
   /** The latest send time among the answered requests. Older unanswered ones may be lost. */
   answeredSentMs = 0
-  /** Number of probes; each begins its round at a different voter. */
+  /** The number of probes so far, used to start each probe at a different voter. */
   probed = 0
   /** Unanswered requests that were sent to this set. */
   inFlight = 0
@@ -221,7 +223,7 @@ export class SetFlow {
   readonly #window: AdaptiveWindow
   #halvedAtMs = 0
   readonly #probes = new Set<Pending>()
-  /** Waiting requests that were sent before. They come first. */
+  /** Queued retries, which are sent ahead of first attempts. */
   readonly #retries = new Set<Pending>()
   /** Requests that wait for their first attempt, served round-robin by user. */
   readonly #firstAttempts = new FairQueue<Pending>(1)
@@ -241,7 +243,8 @@ export class SetFlow {
   }
 
   /**
-   * True when the hint is new: a newer term, or the leader of the newest term while none was known.
+   * Records a leader hint. Returns true if it has a newer term, or names the previously unknown
+   * leader of the current term.
    */
   learn({ replicaId, term }: LeaderHint): boolean {
     if (replicaId === 0 || term < this.term) return false
@@ -252,14 +255,14 @@ export class SetFlow {
     return true
   }
 
-  /** Clears the cached leader if it is this replica, which has refused or not answered. */
+  /** Clears the cached leader if it is `replicaId`. Called after a refusal or a timeout. */
   forget(replicaId: number): void {
     if (this.leader === replicaId) this.leader = 0
   }
 
   /**
    * The error of a request that timed out and is known to have had no effect.
-   * @param probes as in `tryAdmit`. A leader whose link is lost counts as unknown.
+   * @param probes the probe limit, or undefined if the leader is known and its link is up.
    */
   reason(pending: Pending, probes: number | undefined): ErrorCode {
     if (pending.phase !== 'queued') return finalCode(pending.code)
@@ -279,7 +282,7 @@ export class SetFlow {
   /**
    * Admits a request for sending, or returns false. While the leader is unknown, an admitted
    * request is registered as a probe.
-   * @param probes how many may search for the leader; undefined when it is known.
+   * @param probes the maximum number of concurrent probes, or undefined if the leader is known.
    */
   tryAdmit(pending: Pending, probes: number | undefined): boolean {
     if (probes === undefined) return !this.waiting && this.inFlight < this.#window.size
@@ -294,7 +297,7 @@ export class SetFlow {
     else pending.queued = this.#firstAttempts.add(userOf(pending), pending, 1)
   }
 
-  /** Frees a request's place as a probe, because it has ended or now belongs to another set. */
+  /** Unregisters a probe whose request has finished or now targets another set. */
   drop(pending: Pending): void {
     this.#probes.delete(pending)
   }
@@ -305,7 +308,7 @@ export class SetFlow {
     pending.queued = undefined
   }
 
-  /** Removes the next request that may be sent from the queue. `probes` as in `tryAdmit`. */
+  /** Dequeues the next request that may be sent. See `tryAdmit` for `probes`. */
   takeNext(probes: number | undefined): Pending | undefined {
     const busy =
       probes === undefined ? this.inFlight >= this.#window.size : this.#probes.size >= probes
@@ -323,7 +326,7 @@ export class SetFlow {
     return this.roundTrip.timeoutMs(this.#options.firstAttemptMs, this.#options.maxAttemptMs)
   }
 
-  /** Records a response of the leader, and adapts the round-trip estimate and the window. */
+  /** Records a response from the leader, and adapts the round-trip estimate and the window. */
   answered(nowMs: number, { sentAtMs, maybeDone }: Pending): void {
     this.lastAnswerMs = nowMs
     // Take no sample if the response may belong to an earlier attempt (Karn's algorithm).
@@ -346,8 +349,8 @@ export class SetFlow {
   }
 
   /**
-   * Limits the window to the requests in flight, because the link accepts no more. Returns false,
-   * and changes nothing, if there are none whose responses could resume the queue.
+   * Shrinks the window to the current in-flight count, because the link is full. If nothing is in
+   * flight, returns false and changes nothing, since no response would resume the queue.
    */
   shrinkToInFlight(): boolean {
     if (this.inFlight === 0) return false

@@ -2,10 +2,13 @@ import { runsWithin } from '#protocol/table/runs.ts'
 import { declaredTenants, slotOfKey } from '#protocol/table/slot-of.ts'
 import type { RoutingTable, SlotRun } from '#protocol/table/table.ts'
 
-/** The sets with slots of the tenant with this prefix: empty for no tenant, undefined for all. */
+/**
+ * Returns the sets that own a tenant's slots. An empty prefix selects users without a tenant, and
+ * an undefined prefix selects all users.
+ */
 export function setsOfPrefix(table: RoutingTable, prefix?: string): string[] {
   if (prefix === undefined) return setsOf(table.runs)
-  // The slots of a removed tenant have users without a tenant.
+  // A removed tenant's slots now hold users without a tenant.
   const removed = (table.splits ?? []).filter(
     split => prefix === '' && !table.tenants.some(tenant => tenant.prefix === split.prefix)
   )
@@ -14,7 +17,7 @@ export function setsOfPrefix(table: RoutingTable, prefix?: string): string[] {
 
 const setsOf = (runs: readonly SlotRun[]): string[] => [...new Set(runs.map(({ setId }) => setId))]
 
-/** A uid whose slot the set owns. Undefined if it has no slots. */
+/** Returns a uid that maps to the set, or undefined if the set owns no slots. */
 export function keyInSet(table: RoutingTable, setId: string): string | undefined {
   const { tenants, splits = [] } = table
   for (const prefix of new Set(['', ...[...tenants, ...splits].map(({ prefix }) => prefix)])) {
@@ -28,7 +31,7 @@ export function keyInSet(table: RoutingTable, setId: string): string | undefined
   return undefined
 }
 
-/** The runs of the slots that names with this prefix, and without a longer one, can have. */
+/** Returns the slot runs for names whose longest matching prefix is `prefix`. */
 function runsOf(table: RoutingTable, prefix: string): SlotRun[] {
   const { runs, slotCount, splits = [] } = table
   const declared = declaredTenants(table)

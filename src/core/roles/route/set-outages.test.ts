@@ -4,7 +4,7 @@ import { errorCodes } from '#base/error-codes/error-codes.ts'
 import { routerEndpoint } from '#protocol/endpoint.ts'
 import { answer } from '#protocol/packets/packet.ts'
 
-/** Makes the table show this number of the three routers as down. */
+/** Marks `count` of the three routers as down in the table. */
 function markDown(harness: RouteHarness, count: number): RouteHarness {
   const table = harness.view.table!
   const sets = table.sets.map(set => ({

@@ -6,7 +6,7 @@ import { lacksMajority } from '#protocol/table/table.ts'
 import type { RequestOptions, RouteEnv } from './route-types.ts'
 import { keyInSet } from './set-keys.ts'
 
-/** The timeout of a probe, and the interval of the probes. */
+/** The probe timeout, which is also the interval between probes. */
 const probeMs = 1_000
 /** The retry delay that is returned to callers when their set is down. */
 const retryAfterMs = 250
@@ -60,7 +60,7 @@ export class SetOutages {
     return outageError(set, this.#suspects.get(set)?.reason)
   }
 
-  /** A set's leader has refused a request, because the set is fenced. */
+  /** Called when a set's leader refuses a request because the set is fenced. */
   onRefusal(setId: string, reason: string): void {
     const wasDown = this.isDown(setId)
     const suspect = this.#suspects.get(setId) ?? { probeAtMs: this.#env.nowMs() + probeMs }
@@ -68,7 +68,7 @@ export class SetOutages {
     if (!wasDown) this.#ports.onDown(setId)
   }
 
-  /** Call for each tick and each new table. */
+  /** Must be called on every tick, and whenever the table changes. */
   update(): void {
     const { table } = this.#env.table()
     if (table !== this.#table) {

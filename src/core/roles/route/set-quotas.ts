@@ -2,7 +2,8 @@ import type { ErrorCode } from '#base/error-codes/error-codes.ts'
 import { TokenBucket } from '#base/token-bucket.ts'
 
 /**
- * With two tokens per success, a backlog's retry rate doubles each round trip while they succeed.
+ * The tokens earned per successful retry. With two, a backlog's retry rate doubles every round trip
+ * as long as the retries succeed.
  */
 const tokensPerSuccess = 2
 
@@ -24,16 +25,16 @@ class RetryBudget {
   }
 
   /**
-   * A request has succeeded after an attempt that ended with `code`. After a refusal, this shows
-   * that the set is serving again, so more retries may follow. Otherwise a burst that was refused
-   * for a moment would trickle into an idle set until its deadline. Success after a timeout earns
-   * nothing: the retry may have duplicated the work of a set that is merely slow.
+   * Records that a request succeeded after an attempt that failed with `code`. After a refusal,
+   * this shows that the set is serving again, so more retries may follow. Otherwise a burst that
+   * was refused for a moment would trickle into an idle set until its deadline. Success after a
+   * timeout earns nothing: the retry may have duplicated the work of a set that is merely slow.
    */
   succeededAfter(code: ErrorCode): void {
     if (code !== 'TIMEOUT') this.#bucket.add(tokensPerSuccess)
   }
 
-  /** False when the retry has to wait. */
+  /** Takes a token for a retry. Returns false if the retry must wait. */
   take(nowMs: number): boolean {
     return this.#bucket.take(nowMs) > 0
   }
@@ -43,7 +44,7 @@ class RetryBudget {
 export interface SetQuota {
   /** Requests in flight or waiting. */
   pending: number
-  /** Size of the messages among them, if there is a limit. */
+  /** The total size of the pending messages. Tracked only if a size limit is set. */
   heldBytes: number
   readonly budget: RetryBudget
 }
@@ -67,7 +68,7 @@ export class SetQuotas {
     this.#options = options
   }
 
-  /** The quota of a set. Requests whose set is not known yet share that of the empty id. */
+  /** Returns a set's quota. Requests whose set is still unknown use the empty set id. */
   of(setId: string, nowMs: number): SetQuota {
     const known = this.#quotas.get(setId)
     if (known !== undefined) return known

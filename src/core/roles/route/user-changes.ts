@@ -16,7 +16,7 @@ export class UserChanges {
     this.#route = route
   }
 
-  /** Options as for `RouteClient.request`. */
+  /** Applies a change to a user. Takes the same options as `RouteClient.request`. */
   change(uid: string, change: AnyUserChange, options: RequestOptions<'USER_CHANGE'>): void {
     const { deadlineMs, onDone } = options
     const deadlineAtMs = this.#env.nowMs() + deadlineMs
