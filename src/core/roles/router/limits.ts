@@ -17,37 +17,37 @@ export interface RouterLimits {
   readonly bodyBytes: number
   /** Maximum number of connected devices of one user, by class: 1 to 32. */
   readonly devices: Readonly<Record<DeviceClass, number>>
-  /** Time in which a user may edit or recall a message; 0 = no limit. */
+  /** How long a user may edit or recall a message. 0 means no limit. */
   readonly editWindowMs: number
-  /** How long `KeptKeys` keeps a key, and how many one sender may have in one session. */
+  /** How long `KeptKeys` keeps a key, and the maximum number of keys per sender and session. */
   readonly idempotencyWindowMs: number
   readonly idempotencyKeys: number
-  /** How many conversations or groups one user may start per hour; 0 = no limit. */
+  /** How many conversations or groups one user may start per hour. 0 means no limit. */
   readonly newConversationsPerHour: number
   readonly newGroupsPerHour: number
-  /** How often one user may join one group within an hour; 0 = no limit. */
+  /** How often one user may join one group within an hour. 0 means no limit. */
   readonly joinsPerHour: number
-  /** Whether a user without a profile is refused in a new conversation, and in a group. */
+  /** Whether users without a profile are barred from new conversations and from groups. */
   readonly refusesUnknownUsers: boolean
-  /** Whether the users of a tenant see each other's presence without a first message. */
+  /** Whether a tenant's users see each other's presence before they have exchanged a message. */
   readonly hasTeamPresence: boolean
   /** Whether users can reach only the users, groups and rooms of their own tenant. */
   readonly isolatesTenants: boolean
-  /** Size of the stored messages of one user; 0 = no limit. */
+  /** The maximum total size of one user's stored messages. 0 means no limit. */
   readonly storedBytesPerUser: number
   readonly retention: RetentionSettings
   /** Limits on one log entry. An entry that has reached `entryBytes` takes no more commands. */
   readonly entryCommands: number
   readonly entryBytes: number
   /**
-   * Under load an entry is delayed until the previous one is this old, in milliseconds, if that
-   * collects more commands.
+   * The minimum interval between log entries under load. It applies only if waiting lets an entry
+   * batch more commands.
    */
   readonly gatherMs: number
   /** Maximum count and total size of pending commands. Beyond them, requests get OVERLOADED. */
   readonly pendingCommands: number
   readonly pendingBytes: number
-  /** Maximum number of reads that wait for their confirmation. */
+  /** The maximum number of reads waiting for leadership confirmation. */
   readonly pendingReads: number
   /**
    * Maximum size of the messages in a response to SYNC or HISTORY_READ, in bytes. One message is
@@ -55,24 +55,22 @@ export interface RouterLimits {
    */
   readonly pageBytes: number
   readonly pageMessages: number
-  /** Number of the newest changes of sessions that a heartbeat can find. */
+  /** The number of recent session changes that are indexed for heartbeats. */
   readonly indexedChanges: number
-  /**
-   * For a user with up to this many conversations, the list and a new device examine all of them.
-   */
+  /** If a user has at most this many conversations, list requests and new devices scan them all. */
   readonly scannedSessions: number
   /**
    * A user with more conversations than this gets a persistent sort index. The value is at least 1.
    */
   readonly unorderedSessions: number
   /**
-   * A group with more members becomes *large*: its roster is spread over more rows, so that a join
-   * stays cheap (docs/internals/large-groups.md). Only tests choose a different value.
+   * A group with more members than this becomes *large*: its roster is spread over more rows, so
+   * that a join stays cheap (docs/internals/large-groups.md). Only tests choose a different value.
    */
   readonly largeGroupAbove: number
   /** Maximum groups plus online members in a leader's cache: see `AudienceCache`. */
   readonly cachedListeners: number
-  /** Items and bytes of one channel batch, and batches in flight per target set. */
+  /** The maximum items and bytes per channel batch, and in-flight batches per target set. */
   readonly channelItems: number
   readonly channelBytes: number
   readonly channelWindow: number

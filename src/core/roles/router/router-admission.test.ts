@@ -99,7 +99,7 @@ describe('the status matrix', () => {
     const other = new RouterWorld(oneSetTable(), ['s1'], { rows: ownershipRows('sealed', 1) })
     const entry = world.groups.get('s1')!.log.at(-1)!.data
     const before = new Map(other.leader('s1').disk.rows)
-    // The first entries of a leader record its branch, the check by its witnesses, and its time.
+    // A leader's first entries record its branch, the witness check, and the time.
     expect(other.groups.get('s1')!.proposals()).toHaveLength(3)
     other.leader('s1').replica.propose(entry, outcome => {
       expect(outcome).toEqual({ results: [{ error: 'SLOT_SEALED' }] })

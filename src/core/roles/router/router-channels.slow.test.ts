@@ -148,7 +148,7 @@ describe('channels between sets', () => {
     }
     burst(2, 300)
     world.pass(1_500)
-    // More than the channel keeps in memory.
+    // Send more messages than the channel keeps in memory.
     burst(301, 3_000)
     world.pass(1_000)
     const newest = world.ask(

@@ -9,7 +9,7 @@ import { p2pSession } from '#protocol/session.ts'
 const leader = 'router/s1/1'
 const friends = ['bob', 'cid', 'dan', 'eve', 'fay', 'gus']
 
-/** ann and each friend have written to each other, a second apart: gus last. */
+/** ann has exchanged messages with each friend, one second apart, and with gus last. */
 function world(): RouterWorld {
   const made = new RouterWorld(oneSetTable(), ['s1'])
   for (const friend of friends) {

@@ -76,7 +76,7 @@ describe('presence', () => {
     return (answer as Packet<'LOOKUP_OK'>).payload.users[0]!.routes.length
   }
 
-  /** Ann's phone at t1 was replaced by one at t2, and t1 did not get the eviction. */
+  /** Ann's phone at t1 was replaced by a phone at t2, but t1 missed the eviction. */
   function evicted() {
     const world = new RouterWorld(oneSetTable(), ['s1'])
     const old = route({ connId: 1, connSeq: 1 })
@@ -243,7 +243,7 @@ describe('delivery', () => {
     ])
   })
 
-  /** Eighty messages that the next leader does not know were delivered. */
+  /** Delivers eighty messages. The next leader will not know that they were delivered. */
   function eighty() {
     const world = new RouterWorld(oneSetTable(), ['s1'])
     world.register(leader, 'bob', route())

@@ -10,7 +10,7 @@ import type { SlotState } from './state/ownership.ts'
 
 const allOf = (setId: string, slotEpoch: number) => [{ first: 0, count: 64, setId, slotEpoch }]
 
-/** All slots belong to `s1`; `s2` has nothing and, by default, drains. */
+/** All slots belong to `s1`. `s2` is empty and, by default, draining. */
 function emptyTable(state: SetEntry['state'] = 'draining', moves: SlotMove[] = []): TableView {
   const { table } = routerTable(9, allOf('s1', 8), ['s1', 's2'])
   const sets = table!.sets.map(set => (set.id === 's2' ? { ...set, state } : set))

@@ -7,7 +7,7 @@ import type { TableView } from '#protocol/table/table-view.ts'
 import { encodeRaftMessage } from '#raft/codec.ts'
 import type { RaftMessage } from '#raft/types.ts'
 
-/** The table of one set with these routers only. */
+/** Returns a one-set table that lists only these routers. */
 function tableWith(epoch: number, replicas: readonly number[]): TableView {
   const { table } = oneSetTable(epoch)
   const sets = table!.sets.map(set => ({

@@ -21,9 +21,9 @@ export interface RouterIdentity {
  * runs.
  */
 export interface EventOptions {
-  /** How long the journal keeps an event. It is off if this is 0 and there are no sinks. */
+  /** How long the journal keeps an event. If 0, and there are no sinks, the journal is disabled. */
   readonly keepMs: number
-  /** How long it keeps an event that a sink has not received. */
+  /** How long the journal keeps an event that a sink has not received. */
   readonly backlogMs: number
   readonly sinks: readonly { readonly id: string; readonly isArchive: boolean }[]
 }
@@ -40,13 +40,13 @@ export interface RouterOptions {
   /** How leaders are spread over the nodes. By default they are not moved. */
   readonly balance?: BalanceOptions
   readonly limits?: Partial<RouterLimits>
-  /** The settings of the journal. By default there is none. */
+  /** The event journal settings. The journal is disabled by default. */
   readonly events?: EventOptions | undefined
-  /** The settings of push notifications. By default there are none. */
+  /** The push notification settings. Push notifications are disabled by default. */
   readonly notifications?: NotificationOptions | undefined
   /** Where expired messages go. By default they are deleted. */
   readonly archive?: Archive | undefined
-  /** Memory for decoded rows. */
+  /** The size of the cache of decoded rows. */
   readonly cacheBytes?: number
   /** Whether the disk is nearly full. Messages are then refused with DISK_NEARLY_FULL. */
   diskLow?(): boolean
@@ -72,13 +72,13 @@ export interface RouterStatus {
   readonly applied: number
   readonly quarantined: boolean
   readonly slots: number
-  /** Slots that have left and still have rows here. */
+  /** The number of slots that have moved away but still have rows here. */
   readonly leaving: number
-  /** The group has acted on the table of this epoch. */
+  /** The latest table epoch that the Raft group has acted on. */
   readonly routeEpoch: number
   readonly users: number
   readonly sessions: number
-  /** Messages that this process has seen enter timelines since it started. */
+  /** The number of messages appended to timelines since this process started. */
   readonly messages: number
   readonly connections: number
   readonly pendingCommands: number

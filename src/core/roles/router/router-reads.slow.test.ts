@@ -230,7 +230,7 @@ function busy() {
     }
     return world.post(leader, 'SYNC', payload, { ...world.routedBy('ann'), deadlineMs })
   }
-  /** The responses of one more turn. */
+  /** Runs one more turn, and returns its responses. */
   const turn = (): Packet[] => {
     env.nowMs()
     router.flush()

@@ -24,7 +24,7 @@ function threeSent(): RouterWorld {
   return world
 }
 
-/** The gateway of the set reports that a device has all messages up to this one. */
+/** Reports, as the set's gateway, that a device has received all messages up to `msgid`. */
 function report(world: RouterWorld, msgid: number, uid = 'bob', setId = 's1', at = session): void {
   const items = [{ uid, session: at, msgid }]
   world.post(world.leader(setId).endpoint, 'RECEIPTS', { items }, {}, 'transfer/t1')

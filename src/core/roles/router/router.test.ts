@@ -352,7 +352,7 @@ it('takes the slots of the first table once, and only its own', () => {
   world.lead('s1', 2)
   world.adopt(table)
   world.pass(100)
-  // Only the branch of the new leader, and those two notes again.
+  // The only additions are the new leader's branch and the same two entries.
   expect(group.proposals()).toHaveLength(6)
   const [mine] = uidsOf(table, 's1', 1) as [string]
   const asked = world.ask('router/s1/2', 'LOOKUP', { uids: [mine] }, world.routedBy(mine))

@@ -42,7 +42,7 @@ import { RouterMachine } from './state/router-machine.ts'
 import type { MachineListener } from './state/router-state.ts'
 
 const hopsMax = 3
-/** With this many waiting messages, a leader drops signals. */
+/** The number of queued messages at which a leader starts dropping signals. */
 const busyRequests = 256
 /** Timeout for transferring leadership during shutdown. */
 const handOverMs = 3_000
@@ -66,7 +66,7 @@ export class Router implements Role {
   readonly #announcer: Announcer
   readonly #warmUp: WarmUp
   #ledTerm = 0
-  /** The endpoints of this set's routers by their replica ids. Each Raft message needs one. */
+  /** This set's router endpoints, indexed by replica id. Cached for sending Raft messages. */
   readonly #endpoints: EndpointId[] = []
   #isQuiet = false
   #messages = 0
@@ -210,7 +210,7 @@ export class Router implements Role {
     if (!this.#isQuiet) this.#announcer.tick()
   }
 
-  /** A leader whose log may be outdated only asks its witnesses. */
+  /** Ticks the leader's parts. A leader whose log may be stale only queries its witnesses. */
   #tickLeader(nowMs: number): void {
     const { fence, branchStart, calls, resumption, dropper } = this.#leader
     if (fence.state === 'open') this.#steps.ticks.tick(nowMs)
@@ -220,8 +220,8 @@ export class Router implements Role {
   }
 
   tickRaft(): void {
-    // The replica is not in the table: not added yet, or removed. It sends nothing, so that it can
-    // neither disturb the group nor bootstrap a new one.
+    // A replica missing from the table was removed or has not been added yet. It sends nothing, so
+    // that it can neither disrupt the group nor bootstrap a new group.
     this.#isQuiet = !this.listed() && !this.#isLeader()
     if (this.#listing.survivor) this.#replica.abandon()
     if (this.#isQuiet) this.#listing.noticeRemoval()
@@ -337,7 +337,9 @@ export class Router implements Role {
     return this.#machine.ownership.unsettled({ get: key => this.#replica.getRow(key) })
   }
 
-  /** The slots that the table gives to the set, and whose arrival this replica has not applied. */
+  /**
+   * Returns the slots that the table assigns to this set, but that this replica does not own yet.
+   */
   missingSlots(): number[] {
     const { runs = [] } = this.#env.table().table ?? {}
     const own = runs.filter(({ setId }) => setId === this.#options.setId)
@@ -363,7 +365,7 @@ export class Router implements Role {
     return this.#leader.leases.list()
   }
 
-  /** The input of the daily statistics. Its methods return the current values. */
+  /** Returns the source of the daily statistics. Its methods read the current values. */
   figures(): SetStats {
     const { machine, rows } = this.#parts
     return {
@@ -374,7 +376,7 @@ export class Router implements Role {
     }
   }
 
-  /** What delays deletions; nothing unless this replica leads. */
+  /** Reports what is delaying deletions. The report is empty unless this replica is the leader. */
   deletions(): { pendingDeletions: PendingDeletion[]; clockAheadMs: number } {
     const { clock, journalLimits, policies } = this.#leader
     const pendingDeletions = [...policies.grace.pending, ...journalLimits.grace.pending]
@@ -385,7 +387,7 @@ export class Router implements Role {
     measureDeletion(this.#parts, limits, done)
   }
 
-  /** Measures some of the given slots that this set holds; none if it holds none of them. */
+  /** Measures a subset of the given slots. Slots that this set does not hold are skipped. */
   measureSlots(slots: readonly number[], done: (found: readonly SlotContents[]) => void): void {
     const { machine, rows } = this.#parts
     const isHere = (slot: number): boolean =>
@@ -562,7 +564,7 @@ function closedError({ setId }: RouterOptions, state: Fence['state']): RingsetEr
   return new RingsetError('SET_UNAVAILABLE', `set ${setId} is fenced, because its data is outdated`)
 }
 
-/** The announcement of a router to the arbiters. */
+/** Builds a router's announcement to the arbiters. */
 function announcementOf(
   { setId, replicaId, identity }: RouterOptions,
   bootId: number,

@@ -4,7 +4,7 @@ const reportedMax = 512
 /** Counts the messages that a replica stores while it leads, for `ringset set autoscale`. */
 export class SlotLoads {
   total = 0
-  /** The weighted number of messages of each slot that has had recent ones. */
+  /** The decayed message count of each recently active slot. */
   readonly #recent = new Map<number, number>()
   #agedAtMs = 0
 

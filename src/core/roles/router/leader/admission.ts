@@ -52,7 +52,7 @@ export interface RouterParts {
   readonly replica: Omit<ReplicaApi, 'getRow' | 'readRows'>
   readonly machine: RouterState
   readonly rows: RowReader
-  /** Like `ReplicaApi.readRows`. A range within one slot has only the rows of that slot. */
+  /** Like `ReplicaApi.readRows`. A range within one slot returns only that slot's rows. */
   readRows(range: RowRange, done: (page: RowPage) => void): void
   readonly work: RowWork
   readonly hints: LeaderHints
@@ -71,8 +71,8 @@ export interface RouterParts {
 }
 
 /**
- * Whether the group has acted on a later table than the one that this process has. With its own
- * table, the process would route to a set that a user has left.
+ * Whether the Raft group has already acted on a newer table than this process has. The stale table
+ * could route to a set that a user has left.
  */
 export function isBehind({ env, machine, rows }: RouterParts): boolean {
   return env.table().epoch < machine.ownership.routeEpoch(rows)
@@ -87,9 +87,9 @@ export class Admission {
   }
 
   /**
-   * Why a request must be refused; undefined if it may be executed. This may overwrite `slot` and
-   * `slotEpoch` of the request (see `noteLogicClient`), so read them only afterwards.
-   * @param slot as this router has computed it from the key of the request.
+   * Returns the error with which to refuse a request, or undefined to admit it. This may overwrite
+   * `slot` and `slotEpoch` of the request (see `noteLogicClient`), so read them only afterwards.
+   * @param slot the slot that this router computed from the request's key.
    */
   refusal(request: PacketHeader, slot: number): ErrorCode | undefined {
     const { replica, machine, rows } = this.#parts
@@ -114,9 +114,9 @@ export class Admission {
   }
 
   /**
-   * Whether a client asks on behalf of a banned user or an expired guest: its connection may not be
-   * closed yet, and a gateway may retry an earlier request. Back ends may act for the user. Only
-   * the user's own set has this information; elsewhere the result is false.
+   * Whether a client request comes from a banned user or an expired guest. That can happen because
+   * the connection may still be open, and a gateway may retry an earlier request. Back ends may act
+   * for the user. Only the user's own set has this information; elsewhere the result is false.
    */
   isBanned(from: EndpointId, uid: string): boolean {
     return actorOf(from) === 'user' && this.hasBan(uid)
@@ -130,15 +130,12 @@ export class Admission {
     return machine.access.isLockedOut(rows, slot, uid, env.wallMs())
   }
 
-  /** Why commands that need significant disk space must currently be rejected, if they must. */
+  /** Returns DISK_NEARLY_FULL if commands that need significant disk space must be rejected. */
   room(): ErrorCode | undefined {
     return this.#parts.diskLow() ? 'DISK_NEARLY_FULL' : undefined
   }
 
-  /**
-   * Why this replica cannot serve requests: it is a follower, or there is no leader. Undefined if
-   * it leads.
-   */
+  /** Returns undefined if this replica is the leader, and otherwise NOT_LEADER or NO_LEADER. */
   leadership(): ErrorCode | undefined {
     const { replica, replicaId } = this.#parts
     if (replica.leading()) return undefined
@@ -189,9 +186,9 @@ export class Admission {
     if (asked > known) return 'ROUTER_BEHIND'
     if (asked < known) return 'MOVED'
     const owner = env.table().owner(slot)
-    // No routing table gives this slot, so the request proves nothing about the cluster.
+    // If the table has no such slot, the request proves nothing about the cluster.
     if (owner === undefined) return 'MOVED'
-    // The table assigns the slot to this set; the log does not yet.
+    // The table may assign the slot to this set before the log does.
     if (owner.setId === setId) return 'ROUTER_BEHIND'
     env.log.error('slot_routed_to_wrong_set', { slot, slotEpoch: asked, setId })
     env.metrics.count('router_misrouted_total')

@@ -12,13 +12,16 @@ interface Eviction {
 
 /** Maximum number of evictions that are retried; the oldest are dropped first. */
 const evictionsMax = 4_096
-/** Retries are limited by count, not time: a lease lasts as long as its set has no leader. */
+/**
+ * The maximum retries per eviction. A timeout would not work, because leases do not expire while
+ * the set has no leader.
+ */
 const retriesMax = 3
 
 /**
- * Tells gateways which of their connections were replaced. An EVICT may be lost with a link. So it
- * is sent again whenever the gateway renews its lease, until the connection is unregistered or no
- * retry is left. All replicas store evictions, because each may become the leader.
+ * Tells gateways which of their connections were replaced. An EVICT may be lost when a link fails,
+ * so it is sent again whenever the gateway renews its lease, until the connection is unregistered
+ * or no retry is left. All replicas store evictions, because each may become the leader.
  */
 export class Evictions {
   readonly #env: RoleEnv
@@ -31,7 +34,7 @@ export class Evictions {
 
   /**
    * Evicts the connections that a new route has replaced.
-   * @param leads whether this replica sends the packets.
+   * @param leads whether this replica is the leader, and so sends the packets.
    */
   registered(route: Route, replaced: readonly Route[], leads: boolean): void {
     this.unregistered(route)
@@ -59,7 +62,7 @@ export class Evictions {
     if (leads) this.#env.send(eviction.to, eviction.evict)
   }
 
-  /** Stops retrying the eviction of a connection that has ended. */
+  /** Stops retrying the eviction of a connection that has closed. */
   unregistered(route: Route): void {
     this.#recent.delete(connectionId(route))
   }

@@ -5,7 +5,8 @@ import type { RouterParts } from './admission.ts'
 import type { Proposals } from './proposals.ts'
 
 /**
- * In the cluster's first table slots have no previous owner. All later ownership changes are moves.
+ * The epoch of the first table, in which slots have no previous owner. All later ownership changes
+ * are moves.
  */
 const firstEpoch = 1
 
@@ -30,7 +31,7 @@ export class InitialOwnership {
     this.#due = true
   }
 
-  /** Proposes the ownership of the first slots, if the log lacks it. Only the leader calls this. */
+  /** Proposes ownership of the initial slots, unless it is already logged. Leader only. */
   tick(): number {
     this.#proposeIfDue()
     return this.#due ? 0 : restMs

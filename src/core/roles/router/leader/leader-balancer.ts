@@ -6,18 +6,18 @@ import type { RouterParts } from './admission.ts'
 import { planLeaders } from './leader-plan.ts'
 
 export interface BalanceOptions {
-  /** An imbalance must last for this long before a leader moves. With 0, leaders are not moved. */
+  /** How long an imbalance must last before leadership is transferred. 0 disables balancing. */
   readonly afterMs: number
-  /** The leaders of the sets that have a replica on this node, as far as they are known. */
+  /** The known leaders of the sets that have a replica on this node. */
   leaders(): readonly { readonly setId: string; readonly replicaId: number }[]
-  /** The leader belongs on one of these nodes, if one can lead. Default: none. */
+  /** The preferred nodes for the leader, used if any of them can lead. Empty by default. */
   readonly homeNodes?: readonly string[]
 }
 
 const checkEveryMs = 250
-/** Each hand-over doubles the time before the next one, up to this factor. */
+/** The maximum backoff factor. Each leadership transfer doubles the wait before the next. */
 const backoffMax = 32
-/** Earlier hand-overs are forgotten after this multiple of `afterMs` without one. */
+/** The backoff resets after this multiple of `afterMs` passes without a leadership transfer. */
 const forgetAfter = 4 * backoffMax
 
 /**
@@ -99,7 +99,7 @@ export class LeaderBalancer {
         .map(leader => leader.setId)
     const ownNode = nodeOf(setId, replicaId)
     const own = ledBy(ownNode).sort()
-    // Only one set of a node moves at a time.
+    // A node transfers the leadership of only one set at a time.
     if (ownNode === undefined || own.length < 2 || own.at(-1) !== setId) return undefined
     const status = replica.status()
     let best: { replicaId: number; leads: number } | undefined
@@ -124,10 +124,7 @@ function setsInService(table: RoutingTable | undefined): Parameters<typeof planL
   }))
 }
 
-/**
- * Whether this node knows all the sets that `other` leads, because it has a replica of each of its
- * sets.
- */
+/** Whether this node replicates every set that `other` does, and so knows which sets it leads. */
 function sharesAllSets({ sets }: RoutingTable, other: string, ownNode: string): boolean {
   return sets.every(({ routers }) => {
     const isOn = (id: string): boolean => routers.some(({ nodeId }) => nodeId === id)

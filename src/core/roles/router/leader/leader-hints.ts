@@ -2,7 +2,7 @@ import { type EndpointId, routerEndpoint } from '#protocol/endpoint.ts'
 import type { LeaderHint } from '#protocol/packets/layouts.ts'
 import type { TableView } from '#protocol/table/table-view.ts'
 
-/** The leaders of other sets, as far as known from answers. */
+/** Caches the leaders of other sets, as learned from their responses. */
 export class LeaderHints {
   readonly #known = new Map<string, LeaderHint>()
   readonly #probes = new Map<string, number>()
@@ -11,7 +11,7 @@ export class LeaderHints {
     return this.#known.get(setId)
   }
 
-  /** Stores a hint about the leader of a set, unless one with a newer term is known. */
+  /** Stores a leader hint, unless a hint with a newer term is already known. */
   note(table: TableView, hint: LeaderHint): void {
     if (table.set(hint.setId) === undefined) return
     const known = this.#known.get(hint.setId)
@@ -19,8 +19,8 @@ export class LeaderHints {
   }
 
   /**
-   * The set did not answer at `to`: the next `endpoint` tries another replica. Does nothing when
-   * another one is already selected, so that several simultaneous failures skip no replica.
+   * Records that `to` did not respond, so that `endpoint` returns the next replica. Does nothing if
+   * another replica is already selected, so that concurrent failures do not skip replicas.
    */
   failed(table: TableView, to: EndpointId): void {
     const setId = to.slice(to.indexOf('/') + 1, to.lastIndexOf('/'))
@@ -29,7 +29,9 @@ export class LeaderHints {
     this.#probes.set(setId, (this.#probes.get(setId) ?? 0) + 1)
   }
 
-  /** The leader if known, otherwise each replica in turn. Undefined when the table has none. */
+  /**
+   * Returns the known leader, or else each replica in turn. Undefined if the set has no routers.
+   */
   endpoint(table: TableView, setId: string): EndpointId | undefined {
     const routers = table.set(setId)?.routers ?? []
     if (routers.length === 0) return undefined

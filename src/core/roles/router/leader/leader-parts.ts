@@ -68,18 +68,15 @@ export interface LeaderPart {
    * only while it is true.
    */
   readonly hasWork?: boolean
-  /** A term of leadership has begun or ended: drops the state of the previous one. */
+  /** Called when leadership is gained or lost. Must discard the previous term's state. */
   onLeadership(leading: boolean): void
-  /** The process has adopted a newer routing table. */
+  /** Called when the process adopts a newer routing table. */
   onTable?(): void
-  /**
-   * The newer routing table has a new split, so the slots of some names have changed. Precedes
-   * `onTable`.
-   */
+  /** Called before `onTable` if the new table adds a split, which changes some names' slots. */
   onSplit?(): void
   /** Handles timeouts and background work, only on the leader. See `Ticking`. */
   tick?(nowMs: number): number
-  /** Gives the commands and reads of this turn to the replica. May be called several times. */
+  /** Submits this turn's commands and reads to the replica. May be called several times. */
   submit?(): void
   /**
    * Continues work that has waited for entries to be applied, only on the leader.
@@ -147,7 +144,7 @@ export function createLeaderParts(ports: LeaderPorts) {
     plans,
     // Fills the entry that `proposals` submits.
     requests,
-    // Fails the unlogged commands of a term before later parts propose those of the next one.
+    // Fails the old term's unlogged commands before later parts propose in the new term.
     proposals,
     ...fencing,
     revocationStart: new RevocationStart(shared),
@@ -203,7 +200,7 @@ function createQuotas(shared: SharedPorts) {
   }
 }
 
-/** The parts that detect a set which has been rolled back: this one, or another one. */
+/** Creates the parts that detect a rollback of this set or of another set. */
 function createFencing(shared: SharedPorts, { warmUp, arbiters }: LeaderPorts) {
   const branchStart = new BranchStart(shared.parts, shared.proposals, warmUp)
   const fence = new Fence(shared, { branchStart, warmUp }, arbiters)

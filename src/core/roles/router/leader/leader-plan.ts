@@ -3,8 +3,9 @@ import type { RouterEntry } from '#protocol/table/table.ts'
 type Router = Pick<RouterEntry, 'replicaId' | 'nodeId' | 'address' | 'role' | 'state'>
 
 /**
- * Set id → the replica that should lead it, for sets that share machines but no process. Their
- * nodes do not know each other's leaders, so all derive the same plan from the table.
+ * Maps each set id to the replica that should lead it. Used for sets that share machines but no
+ * process. Their nodes do not know each other's leaders, so all derive the same plan from the
+ * table.
  */
 export function planLeaders(
   sets: readonly { readonly id: string; readonly routers: readonly Router[] }[]

@@ -46,7 +46,7 @@ export class Leases {
     this.#lastTickMs = ports.parts.env.nowMs()
   }
 
-  /** Connections of live instances, as last reported. */
+  /** The total connections on live gateway instances, as last reported. */
   get connections(): number {
     let sum = 0
     for (const lease of this.#leases.values()) sum += lease.connections ?? 0
@@ -75,7 +75,7 @@ export class Leases {
     }
   }
 
-  /** Grants one full lease from now on. */
+  /** Grants a lease for its full duration, starting now. */
   granted(transferId: string, transferBootId: number, connections?: number): void {
     const id = instanceId(transferId, transferBootId)
     const untilMs = this.#ports.parts.env.nowMs() + this.#leaseMs
@@ -89,7 +89,7 @@ export class Leases {
     }
   }
 
-  /** A route through the instance was registered: from now on its lease matters. */
+  /** Starts tracking an instance's lease once a route through that instance is registered. */
   registered(transferId: string, transferBootId: number): void {
     if (!this.#leases.has(instanceId(transferId, transferBootId))) {
       this.granted(transferId, transferBootId)
@@ -113,7 +113,7 @@ export class Leases {
       return
     }
     if (this.#lacksRoutes(request)) {
-      // A deposed leader lacks newer entries too, so a quorum must confirm this one.
+      // A deposed leader would also be missing entries, so confirm leadership with a quorum.
       const { parts, replies } = this.#ports
       parts.replica.read(isConfirmed => {
         const isLost = isConfirmed && this.#lacksRoutes(request)

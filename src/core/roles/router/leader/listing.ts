@@ -18,8 +18,8 @@ export class Listing {
   }
 
   /**
-   * The set has lost its majority permanently, and the table names this replica as the source of
-   * the remaining data.
+   * Whether the set has lost its majority permanently, and the table names this replica as the
+   * source of the remaining data.
    */
   get survivor(): boolean {
     const { env, setId } = this.#parts

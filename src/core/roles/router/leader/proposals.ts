@@ -30,14 +30,14 @@ import { commandError } from '../state/commands/command.ts'
 import { beginEntry, finishEntry, handlerOf } from '../state/commands.ts'
 import type { RowWork } from '../state/rows/row-work.ts'
 
-/** A timer is not worth its cost for a shorter wait. */
+/** The shortest wait that justifies the cost of a timer. */
 const shortestWaitMs = 0.5
 /**
- * The value of `cpuWait` (the share of time spent waiting for a CPU) from which an entry
+ * The value of `cpuWait` (the share of time spent waiting for a CPU) at or above which an entry
  * waits the full `gatherMs`.
  */
 const scarceShare = 0.5
-/** The highest number of pending commands is remembered for one to two times this period. */
+/** The peak number of pending commands is tracked over the current and the previous period. */
 const peakPeriodMs = 100
 
 /** Receives the result of a command that this router proposed itself. */
@@ -46,8 +46,8 @@ type Done = (result: unknown) => void
 /** The commands of one entry, and for each command the request to answer or the callback to run. */
 interface OpenEntry {
   /**
-   * The number of slots of the cluster. It is 0 if the entry was begun before a table was known; it
-   * then cannot hold commands for a slot. A split changes it, and so ends the entry.
+   * The cluster's slot count, or 0 if the entry was opened before a table was known, in which case
+   * it cannot hold slot commands. A split changes the count, and therefore closes the entry.
    */
   readonly slotTotal: number
   readonly commands: Waiting[]
@@ -67,7 +67,10 @@ interface ProposalsOptions {
    * does not have yet.
    */
   loggedSpace(): SlotSpace
-  /** A request's command was applied, or certainly or possibly was not (`CommandError`). */
+  /**
+   * Called with the result of a request's command. A `CommandError` means that the command was not
+   * applied, or may not have been.
+   */
   settle(caller: EndpointId, request: Packet, result: unknown): void
 }
 
@@ -84,14 +87,14 @@ export class Proposals {
   #fullBytes = 0
   /** Position of the command that is being written. */
   #commandAt = 0
-  /** Commands above the feature level of the cluster. The next `submit` refuses them. */
+  /** Commands that need a higher cluster feature level. The next `submit` refuses them. */
   readonly #disabled: Waiting[] = []
   #pendingCommands = 0
   #pendingBytes = 0
   #lastBatch = 0
   #proposedAtMs = Number.NEGATIVE_INFINITY
   #wakesAtMs = Number.NEGATIVE_INFINITY
-  /** Highest number of pending commands in the current period, and in the one before it. */
+  /** The peak number of pending commands in the current and the previous period. */
   #peak = 0
   #earlierPeak = 0
   #peakPeriod = 0
@@ -110,7 +113,7 @@ export class Proposals {
     return this.#lastBatch
   }
 
-  /** Whether the next write of the log can start soon and has room for more commands. */
+  /** Whether the next log write can start soon and has room for more commands. */
   hasRoom(): boolean {
     if (this.#options.replica.appending()) return false
     const openBytes = this.#open === undefined ? 0 : this.#writer.length
@@ -145,8 +148,8 @@ export class Proposals {
   }
 
   /**
-   * Entries carry the tenants and splits of the table until the leader sees them applied. So no
-   * command is applied before the split by which its slots were computed.
+   * Entries carry the table's tenants and splits until the leader sees them applied. This ensures
+   * that no command is applied before the split that was used to compute its slots.
    */
   #beginEntry(table: SlotSpace | undefined): void {
     const logged = this.#options.loggedSpace()
@@ -155,15 +158,15 @@ export class Proposals {
     beginEntry(this.#writer, table?.slotCount ?? 0, tenants, hasNewSplit ? table!.splits : [])
   }
 
-  /** The last written command answers `request`. */
+  /** Associates the command just written with `request`, which is answered with its result. */
   request(caller: EndpointId, request: Packet): void {
     this.requestCount++
     this.#add({ caller, request })
   }
 
   /**
-   * The last written command is the router's own; `done` gets its result or a `CommandError`,
-   * exactly once.
+   * Registers the command just written as internal to the router. `done` is called exactly once,
+   * with the command's result or a `CommandError`.
    */
   own(done: Done): void {
     this.#add(done)
@@ -183,8 +186,8 @@ export class Proposals {
     let refusal: Refusal | undefined
     for (let left = this.#full.size; left > 0 && this.#full.size > 0; left--) {
       const entry = this.#takeFull()
-      // Later commands may depend on the refused ones: each command of a turn is logged only
-      // together with all earlier ones.
+      // Once an entry is refused, fail the remaining entries too, because their commands may depend
+      // on the refused commands.
       refusal ??= this.#propose(entry)
       if (refusal !== undefined) this.#fail(entry, refusalCode(refusal))
     }
@@ -266,8 +269,8 @@ export class Proposals {
   }
 
   /**
-   * Withdraws a command above the feature level of the cluster. A replica of an older version would
-   * stop at it.
+   * Withdraws a command that exceeds the cluster's feature level, because a replica running an
+   * older version would stop when it reached the command.
    */
   #disable(open: OpenEntry, waiting: Waiting): void {
     this.#writer.truncate(this.#commandAt)
@@ -298,7 +301,7 @@ export class Proposals {
     )
   }
 
-  /** Passes the results of an entry on. The replica calls this before it applies the next entry. */
+  /** Delivers an entry's results. The replica calls this before it applies the next entry. */
   #onOutcome(entry: OpenEntry, outcome: ProposeOutcome): void {
     if (outcome === 'lost') this.#fail(entry, 'PROPOSAL_DROPPED')
     else this.#settleAll(entry, outcome.results, this.#options.work.ofCommands)

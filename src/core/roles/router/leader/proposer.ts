@@ -22,7 +22,7 @@ export class Proposer {
   /**
    * Adds one command to the next log entry. Refuses the request if the log has no room, or if the
    * command fails or is lost.
-   * @param onApplied answers the request. Without it, `Requests.settle` gets the outcome.
+   * @param onApplied called to answer the request. If omitted, `Requests.settle` gets the outcome.
    */
   propose<T>(
     from: EndpointId,

@@ -61,7 +61,7 @@ export class Replies {
   }
 }
 
-/** The header alone, for a later response: the request's payload can be freed. */
+/** Copies a request's header for a later response, so that the payload can be freed. */
 export function headerOf(request: PacketHeader): PacketHeader {
   const { hop, priority, bootId, sequence, deadlineMs, clusterTag } = request
   const { epoch, slot, slotEpoch, term } = request
@@ -69,8 +69,8 @@ export function headerOf(request: PacketHeader): PacketHeader {
 }
 
 /**
- * Whether a packet is a response. A router never replies to one: two processes could reply to each
- * other forever.
+ * Whether a packet is a response. A router never replies to a response, or two processes could
+ * reply to each other forever.
  */
 export function isAnswer({ kind }: Packet): boolean {
   return kind === 'ERROR' || kind === 'TABLE' || kind === 'RAFT' || kind.endsWith('_OK')

@@ -5,8 +5,8 @@ import type { SessionRow } from '../state/sessions/sessions.ts'
 import type { RouterParts } from './admission.ts'
 
 /**
- * Routing data derived from a session id and the routing table. The id of a group names no members
- * and no target sets: see `GroupRequests`.
+ * Routing data derived from a session id and the routing table. A group's members and target sets
+ * cannot be derived from its id; see `GroupRequests`.
  */
 export interface SessionRoute extends AppendRouting {
   /** The epoch of the table from which the route was derived. */
@@ -24,9 +24,8 @@ export interface SessionRoute extends AppendRouting {
 export class SessionRoutes {
   readonly #parts: RouterParts
   /**
-   * The key is the cached row of the session, so the limit of the row cache bounds this cache too.
-   * Routes are not in the rows, because they depend on the table of this node, which a command
-   * must not read.
+   * Keyed by the session's cached row, so the row cache also bounds this cache. Routes are not
+   * stored in the rows, because they depend on the local table, which commands must not read.
    */
   readonly #cache = new WeakMap<SessionRow, SessionRoute>()
 
@@ -36,7 +35,7 @@ export class SessionRoutes {
 
   /**
    * The route of a session. Throws BAD_SESSION, or NO_TABLE while no table is known.
-   * @param row avoids a look-up.
+   * @param row the session's row, if the caller already has it, to save a lookup.
    */
   route(session: string, row?: SessionRow): SessionRoute {
     const known = this.#ofPair(session, row)
@@ -53,7 +52,7 @@ export class SessionRoutes {
     return this.#ofPair(session, undefined) ?? this.#routeOf(parseSession(session).routingKey, [])
   }
 
-  /** Like `route`, for an item of a channel. An introduction has one member. */
+  /** Like `route`, but for a channel item. An introduction has only one member. */
   ofItem(id: string): SessionRoute {
     const introduction = introductionOf(id)
     if (introduction === undefined) return this.route(id)

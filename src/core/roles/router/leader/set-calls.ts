@@ -27,15 +27,15 @@ export type CallKind =
   | 'RECORDS_WRITE'
   | 'WITNESS'
 
-/** A request without a response yet. */
+/** An in-flight request to another set. */
 export interface SetCall {
   readonly to: EndpointId
   readonly sequence: number
 }
 
 /**
- * The response, or why there is none. `redirected`: the replica named another one as the leader, so
- * a retry needs no pause.
+ * The response, or the reason why there is none. `redirected` means that the replica pointed to
+ * another leader, so the call can be retried immediately.
  */
 export type CallResult<K extends CallKind> = PayloadOf<`${K}_OK`> | 'failed' | 'redirected'
 
@@ -43,7 +43,7 @@ interface PendingCall extends SetCall {
   readonly setId: string
   readonly answerKind: string
   readonly sentAtMs: number
-  /** After this time, the response counts as lost although the link has not broken. */
+  /** The timeout after which the response is considered lost, even if the link is still up. */
   readonly patienceMs: number
   readonly done: (result: unknown, call: SetCall) => void
 }
@@ -55,7 +55,7 @@ interface Inquiry extends SetCall {
 
 /** After this time without a response, another replica is asked for the leader. */
 const overdueMs = 1_000
-/** Bounds of `patienceMs`. It doubles after each call to the set that has reached it. */
+/** Bounds for `patienceMs`, which doubles whenever a call to the set times out. */
 const firstPatienceMs = 10_000
 const patienceMaxMs = 60_000
 /**
@@ -88,7 +88,7 @@ export class SetCalls {
   readonly #env: RoleEnv
   readonly #hints: LeaderHints
   readonly #nodeId: string
-  /** The calls without a response, by sequence, oldest first. */
+  /** The in-flight calls, keyed by sequence number, oldest first. */
   readonly #pending = new Map<number, PendingCall>()
   /** The routers to which there is a link. */
   readonly #linked = new Set<EndpointId>()
@@ -110,8 +110,8 @@ export class SetCalls {
 
   /**
    * Sends a request to the leader of another set.
-   * @param done is called once, and never from `send`. It is not called after `cancel` or a change
-   * of leadership.
+   * @param done called once, and never synchronously. It is not called after `cancel` or a change
+   *   of leadership.
    * @returns undefined if the request could not be sent.
    */
   send<K extends CallKind>(
@@ -145,7 +145,7 @@ export class SetCalls {
       setId,
       answerKind: `${kind}_OK`,
       sentAtMs: env.nowMs(),
-      // A packet that waits for a connection is dropped without notice if the attempt fails.
+      // Time out early without a link: a queued packet is silently dropped if connecting fails.
       patienceMs: this.#linked.has(to) || this.#isLocal(setId, to) ? patienceMs : overdueMs,
       done: done as PendingCall['done']
     }
@@ -166,7 +166,7 @@ export class SetCalls {
     if (call !== undefined) this.#pending.delete(call.sequence)
   }
 
-  /** The response to this call was unusable: the next call goes to another replica. */
+  /** Sends the next call to another replica, because this call's response was unusable. */
   avoid({ to }: SetCall): void {
     this.#hints.failed(this.#env.table(), to)
   }
@@ -187,7 +187,7 @@ export class SetCalls {
     return true
   }
 
-  /** The link to a router of another set has opened, or has broken with all packets on it. */
+  /** Called when the link to another set's router opens, or breaks and loses its packets. */
   onPeer(peer: EndpointId, up: boolean): void {
     if (up) {
       this.#linked.add(peer)
@@ -220,7 +220,7 @@ export class SetCalls {
     return routers.some(({ replicaId, nodeId }) => replicaId === id && nodeId === this.#nodeId)
   }
 
-  /** Asks the other replicas of the set in turn. */
+  /** Asks the set's other replicas, one at a time, who the leader is. */
   #inquire({ setId, to: late }: PendingCall, nowMs: number): void {
     const last = this.#inquiries.get(setId)
     if (last !== undefined && nowMs - last.sentAtMs < overdueMs) return
@@ -235,7 +235,10 @@ export class SetCalls {
     env.send(to, packet('SLOT_READ', noRead, { bootId: env.bootId, sequence }))
   }
 
-  /** Handles the response to an inquiry. @returns false if the error answers none. */
+  /**
+   * Handles the response to an inquiry.
+   * @returns false if the error does not belong to an inquiry.
+   */
   #endInquiry(from: EndpointId, { sequence, term, payload }: Packet<'ERROR'>): boolean {
     const [setId] = [...this.#inquiries].find(([, it]) => it.sequence === sequence) ?? []
     if (setId === undefined) return false

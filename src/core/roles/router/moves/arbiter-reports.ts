@@ -12,7 +12,7 @@ const reportMs = 200
  */
 const silenceMs = 400
 const tablePullMs = 100
-/** Limit on unanswered reports. Above it all are dropped and retried. */
+/** The maximum number of unanswered reports. Beyond it, all of them are dropped and retried. */
 const unansweredMax = 1_024
 
 /**
@@ -24,7 +24,7 @@ export class ArbiterReports {
   readonly #arbiters: () => readonly EndpointId[]
   readonly #nextSequence: () => number
   readonly #reportedMs = new Map<number, number>()
-  /** Sequence of an unanswered report → its slots. */
+  /** The slots of each unanswered report, keyed by sequence number. */
   readonly #open = new Map<number, readonly number[]>()
   /** Index of the next arbiter. */
   #next = 0
@@ -45,7 +45,7 @@ export class ArbiterReports {
   }
 
   /**
-   * Forgets the last reports of all slots but those in a move, so that their next report is sent
+   * Clears the last-report time of every slot not in `slots`, so that its next report is sent
    * without delay.
    */
   keep(slots: ReadonlySet<number>): void {

@@ -38,7 +38,7 @@ export class BackgroundWork {
     return true
   }
 
-  /** Ends the work of a worker that is complete, or was cancelled. */
+  /** Called when a worker finishes or is cancelled. */
   end(worker: object, nowMs: number): void {
     if (!this.#workers.delete(worker) || this.#workers.size > 0) return
     this.#untilMs = nowMs + Math.min((nowMs - this.#beganMs) * pauseFactor, pauseMaxMs)

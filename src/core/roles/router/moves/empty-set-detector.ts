@@ -17,7 +17,7 @@ export class EmptySetDetector {
 
   /**
    * Starts watching the set.
-   * @param report tells the arbiters that the set is empty according to the table of an epoch.
+   * @param report tells the arbiters that the set is empty as of the given table epoch.
    */
   constructor(parts: RouterParts, report: (epoch: number) => void) {
     this.#parts = parts
@@ -29,7 +29,7 @@ export class EmptySetDetector {
     if (this.#busy || env.nowMs() < this.#restUntilMs || !this.#isEmpty(view)) return
     this.#restUntilMs = env.nowMs() + everyMs
     this.#busy = true
-    // A deposed leader that does not know it yet may have missed slots that came and left.
+    // Confirm leadership, because a deposed leader may have missed slots that came and went.
     const refusal = replica.read(confirmed => {
       this.#busy = false
       if (confirmed && this.#isEmpty(view)) this.#report(view.epoch)

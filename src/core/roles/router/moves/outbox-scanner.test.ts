@@ -25,7 +25,7 @@ class Sender {
     this.watch = new OutboxScanner(parts as unknown as RouterParts)
   }
 
-  /** Messages of sessions with these home slots, each in an entry of its own. */
+  /** Queues one message for each of these home slots, each in a separate entry. */
   send(targetSet: string, ...slots: number[]): void {
     for (const slot of slots) {
       this.channels.push(this.rows, targetSet, { slot, session: `p2p/a/${slot}`, msgid: 1 })

@@ -3,15 +3,15 @@ import { slotOfKey } from '#protocol/table/slot-of.ts'
 import type { RouterParts } from '../leader/admission.ts'
 
 /**
- * Approximate number of waiting messages that are checked per turn: a set that is down can leave
- * millions.
+ * The approximate number of queued messages checked per turn. Millions can pile up while a set is
+ * down.
  */
 const itemsPerTurn = 200
 
 interface Outbox {
   /** First position of the next block to read. */
   next: number
-  /** Home slot → position of the newest message of that slot that was read. */
+  /** For each home slot, the position of the newest message read so far. */
   readonly newest: Map<number, number>
 }
 
@@ -58,7 +58,7 @@ export class OutboxScanner {
   }
 
   /**
-   * Whether the outboxes refer to no message that the cleaning of these slots could delete.
+   * Whether these slots can be cleaned without deleting a message that an outbox refers to.
    * Messages of a slot that this set serves are never deleted; a sealed slot may have left when the
    * deletion is applied. The result is also false while the outboxes are not completely read.
    */
@@ -75,7 +75,7 @@ export class OutboxScanner {
     return true
   }
 
-  /** Drops what was read, because no cleaner is left. */
+  /** Discards the scan results. Called when no cleaners remain. */
   forget(): void {
     this.#outboxes.clear()
     this.#isCaughtUp = false

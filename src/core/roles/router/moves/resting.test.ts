@@ -14,7 +14,9 @@ const session = 'p2p/a/b'
 const latest = 12
 const body = Buffer.from('text')
 
-/** One router with a moving slot: nothing is logged or answered before the test says so. */
+/**
+ * A router with a moving slot. The test controls when commands are logged and requests answered.
+ */
 class Stage {
   nowMs = 1_000
   readonly asked: Packet<'SLOT_READ'>[] = []
@@ -188,7 +190,7 @@ describe('copying a slot', () => {
     stage.answer({ sealed: true })
     // This is requested along with the sessions, and is irrelevant here.
     expect(stage.asked.pop()!.payload.part).toBe('rows')
-    // A replica that led the old set earlier, and lacks the messages accepted since.
+    // Respond as a former leader of the old set, which is missing the latest messages.
     stage.answer({
       sealed: false,
       sessions: [{ session, msgid: latest - 5, state: newState(), senders: Buffer.alloc(0) }]

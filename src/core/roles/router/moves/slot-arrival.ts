@@ -63,14 +63,14 @@ export interface ArrivalPorts {
    * tick.
    */
   turn(): void
-  /** Like `turn`, and all moving slots are compared with the table again. */
+  /** Like `turn`, but also compares all moving slots with the table again. */
   replan(): void
 }
 
-/** The set that has the slot. */
+/** The set from which the slot is copied. */
 interface ArrivalSource {
   readonly setId: string
-  /** The set is lost: one replica provides its remaining data, which no longer changes. */
+  /** Whether the set is lost. One replica then serves its remaining data, which is frozen. */
   readonly lost: boolean
   /** The share (up to 1) of a `BackgroundWork` slice that a pass's first page needs. Default: 1. */
   readonly share?: number
@@ -79,30 +79,28 @@ interface ArrivalSource {
 const rangesMax = 200
 /** Pause after a failed request or import. */
 export const pauseMs = 30
-/** If a pass copied at most this many messages, the next one is made after the seal. */
+/** If a pass copies at most this many messages, the slot is sealed before the next pass. */
 export const lagMessages = 32
-/** Maximum number of imports that are being logged; further data waits. */
+/** The maximum number of imports in flight. Further data waits. */
 const importsMax = 4
-/** Size of the existing rows that one entry changes. */
+/** The maximum size of the existing rows that one entry modifies. */
 const changeBytes = 16 * 1024
 
 /** Copies one slot into this set, on the leader. */
 export class SlotArrival {
   readonly head: ArrivingSlot
-  /** The old set is lost: one replica provides its remaining data, which no longer changes. */
+  /** Whether the old set is lost. One replica then serves its remaining data, which is frozen. */
   readonly lost: boolean
   /** The id of the old set. */
   readonly #source: string
   readonly #share: number
   readonly #ports: ArrivalPorts
   readonly #onStage: () => void
-  /**
-   * Session → newest message that is stored or being logged, for the sessions seen by this arrival.
-   */
+  /** The newest msgid that is stored or being logged, for each session seen by this arrival. */
   readonly #held = new Map<string, number>()
   /**
    * Whether a piece of a *base* is being logged. A base is a session's state before its oldest
-   * stored message. A large one comes in pieces, and the next request depends on the last result.
+   * stored message. A large base comes in pieces, and the next request depends on the last result.
    */
   #awaitsPiece = false
   /** The work in progress. After the seal two tasks run at once. */
@@ -113,9 +111,9 @@ export class SlotArrival {
   #copied = 0
   /** The era in which a recovered slot continues. Each recovery raises it. */
   #era = 1
-  /** The key of the last block of the journal that is stored or being logged. */
+  /** The key of the last journal block that is stored or being logged. */
   #journalAfter = ''
-  /** The other sets whose copies are still to be read. Requests go to the first one. */
+  /** The other sets whose copies remain to be read. Requests go to the first set in the list. */
   #copySets: string[] = []
   #reading = false
   #pausedUntilMs = 0
@@ -136,8 +134,8 @@ export class SlotArrival {
   }
 
   /**
-   * `copied`: a pass before the seal is on disk. `complete`: all data is being logged. A failed
-   * import sets the arrival back to `copying`.
+   * The arrival's progress. `copied` means that a pre-seal pass is on disk, and `complete` that all
+   * data has been proposed. A failed import resets the stage to `copying`.
    */
   get stage(): 'copying' | 'copied' | 'complete' {
     if (this.#tasks.length > 0) return 'copying'
@@ -179,7 +177,7 @@ export class SlotArrival {
     this.#pausedUntilMs = this.#ports.parts.env.nowMs() + pauseMs
   }
 
-  /** Starts again. Data that is already here is not requested again. */
+  /** Restarts the arrival. Data that is already stored is not requested again. */
   #begin(): void {
     this.stop()
     this.#held.clear()
@@ -244,7 +242,7 @@ export class SlotArrival {
       const name = isCopy ? 'importCopies' : 'importMessages'
       const write = (writer: ByteWriter): void =>
         writeCommand(writer, name, { ...this.head, messages: moved })
-      // The other set has deleted its copy in the meantime.
+      // An empty response means that the other set has deleted its copy in the meantime.
       const gone = isCopy && moved.length + bases.length === 0 ? ranges[0]!.session : undefined
       const rest = gone ? sessions.filter(({ session }) => session !== gone) : sessions
       const nextStep = (): void => {
@@ -277,8 +275,8 @@ export class SlotArrival {
       for (const { session, base } of hasPiece ? bases.slice(0, -1) : bases) {
         this.#held.set(session, firstAfter(base) - 1)
       }
-      // A pass with the pieces of a base is slow, so it counts as a large one, and another pass
-      // follows before the seal.
+      // A pass that copies base pieces is slow. Count it as large, so that another pass runs before
+      // the seal.
       if (hasPiece) this.#copied += lagMessages
       then()
     }
@@ -288,8 +286,9 @@ export class SlotArrival {
   }
 
   /**
-   * Claims the right to copy the next page; false if it must wait. Before the seal, copying is
-   * throttled as background work. After the seal, users wait, so there is no limit.
+   * Acquires permission to copy the next page, or returns false if the copy must wait. Before the
+   * seal, copying is throttled as background work. After the seal, users wait, so there is no
+   * limit.
    */
   #tryBeginCopy(): boolean {
     if (this.#sealed) return true
@@ -469,7 +468,7 @@ export class SlotArrival {
     const { slot, move } = this.head
     const [copySet] = this.#copySets
     if (copySet !== undefined && env.table().set(copySet) === undefined) {
-      // That set has been removed, and its copies have moved to sets that may have been read.
+      // The set was removed. Restart, since its copies may have moved to sets already read.
       this.#begin()
       return
     }
@@ -478,7 +477,7 @@ export class SlotArrival {
     const source = copySet ?? this.#source
     task.read = calls.send(source, 'SLOT_READ', request, { slot }, (result, call) => {
       task.read = undefined
-      // The arrival has started again since.
+      // Ignore the response if the arrival has restarted since the request was sent.
       if (!this.#tasks.includes(task)) return
       if (typeof result === 'string') this.#pause()
       else if (result.sealed || !this.#sealed) onAnswer(result)
@@ -527,7 +526,7 @@ export class SlotArrival {
   }
 }
 
-/** The other sets of the members of a session whose slot arrives. */
+/** Returns the other sets that have members of a session in the arriving slot. */
 export function targetSetsOf(
   { parts, routes }: Pick<ArrivalPorts, 'parts' | 'routes'>,
   session: string

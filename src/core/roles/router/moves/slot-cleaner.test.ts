@@ -19,7 +19,7 @@ const uid = 'ann'
 const tableOf = (epoch: number) =>
   routerTable(epoch, [{ first: 0, count: 64, setId: 's2', slotEpoch: epoch }], ['s1', 's2'])
 const table = tableOf(7)
-/** Users with a conversation with ann whose home is not ann's slot. */
+/** Users whose conversation with ann is homed outside ann's slot. */
 const peers = Array.from({ length: 4_000 }, (_, i) => `u${i}`).filter(peer => {
   return homeSlot(table, uid, peer) !== table.slotOf(uid)
 })
@@ -30,7 +30,7 @@ const neighbour = 'abcdefgh'.split('').find(peer => {
 
 /**
  * The set that ann has left, with copies of her conversations.
- * @param waiting messages that another set has not received yet.
+ * @param waiting the number of messages that another set has not received yet.
  */
 function formerSet(conversations: number, messages: number, waiting = 0): RouterWorld {
   const machine = new RouterMachine({
@@ -58,7 +58,7 @@ function formerSet(conversations: number, messages: number, waiting = 0): Router
     return writer => writeCommand(writer, 'slotStep', { step, slot, move: 6, epoch: 7 })
   })
   machine.apply(3 + waiting, entryOf(...left), rows)
-  // Without a table that shows the move it does nothing.
+  // The router does nothing until it gets a table that shows the move.
   return new RouterWorld(tableOf(1), ['s1'], { rows: rows.map })
 }
 
@@ -146,7 +146,7 @@ describe('deleting what a slot left behind', () => {
     world.adopt(table)
     world.pass(2_000)
     expect(rowsOfSlots(world).length).toBeGreaterThan(waiting)
-    // The channel itself tries the first of them at intervals.
+    // The channel itself also retries the first waiting messages periodically.
     expect(looks).toBeLessThan(3 * waiting)
   })
 })

@@ -28,7 +28,7 @@ const keysPerEntry = 500
 const pageBytes = 64 * 1024
 const restMs = 100
 
-/** Deletes the rows of one slot that has left, on the leader. */
+/** Deletes the rows of a slot that has moved to another set. Runs on the leader. */
 export class SlotCleaner {
   readonly slot: number
   readonly #epoch: number
@@ -44,20 +44,21 @@ export class SlotCleaner {
   /** The next keys to delete. */
   #keys: string[] = []
   /**
-   * The range of the messages of a copy whose session is already deleted, perhaps by an earlier
-   * leader. They have to be searched for.
+   * The key range to scan for a copy's leftover messages. Its session row is already deleted,
+   * perhaps by an earlier leader.
    */
   #leftOver: RowRange | undefined
-  /**
-   * Further ranges like `#leftOver`, of copies that were still needed when their keys were listed.
-   */
+  /** More ranges like `#leftOver`, for copies that were still needed when keys were listed. */
   readonly #unlisted: RowRange[] = []
   #after: string
   #ended = false
   #busy = false
   #restUntilMs = 0
 
-  /** Starts cleaning a slot. @param outboxes is shared by all cleaners. */
+  /**
+   * Starts cleaning a slot.
+   * @param outboxes the outbox scanner that all cleaners share.
+   */
   constructor(slot: number, epoch: number, ports: ArrivalPorts, outboxes: OutboxScanner) {
     this.slot = slot
     this.#epoch = epoch
@@ -76,8 +77,7 @@ export class SlotCleaner {
     this.#gather()
     const drops = this.#keys.length > 0
     if (drops && !background.begin(this, nowMs, this.#keys.length / keysPerEntry)) return
-    // An outbox refers to messages in the timelines, so these are not deleted before the outbox is
-    // acknowledged.
+    // Outbox items refer to timeline messages, so wait until those items are acknowledged.
     if (!this.#outboxes.drained(this.#slots)) this.#restUntilMs = nowMs + restMs
     else if (drops) this.#drop()
     else if (this.#leftOver !== undefined) this.#readLeftOver(this.#leftOver)
@@ -125,8 +125,9 @@ export class SlotCleaner {
   }
 
   /**
-   * The keys of a copy that a user of the slot has had, unless another member in this set needs it.
-   * The session's row is deleted first, so where it exists, its messages are complete.
+   * Yields the keys of a copy that one of the slot's users needed, unless another member in this
+   * set still needs it. The session row is deleted first, so an existing row implies a complete
+   * timeline.
    */
   *#keysOfCopy(session: string): Generator<string, void> {
     const { parts, routes } = this.#ports
@@ -135,7 +136,7 @@ export class SlotCleaner {
     const { first, latest } = parts.machine.sessions.get(parts.rows, slot, session)
     if (localMembers === 0) {
       this.#slots.add(slot)
-      // An aborted move may have stored messages after the newest one.
+      // An aborted move may have stored messages beyond `latest`.
       const hasMore =
         latest === 0 || getMessage(parts.rows, slot, session, latest + 1) !== undefined
       if (hasMore) this.#leftOver = timelineRange(slot, session)
@@ -176,8 +177,8 @@ export class SlotCleaner {
   }
 
   /**
-   * Schedules a search for the messages of copies whose last member has left between the listing of
-   * the keys and the deletion of the session's row.
+   * Schedules a search for the messages of copies whose last member left after the keys were
+   * listed, but before the session row was deleted.
    */
   #addUnlisted(dropped: readonly string[]): void {
     const { machine, rows } = this.#ports.parts

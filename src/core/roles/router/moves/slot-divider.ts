@@ -24,12 +24,12 @@ import { mayEndDivision } from '../state/splits/division-commands.ts'
 import { divisionPrefix } from '../state/splits/divisions.ts'
 import { type PrefixPage, propose, readPage, type Steps, slotsWithRows } from './steps.ts'
 
-/** Divisions in progress at once. Each has one read or one command in progress. */
+/** The maximum number of concurrent divisions. Each has one read or command in flight. */
 const runsMax = 8
 const needsPerEntry = 200
-/** This many families are scanned together. One command divides those without groups. */
+/** The number of slot families scanned together. One command divides all that have no groups. */
 const familiesPerEntry = 1_024
-/** The pause after a pass over the divisions, in which some had to wait. */
+/** The pause after a pass in which some divisions had to wait. */
 const passPauseMs = 200
 
 type Need = CommandOf<'divideGroups'>['needs'][number]
@@ -88,7 +88,7 @@ export class SlotDivider {
     const { machine, rows } = this.#ports.parts
     const total = slotTotal(machine.ownership.space(rows))
     if (total < slotTotal(machine.ownership.newestSpace(rows))) {
-      // Any log entry carries the splits. An idle set writes no entries, so it proposes this one.
+      // Every log entry carries the splits, but an idle set writes none, so propose an entry.
       yield* propose(this.#ports, 'routeEpoch', { epoch: 0 })
       return
     }
@@ -100,7 +100,7 @@ export class SlotDivider {
     }
   }
 
-  /** The slots of a division; undefined while one of them moves. */
+  /** Returns a division's slots, or undefined while any of them is moving. */
   #slotsAtRest(original: number): number[] | undefined {
     const { machine, rows } = this.#ports.parts
     const { divisions, ownership } = machine
@@ -112,7 +112,7 @@ export class SlotDivider {
     return slots.every(isAtRest) ? slots : undefined
   }
 
-  /** Divides the families that need no correction. @returns the others. */
+  /** Divides the families that need no correction, and returns the remaining families. */
   *#divideTogether(originals: readonly number[]): Steps<number[]> {
     const { machine, rows } = this.#ports.parts
     const due = originals.flatMap(original => {
@@ -149,8 +149,8 @@ export class SlotDivider {
   }
 
   /**
-   * The differences between the groups that these slots name and those that they need. Additions
-   * are first, so that a copy is never without a slot.
+   * Compares the groups that these slots list with the groups that they need, and returns the
+   * corrections. Additions come first, so that a copy always belongs to at least one slot.
    */
   *#corrections(slots: readonly number[]): Steps<Need[]> {
     const { machine, rows } = this.#ports.parts

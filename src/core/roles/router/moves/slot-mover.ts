@@ -47,12 +47,12 @@ import { proposeStep } from './step-proposal.ts'
 
 /**
  * The old set of a sealed slot asks the arbiters to cancel the move if the new set has been silent
- * for the first of these two timeouts, or has requested no data for the second. A move that is only
- * slow continues.
+ * for `silenceMaxMs`, or has requested no data for `standstillMaxMs`. A move that is only slow
+ * continues.
  */
 const silenceMaxMs = 5_000
 const standstillMaxMs = 60_000
-/** Interval of the new set's keepalive, which is a repeated request for the seal. */
+/** The interval of the new set's keepalive, which it sends by requesting the seal again. */
 const reminderMs = 1_000
 /**
  * Polling interval of `#compare` while nothing changes. It grows with the number of moving slots.
@@ -62,13 +62,13 @@ const comparePause = { leastMs: 50, mostMs: 400, msPerSlot: 0.1 }
 export interface MoverPorts
   extends Omit<ArrivalPorts, 'turn' | 'replan' | 'background'>,
     SourcePorts {
-  /** Whether an arbiter is reachable that could complete a move. */
+  /** Whether an arbiter that could complete a move is reachable. */
   arbiterReachable(): boolean
 }
 
 /** Drives all moves into and out of this set while this replica leads. */
 export class SlotMover {
-  /** Answers requests of other sets. */
+  /** Serves requests from other sets. */
   readonly source: SlotSource
   readonly #ports: ArrivalPorts & MoverPorts
   readonly #puller: GapPuller
@@ -154,7 +154,7 @@ export class SlotMover {
     return view.table.moves.length > 0 || this.#hasUnsettled ? 0 : restMs
   }
 
-  /** Handles a response of the arbiters. */
+  /** Handles a response from the arbiters. */
   onAnswer(answer: Packet<'MOVE_REPORT_OK'> | Packet<'ERROR'>): void {
     if (this.#reports.onAnswer(answer) === true) this.#replan()
   }

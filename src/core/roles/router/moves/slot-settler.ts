@@ -29,9 +29,9 @@ export class SlotSettler implements RenewalCaller {
   readonly #epoch: number
   readonly #ports: ArrivalPorts
   readonly #puller: GapPuller
-  /** The kinds of rows that name sessions and are not completely read. */
+  /** The row kinds that refer to sessions and have not been fully read yet. */
   readonly #kinds = [slotGroupRows.name, 'user-page']
-  /** The last key that was read of the first kind in `#kinds`. */
+  /** The last key read for `#kinds[0]`. */
   #after: string | undefined
   /** Requests and proposals in flight. The next page is read when there are none. */
   #open = 0
@@ -41,7 +41,10 @@ export class SlotSettler implements RenewalCaller {
   #busy = false
   #restUntilMs = 0
 
-  /** Begins to settle a slot. @param epoch the epoch of the slot's ownership. */
+  /**
+   * Begins to settle a slot.
+   * @param epoch the slot's ownership epoch.
+   */
   constructor(slot: number, epoch: number, ports: ArrivalPorts, puller: GapPuller) {
     this.slot = slot
     this.#epoch = epoch
@@ -60,7 +63,7 @@ export class SlotSettler implements RenewalCaller {
     this.#open--
   }
 
-  /** Cancels the requests, because the slot leaves before it was settled. */
+  /** Cancels the requests. Called if the slot moves away before it is settled. */
   stop(): void {
     this.#stopped = true
     this.#puller.withdraw(this)
@@ -90,10 +93,7 @@ export class SlotSettler implements RenewalCaller {
     this.#puller.renew(session, this)
   }
 
-  /**
-   * Sends the states of sessions to the sets of the other members. Such a set answers if it knows a
-   * newer state.
-   */
+  /** Sends session states to the other members' sets. A set replies if it has a newer state. */
   #sendStates(): void {
     const { proposals, routes } = this.#ports
     const sessions = this.#statesToSend

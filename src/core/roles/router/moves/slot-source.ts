@@ -71,14 +71,14 @@ export interface SealActivity {
   readAtMs: number
 }
 
-/** Limit for messages, and for each range of rows: the first response has a page of each range. */
+/** The size limit for a page of messages or rows. The first response has one page per row range. */
 const pageBytesMax = 64 * 1024
 const pageMessages = 500
 const readsMax = 128
-/** A slot up to this size is read as a whole, and not by the kinds of its rows. */
+/** A slot up to this size is read in a single scan, instead of one scan per row kind. */
 const smallSlotBytes = 16 * 1024
 const fewRanges = 3
-/** The size of one slot in the list of a response. */
+/** The size of one slot entry in a response. */
 const measuredSlotBytes = 8
 const empty: Answer = { sealed: false, next: '', sessions: [], messages: [], rows: [] }
 
@@ -143,7 +143,7 @@ export class SlotSource {
     const view = env.table()
     const own = view.set(this.#ports.parts.setId)
     // No leader is needed on a survivor, nor for reading copies from a set without a majority: the
-    // failure that destroyed the lost set may have hit this one too.
+    // failure that destroyed the lost set may have hit this set too.
     const isLeft = survives || (payload.ofCopies && own !== undefined && lacksMajority(own))
     const leadership = isLeft ? undefined : this.#ports.admission.leadership()
     if (leadership !== undefined) return leadership
@@ -151,7 +151,7 @@ export class SlotSource {
     if (payload.slots !== undefined || isOfBatch) {
       const isValid = (isOfBatch || payload.part === 'seal') && payload.slots?.length !== 0
       if (!isValid || payload.ofCopies) return 'BAD_PACKET'
-      // The slots of a lost set arrive one by one. The response carries the table that says so.
+      // A lost set's slots move one at a time. The response carries the table that shows the loss.
       if (survives) return request.epoch > view.epoch ? 'ROUTER_BEHIND' : 'MOVED'
     }
     for (const slot of slotsOf(request)) {
@@ -211,12 +211,12 @@ export class SlotSource {
     const { parts, fence, survives } = this.#ports
     const { env, machine, rows } = parts
     if (!survives()) {
-      // Only the leader has all conflicts. The caller must also not serve before a drop has ended.
+      // Only the leader knows all conflicts. The caller also must not serve until a drop finishes.
       if (isAbandoned(parts) || !parts.replica.leading()) return 'NO_LEADER'
       if (machine.resumption.ofGroup(rows).dropping !== undefined) return 'OVERLOADED'
     }
     if (env.table().owner(slot)?.setId === callerSet) return undefined
-    // The caller drops what this response lacks, so the sessions must be complete.
+    // The caller drops anything missing from this response, so the sessions must be complete.
     const state = machine.ownership.state(rows, slot)
     const isServed = (state === 'owned' || state === 'sealed') && fence.maySendTo(callerSet)
     return isServed || (state === 'imported' && fence.state === 'resuming')
@@ -240,7 +240,7 @@ export class SlotSource {
     this.#ports.replies.ok(from, request, 'SLOT_READ_OK', { ...empty, ...answer, sealed })
   }
 
-  /** Whether the data of all slots of a request no longer changes. */
+  /** Whether the data of every requested slot is frozen. */
   #isFrozen(request: SlotRead): boolean {
     const isSealed = (slot: number): boolean => this.#isSealed(slot, request.payload.epoch)
     return this.#ports.survives() || slotsOf(request).every(isSealed)
@@ -252,7 +252,7 @@ export class SlotSource {
     return ownership.state(rows, slot) === 'sealed' && ownership.move(rows, slot) === move
   }
 
-  /** Answers with the sizes of some of the slots, and for `plain` with the rows of plain ones. */
+  /** Responds with the sizes of some of the slots. For `plain`, adds the plain slots' rows. */
   #scan(from: EndpointId, request: SlotRead): void {
     const { parts } = this.#ports
     const header = {
@@ -295,7 +295,7 @@ export class SlotSource {
     const pieceBytes = this.#pageBytes(caller, this.#ports.limits.pageBytes)
     const { env, machine, rows } = this.#ports.parts
     // A survivor sends a break in place of messages that it cannot read, because no other source is
-    // left. It does not when its copies are read, since a later source may have them.
+    // left. This does not apply to its copies, since another source may still have those messages.
     const survives = this.#ports.survives() && !payload.ofCopies
     const messages: { session: string; message: Message }[] = []
     const bases: { session: string; base: Buffer }[] = []
@@ -376,8 +376,7 @@ export class SlotSource {
   }
 
   /**
-   * Answers with a page of sessions: first those of the slot, then those of which its users have
-   * copies.
+   * Responds with a page of sessions: first the slot's own, then the copies that its users need.
    */
   #answerSessions(from: EndpointId, request: SlotRead): void {
     const { slot } = request.payload
@@ -404,8 +403,8 @@ export class SlotSource {
   }
 
   /**
-   * Whether a division may have been lost with this set. The groups of a slot then follow from the
-   * listings of its users, and not from the slot's own rows.
+   * Whether a division may have been lost with this set. If so, a slot's groups are derived from
+   * its users' listings, not from the slot's own rows.
    */
   #mayBeUndivided(): boolean {
     return this.#ports.survives() && this.#ports.parts.env.table().table!.splits !== undefined
@@ -461,7 +460,7 @@ export class SlotSource {
     return source === slot ? [] : inheritedRows(machine.catalog, rows, source, slot)
   }
 
-  /** The slot itself, or the one that contains it if the log lacks its split. */
+  /** Returns the slot, or the slot that contains it if the split is not in the log yet. */
   #loggedSlot(slot: number): number {
     const { env, machine, rows } = this.#ports.parts
     const table = env.table().table!
@@ -472,9 +471,9 @@ export class SlotSource {
   }
 
   /**
-   * A page of rows. The first request reads all ranges, which is complete for most slots. Later
-   * requests read one range after the other.
-   * @param ranges key prefixes, in the order of the keys.
+   * Responds with a page of rows. The first request reads all ranges, which is enough for most
+   * slots. Later requests read one range at a time.
+   * @param ranges the key prefixes to read, in key order.
    */
   #gather(
     from: EndpointId,
@@ -482,7 +481,10 @@ export class SlotSource {
     ranges: readonly string[],
     page: {
       readonly take: TakeRow
-      /** Builds the response. @param next where the reader continues; empty at the end. */
+      /**
+       * Builds the response.
+       * @param next the cursor for the next page, or an empty string after the last page.
+       */
       answer(next: string): Partial<Answer>
     }
   ): void {
@@ -521,7 +523,7 @@ export class SlotSource {
       readEach()
       return
     }
-    // One read of a small slot costs less than one for each kind of its rows.
+    // For a small slot, a single read is cheaper than one read per row kind.
     const all = { after: asked[0]!, before: endOf(asked.at(-1)!) }
     readRows({ ...all, maxBytes: Math.min(maxBytes, smallSlotBytes) }, ({ rows, more }) => {
       if (more) readEach()
@@ -535,7 +537,7 @@ const slotsOf = ({ payload }: SlotRead): readonly number[] => payload.slots ?? [
 type TakeRow = (range: string, row: RowPage['rows'][number]) => void
 
 /**
- * Adds the rows, up to the first range that has more. Returns where to continue; empty at the end.
+ * Adds rows up to the first incomplete range. Returns the next cursor, which is empty at the end.
  */
 function takeAll(
   asked: readonly string[],
@@ -552,7 +554,7 @@ function takeAll(
   return ranges[ranges.indexOf(asked.at(-1)!) + 1] ?? ''
 }
 
-/** A key after all keys with `prefix`, which ends in a slash. */
+/** Returns an upper bound for all keys that start with `prefix`, which must end in a slash. */
 function endOf(prefix: string): string {
   return `${prefix.slice(0, -1)}0`
 }

@@ -16,7 +16,7 @@ export function isDone(result: unknown): boolean {
 /**
  * Proposes a step of a move.
  * @param onResult receives the result of its command.
- * @returns false when there is no room now; then there is no effect.
+ * @returns false, without proposing anything, if the log has no room.
  */
 export function proposeStep(
   { parts, proposals }: StepPorts,

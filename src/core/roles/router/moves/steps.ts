@@ -9,7 +9,7 @@ import { mayHaveRows, type SlotContents, scanSlots } from './batches/slot-scan.t
  */
 export type Steps<T = void> = Generator<(resume: () => void) => void, T>
 
-/** Some rows, and the key after which the next page begins; undefined after the last page. */
+/** A page of rows. `next` is the cursor for the next page, or undefined after the last page. */
 export interface PrefixPage {
   readonly rows: RowPage['rows']
   readonly next: string | undefined
@@ -17,7 +17,7 @@ export interface PrefixPage {
 
 const pageBytes = 16 * 1024
 
-/** Reads a page of the rows whose keys have a prefix, which ends with a slash. */
+/** Reads a page of rows whose keys start with `prefix`, which must end with a slash. */
 export function* readPage(
   { parts }: SharedPorts,
   prefix: string,

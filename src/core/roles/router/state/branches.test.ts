@@ -33,7 +33,7 @@ it('the former log of a slot refutes only marks of another history', () => {
   const refutes = (branch: number, index: number, slotEpoch = 3) =>
     logs.refutes(rows, 7, { slotEpoch, branch, index })
   expect([refutes(1, 101), refutes(9, 120)]).toEqual([true, true])
-  // Within the log, after the seal, from the next set, and too old.
+  // These marks are within the log, after the seal, from the next set, or too old to check.
   const others = [refutes(1, 50), refutes(2, 200), refutes(9, 200), refutes(5, 120), refutes(9, 5)]
   expect([...others, refutes(1, 101, 2)]).not.toContain(true)
 })

@@ -4,7 +4,7 @@ import { branchesKept } from '#raft/lineage/lineage.ts'
 import { type Row, type RowCatalog, storedAs } from './rows/row-kind.ts'
 import { type RowReader, SetWideTable, SlotTable } from './rows/row-table.ts'
 
-/** A slot remembers this many of its former sets, and this many branches of each. */
+/** How many former sets a slot remembers, and how many branches it keeps for each. */
 const formerKept = { logs: 3, branches: 16 }
 
 const branchList = list(struct({ id: id48(), firstIndex: uint() }))
@@ -41,7 +41,7 @@ export class Branches extends SetWideTable<BranchesRow> {
     return this.ofGroup(rows).branches
   }
 
-  /** The id of the newest branch; undefined before the first one. */
+  /** Returns the newest branch's id, or undefined if there is no branch yet. */
   current(rows: RowReader): number | undefined {
     return this.ofGroup(rows).branches.at(-1)?.id
   }
@@ -49,7 +49,8 @@ export class Branches extends SetWideTable<BranchesRow> {
   /**
    * Whether this log contains the entry. A mark from before all remembered branches cannot be
    * checked, and counts as contained.
-   * @param appliedIndex must include every entry that was committed before the call.
+   * @param appliedIndex the applied log index, which must cover every entry that was committed
+   *   before the call.
    */
   contains(rows: RowReader, { branch, index }: LogMark, appliedIndex: number): boolean {
     const { branches } = this.ofGroup(rows)
@@ -60,7 +61,7 @@ export class Branches extends SetWideTable<BranchesRow> {
   }
 
   /**
-   * The earliest mark for a witness that proves an applied entry. The log must have a branch. As
+   * Returns the earliest witness mark that covers an applied entry. The log must have a branch. As
    * `lacks` requires, the empty entry before a branch counts as part of that branch.
    */
   markOf(rows: RowReader, index: number): LogMark {
@@ -70,9 +71,9 @@ export class Branches extends SetWideTable<BranchesRow> {
   }
 
   /**
-   * Whether this log lacks the entry of a witness's mark. The check is stricter than `contains`:
-   * such a mark is from the term of its branch, and a later term begins with an empty entry, which
-   * precedes its branch.
+   * Whether the entry that a witness's mark refers to is missing from this log. This is stricter
+   * than `contains`, because a witness's mark always comes from its branch's own term. It cannot
+   * refer to the empty entry that starts the next term, before the next branch begins.
    */
   lacks(rows: RowReader, mark: LogMark, appliedIndex: number): boolean {
     const { branches } = this.ofGroup(rows)
@@ -97,7 +98,7 @@ interface FormerLogsRow extends Row {
   logs: readonly FormerLog[]
 }
 
-/** An aborted move may have left an entry with the same epoch, which the new one replaces. */
+/** Adds a former log, replacing any entry with the same epoch that an aborted move left behind. */
 function withLog(logs: readonly FormerLog[], log: FormerLog): readonly FormerLog[] {
   const earlier = logs.filter(({ slotEpoch }) => slotEpoch !== log.slotEpoch)
   const branches = log.branches.slice(-formerKept.branches)
@@ -105,8 +106,8 @@ function withLog(logs: readonly FormerLog[], log: FormerLog): readonly FormerLog
 }
 
 /**
- * Slot → the newest branches of the sets that it has left. They move with the slot, so that its new
- * set can check the mark of a device that was offline during the move.
+ * For each slot, the newest log branches of its former sets. They move with the slot, so that its
+ * new set can check the mark of a device that was offline during the move.
  */
 export class FormerLogs extends SlotTable<FormerLogsRow> {
   constructor(catalog: RowCatalog) {
@@ -122,8 +123,8 @@ export class FormerLogs extends SlotTable<FormerLogsRow> {
   }
 
   /**
-   * Stores the branches of this set in a slot that it has sealed. Before version 2.1.0 there are
-   * none.
+   * Stores this set's branches in a slot that it has sealed. Logs written before version 2.1.0 have
+   * no branches.
    */
   sealed(rows: RowReader, slot: number, log: FormerLog): void {
     if (log.branches.length === 0) return
@@ -132,23 +133,20 @@ export class FormerLogs extends SlotTable<FormerLogsRow> {
     this.touch(row)
   }
 
-  /**
-   * Invalidates all marks from before this epoch of the slot. A log without branches represents
-   * this.
-   */
+  /** Invalidates all marks from before `slotEpoch`, by storing a log with no branches. */
   resumed(rows: RowReader, slot: number, slotEpoch: number): void {
     const row = this.ofSlot(rows, slot, `${slot}`)
     row.logs = [{ slotEpoch: slotEpoch - 1, sealIndex: 0, branches: [] }]
     this.touch(row)
   }
 
-  /** Whether a set of the slot was resumed after the slot had this epoch. */
+  /** Whether any set that owned the slot was resumed after `slotEpoch`. */
   wasResumedAfter(rows: RowReader, slot: number, slotEpoch: number): boolean {
     const { logs } = this.ofSlot(rows, slot, `${slot}`)
     return logs.some(log => log.branches.length === 0 && slotEpoch <= log.slotEpoch)
   }
 
-  /** Whether a former set of the slot has different entries at the mark's position. */
+  /** Whether one of the slot's former sets has different entries at the mark's position. */
   refutes(rows: RowReader, slot: number, { slotEpoch, branch, index }: LogPosition): boolean {
     const { logs } = this.ofSlot(rows, slot, `${slot}`)
     const log = logs.find(one => one.slotEpoch === slotEpoch)

@@ -11,7 +11,7 @@ import { noRows, type RowReader, SetWideTable } from './rows/row-table.ts'
 export const changesPerBlock = 64
 export const changesKept = 8_192 * changesPerBlock
 
-/** Prefix of the id of a change that only one user sees: `own/UID/SESSION`, with an escaped uid. */
+/** The id prefix for a change that only one user sees: `own/UID/SESSION`, with the uid escaped. */
 export const ownPrefix = 'own/'
 
 /** Records that a log entry changed what a session's members see. */
@@ -20,24 +20,24 @@ export interface SessionChange {
   readonly index: number
   /** The id of the session, or an id that begins with `ownPrefix`. */
   readonly session: string
-  /** Bit i = member i of two sees the change. All members of a group see its changes. */
+  /** Bit i is set if member i of a direct session sees the change. In a group, all members do. */
   members: number
 }
 
 interface CountRow extends Row {
-  /** Number of all changes so far. */
+  /** The total number of changes ever recorded. */
   count: number
 }
 
 interface BlockRow extends Row {
   changes: SessionChange[]
-  /** The sum of the lengths of the ids of all these changes. */
+  /** The total length of these changes' ids. */
   textBytes: number
 }
 
 /**
- * The newest changes of sessions, in the order of the Raft log. A heartbeat finds what a device has
- * missed here, without reading all sessions of its user. Changes are numbered from 0 and stored in
+ * The most recent session changes, in Raft log order. A heartbeat uses them to find what a device
+ * has missed, without reading all of the user's sessions. Changes are numbered from 0 and stored in
  * a ring of blocks, so one row covers many messages and no row is deleted.
  */
 export class ChangeLog implements RowCache {
@@ -47,8 +47,7 @@ export class ChangeLog implements RowCache {
   readonly #adding = new SmallMap<string, SessionChange>()
 
   constructor(catalog: RowCatalog) {
-    // This cache is added before its tables, so that they are flushed after `flush` has changed
-    // them.
+    // Register this cache before its tables, so that they are flushed after `flush` changes them.
     catalog.addCache(this)
     this.#count = new SetWideTable<CountRow>(catalog, {
       name: 'change-count',
@@ -72,17 +71,19 @@ export class ChangeLog implements RowCache {
     else known.members |= members
   }
 
-  /** Adds a change of a session that only this user sees. */
+  /** Records a session change that only this user sees. */
   addOwn(index: number, uid: string, session: string): void {
     this.add(index, `${ownPrefix}${escapeUid(uid)}/${session}`, 1)
   }
 
-  /** Number of all changes so far. */
+  /** Returns the total number of changes ever recorded. */
   count(rows: RowReader): number {
     return this.#count.ofGroup(rows).count
   }
 
-  /** The block with this change, which must be among the last `changesKept - changesPerBlock`. */
+  /**
+   * Returns a change's block. The change must be among the last `changesKept - changesPerBlock`.
+   */
   block(rows: RowReader, change: number): readonly SessionChange[] {
     return this.#blocks.peek(rows, blockId(change)).changes
   }
@@ -95,7 +96,7 @@ export class ChangeLog implements RowCache {
     for (const change of changes) {
       const isFirst = counted.count % changesPerBlock === 0
       if (block === undefined || isFirst) {
-        // The first change of a block replaces those of the last pass through the ring.
+        // The first change in a block discards what the previous pass around the ring left there.
         block = this.#blocks.ofGroup(isFirst ? noRows : rows, blockId(counted.count))
         this.#blocks.touch(block)
       }

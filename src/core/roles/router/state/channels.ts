@@ -25,10 +25,7 @@ export interface OutboxRow extends Row {
 export interface OutboxItem {
   readonly slot: number
   readonly session: string
-  /**
-   * The message of the item. With 0, the item has no message, only the cursors of the session's
-   * members.
-   */
+  /** The item's msgid, or 0 if the item carries only the cursors of the session's members. */
   readonly msgid: number
 }
 
@@ -55,7 +52,7 @@ const blockRows = {
 export class Channels implements RowCache {
   readonly #outboxes: SetWideTable<OutboxRow>
   readonly #inboxes: SetWideTable<InboxRow>
-  /** Source set → the `channelEpoch` to which the position in its inbox belongs. */
+  /** For each source set, the `channelEpoch` that its inbox position belongs to. */
   readonly #inboxEpochs: SetWideTable<Row & { epoch: number }>
   readonly #targets: SetWideTable<NamesRow>
   /** Items that the current entry adds, per target set. */
@@ -127,10 +124,7 @@ export class Channels implements RowCache {
     return decodeRow(blockRows, bytes)
   }
 
-  /**
-   * The target has applied everything up to `position`: deletes the blocks that are completely
-   * acknowledged.
-   */
+  /** Deletes the blocks that are fully acknowledged, now that the target has reached `position`. */
   acknowledge(rows: Rows, targetSet: string, position: number): void {
     const outbox = this.outbox(rows, targetSet)
     // Items that the current entry adds are not in a row yet, and cannot have been sent.
@@ -138,8 +132,8 @@ export class Channels implements RowCache {
     if (upTo <= outbox.acked) return
     while (outbox.firstBlock <= upTo) {
       const bytes = rows.get(blockKey(targetSet, outbox.firstBlock))
-      // Damage may have destroyed the block in the last replica of a lost set: search for the next
-      // one position by position.
+      // The block may be missing if a lost set's last replica is damaged. In that case, advance one
+      // position at a time to find the next block.
       const next = outbox.firstBlock + (bytes === undefined ? 1 : itemCountOf(bytes))
       if (next - 1 > upTo) break
       rows.delete(blockKey(targetSet, outbox.firstBlock))
@@ -164,7 +158,7 @@ export class Channels implements RowCache {
     return this.#inboxEpochs.ofGroup(rows, sourceSet).epoch
   }
 
-  /** Continues the channel from a set after a position, once for each epoch. */
+  /** Restarts the channel from `sourceSet` after `position`. Takes effect only once per epoch. */
   restartInbox(rows: RowReader, sourceSet: string, epoch: number, position: number): void {
     const row = this.#inboxEpochs.ofGroup(rows, sourceSet)
     if (row.epoch === epoch) return

@@ -106,32 +106,33 @@ export function writeCommand<K extends CommandName>(
  * applying needs neither.
  */
 export const entryVersion = 1
-/** An entry that adds the tenants of the cluster to the log: their list follows the header. */
+/** The format version of an entry whose header is followed by the cluster's tenant list. */
 const tenantsVersion = 2
-/** Like `tenantsVersion`, and the splits of the cluster follow. */
+/** Like `tenantsVersion`, but the cluster's splits follow the tenants. */
 const splitsVersion = 3
 
-/** Offset of the time in the header: after the version. */
+/** The header offset of the timestamp, which follows the version. */
 const wallMsAt = 1
-/** Offset of the count: after version, time and slot count. */
+/** The header offset of the command count, which follows the timestamp and the slot count. */
 const countAt = 11
 
 export interface EntryHeader {
-  /** Wall clock of the leader when it finished the entry: the time of its messages. */
+  /**
+   * The leader's wall-clock time when it closed the entry. Used as the timestamp of its messages.
+   */
   readonly wallMs: number
   readonly slotCount: number
   readonly count: number
   /** The slots of each declared tenant, if the entry has them; they never change. */
   readonly tenants: readonly SlotRange[]
-  /** All splits of the table by which the commands were written, if the entry has them. */
+  /** The splits in the table that was used to write the commands, if the entry carries them. */
   readonly splits: readonly Split[]
 }
 
 /**
- * Writes the header of an entry.
- * @param tenants the tenants of the cluster, while the group's log may not have them yet; otherwise
- * none.
- * @param splits the splits of the table, under the same condition.
+ * Writes an entry header.
+ * @param tenants the cluster's tenants, or an empty list if the log already contains them.
+ * @param splits the table's splits, or an empty list if the log already contains them.
  */
 export function beginEntry(
   writer: ByteWriter,

@@ -11,7 +11,7 @@ interface EraRow extends Row {
 const format = { name: 'era', version: 1, codec: struct({ era: uint() }) } as const
 
 /**
- * Slot → its era. The leader raises it while it imports a slot of a lost set, and the restore of a
+ * Stores each slot's era. The leader raises it when importing a lost set's slot, and restoring a
  * backup raises it for all slots.
  */
 export class Eras extends SlotTable<EraRow> {

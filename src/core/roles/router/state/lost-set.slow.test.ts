@@ -55,7 +55,7 @@ class Recovery {
     return answer.payload.first
   }
 
-  /** The messages that the set of `reader` has of the session with `other`. */
+  /** Reads the session between `reader` and `other` from the reader's set. */
   read(reader: string, other: string): Message[] {
     const leader = this.world.leader(this.world.view.owner(this.world.view.slotOf(reader))!.setId)
     const session = p2pSession(reader, other)
@@ -76,7 +76,7 @@ class Recovery {
     )
   }
 
-  /** The replicas of a set are unreachable until a recovery has waited for them for a second. */
+  /** Cuts off a set's replicas until a recovery has waited one second for them. */
   cutUntilRecovery(setId: string): void {
     const endpoints = [1, 2, 3].map(replicaId => this.world.node(setId, replicaId).endpoint)
     for (const endpoint of endpoints) this.world.cut.add(endpoint)
@@ -85,13 +85,13 @@ class Recovery {
     }
   }
 
-  /** The third replica of s1 gets no more messages. */
+  /** Stops delivering messages to the third replica of s1. */
   goDeaf(): void {
     this.world.pass(1_000)
     this.world.node('s1', 3).replica.deaf = true
   }
 
-  /** The third replica of a set can no longer read these messages of Ann and Bob. */
+  /** Makes these messages between Ann and Bob unreadable on a set's third replica. */
   damage(setId: string, msgids: readonly number[]): void {
     const session = p2pSession(ann, bob)
     const slot = before.slotOf(parseSession(session).routingKey)
@@ -102,7 +102,7 @@ class Recovery {
     }
   }
 
-  /** Only the third replica remains; its set is lost, and its slots move to the others. */
+  /** Declares a set lost, with its third replica as the survivor, and moves its slots away. */
   lose(lost = 's1', to = (slot: number): string => (slot % 2 === 0 ? 's2' : 's3')): void {
     const { world } = this
     world.pass(2_000)

@@ -31,12 +31,12 @@ const nextStates: Readonly<Record<SlotState, readonly SlotState[]>> = {
   imported: ['owned', 'importing', 'gone'],
   gone: ['none', 'importing', 'gone']
 }
-/** This bit is set in the byte of a state if the epoch of a move follows. */
+/** The flag that is set in a state byte if a move epoch follows. */
 const moveBit = 0x80
 
 /**
  * A step of moving a slot out of this group or into it. A step has no effect unless the slot is in
- * the state where it begins.
+ * the state that the step requires.
  */
 export const slotSteps = [
   'import',
@@ -67,8 +67,8 @@ const metaKey = `${groupPrefix}/${format.name}`
 const pageKey = (page: number): string => `${metaKey}/${page}`
 
 /**
- * Slot → state and ownership epoch, logged by the group itself (E-5), and the epoch of the current
- * move. All slots are kept in typed arrays; a row packs 256 slots as runs.
+ * Each slot's state, ownership epoch and current move epoch, as logged by the Raft group itself
+ * (E-5). All slots are kept in typed arrays; a row packs 256 slots as runs.
  */
 export class Ownership implements RowCache {
   #states = new Uint8Array(0)
@@ -76,7 +76,7 @@ export class Ownership implements RowCache {
   #moves = new Float64Array(0)
   /** The slot space in the log. Its `slotCount` is 0 before the group has its first slots. */
   #space = noSpace
-  /** The space of this process's table. No command depends on it. */
+  /** The slot space of this process's table. Commands never depend on it. */
   #expected = noSpace
   #routeEpoch = 0
   #loaded = false
@@ -84,11 +84,11 @@ export class Ownership implements RowCache {
   readonly #dirtyPages = new Set<number>()
   /** The number of slots in each state. */
   readonly #counts = slotStates.map(() => 0)
-  /** The number of slots that have the epoch of a move. */
+  /** The number of slots with a nonzero move epoch. */
   #moving = 0
   /** The number of changes that this process has applied. */
   changes = 0
-  /** This callback runs for each change of a slot, in the order of the log. */
+  /** Called for every slot change, in log order. */
   onChange: ((slot: number, state: SlotState, slotEpoch: number) => void) | undefined
 
   constructor(catalog: RowCatalog) {
@@ -103,7 +103,7 @@ export class Ownership implements RowCache {
 
   /**
    * The mapping of keys to slots for the entry that is being applied.
-   * @param logged tenants in that entry; stored permanently.
+   * @param logged the tenants that the entry carries, which are then stored permanently.
    */
   spaceOfEntry(rows: RowReader, slotCount: number, logged: readonly SlotRange[]): SlotSpace {
     if (this.space(rows).tenants.length === 0 && logged.length > 0) {
@@ -121,7 +121,7 @@ export class Ownership implements RowCache {
     this.#expected = space
   }
 
-  /** The space of the log or that of the table, whichever has more splits. */
+  /** Returns the log's or the table's slot space, whichever has more splits. */
   newestSpace(rows: RowReader): SlotSpace {
     const logged = this.space(rows)
     return (logged.splits?.length ?? 0) >= (this.#expected.splits?.length ?? 0)
@@ -154,7 +154,10 @@ export class Ownership implements RowCache {
     this.raiseRouteEpoch(rows, epoch)
   }
 
-  /** Whether a name belongs to a slot. @param slot its slot at some time. */
+  /**
+   * Whether a name belongs to a slot.
+   * @param slot a slot that the name mapped to at some point, possibly before a split.
+   */
   holds(rows: RowReader, slot: number, name: string): boolean {
     const space = this.space(rows)
     return space.splits === undefined || slotOfKey(name, space) === slot
@@ -162,7 +165,7 @@ export class Ownership implements RowCache {
 
   /**
    * The slot of a name according to the log.
-   * @param slot its slot at some time, by an older or a newer table.
+   * @param slot the name's slot according to an older or a newer table.
    */
   loggedSlot(rows: RowReader, slot: number, name: string): number {
     const space = this.space(rows)
@@ -176,8 +179,8 @@ export class Ownership implements RowCache {
   }
 
   /**
-   * Ownership epoch of the slot in this group, 0 if it was never here. For an arriving slot: the
-   * epoch of its move.
+   * Returns the slot's ownership epoch in this group, or 0 if the slot was never here. For an
+   * arriving slot, returns its move epoch.
    */
   slotEpoch(rows: RowReader, slot: number): number {
     const at = this.#indexOf(rows, slot)
@@ -185,8 +188,8 @@ export class Ownership implements RowCache {
   }
 
   /**
-   * Epoch of the slot's current move, 0 if there is none. An owned slot with an epoch came with
-   * that move and is not settled yet.
+   * Returns the epoch of the slot's current move, or 0 if there is none. An owned slot with a move
+   * epoch arrived in that move and has not been settled yet.
    */
   move(rows: RowReader, slot: number): number {
     const at = this.#indexOf(rows, slot)
@@ -218,8 +221,8 @@ export class Ownership implements RowCache {
   }
 
   /**
-   * Why a command for the slot must not execute here, or undefined. Checked again at apply, because
-   * a seal may commit in between.
+   * Returns an error code if a command for the slot must not execute here. Checked again at apply
+   * time, because a seal may commit in between.
    * @param name the name for which the caller has computed the slot, perhaps before a split.
    */
   refusal(rows: RowReader, slot: number, slotEpoch: number, name?: string): ErrorCode | undefined {
@@ -236,8 +239,8 @@ export class Ownership implements RowCache {
   }
 
   /**
-   * Takes slots that never had an owner. Slots that this group already knows keep their row.
-   * Returns the number of taken slots.
+   * Claims slots that have never had an owner, skipping any that this group already knows. Returns
+   * the number of slots claimed.
    */
   own(rows: RowReader, slotCount: number, runs: readonly Omit<SlotRun, 'setId'>[]): number {
     this.#begin(rows, slotCount)
@@ -245,7 +248,7 @@ export class Ownership implements RowCache {
     for (const { first, count, slotEpoch } of runs) {
       assert(first + count <= this.#states.length, 'a run ends inside the table')
       for (let slot = first; slot < first + count; slot++) {
-        // A slot that was here and left has an epoch.
+        // A slot that has moved away from this group still has a nonzero epoch.
         if (this.#states[slot] !== stateNumbers.none || this.#epochs[slot] !== 0) continue
         this.#set(slot, 'owned', slotEpoch, 0)
         taken++
@@ -255,9 +258,10 @@ export class Ownership implements RowCache {
   }
 
   /**
-   * Executes a step of the move that began at table epoch `move`. @param epoch for `take` and
-   * `leave`, of the table that ended the move; for `settle` and `forget`, of the slot. False if the
-   * slot is not in the state where the step begins, and there was no effect.
+   * Executes a step of the move that began at table epoch `move`.
+   * @param epoch for `take` and `leave`, the epoch of the table that ended the move; for `settle`
+   *   and `forget`, the slot's epoch.
+   * @returns false, with no effect, if the slot is not in the state that the step requires.
    */
   step(
     rows: RowReader,
@@ -310,8 +314,8 @@ export class Ownership implements RowCache {
   }
 
   /**
-   * Makes the slots agree with the table of a resumption. Those of the set arrive again, as in a
-   * move of this epoch, but keep their rows. All others leave.
+   * Aligns slot ownership with a resumption's table. The set's own slots arrive again, as if in a
+   * move at this epoch, but keep their rows. All other slots leave.
    */
   resume(rows: RowReader, slotCount: number, slots: ReadonlySet<number>, epoch: number): void {
     this.#begin(rows, slotCount)
@@ -433,8 +437,8 @@ export class Ownership implements RowCache {
   }
 
   /**
-   * Reads the rows into the arrays. An `Attempt` may end this at any read, so it changes nothing
-   * before the last one.
+   * Loads the rows into the arrays. An `Attempt` can abort this at any read, so nothing is modified
+   * until all reads are done.
    */
   #load(rows: RowReader): void {
     const meta = rows.get(metaKey)

@@ -56,7 +56,7 @@ const send: fc.Arbitrary<Send> = fc
   })
   .map(({ pair: [from, to], device, id, body }) => ({ from, to, device, id, body }))
 
-/** The expected responses to appends, in a simple implementation. */
+/** A naive reference model that computes the expected responses to appends. */
 class NaiveRouter {
   readonly timelines = new Map<string, Send[]>()
   readonly accepted = new Map<string, { id: number; msgid: number }[]>()

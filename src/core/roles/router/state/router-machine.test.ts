@@ -174,7 +174,7 @@ describe('append', () => {
     expect(send(7_919, 'laptop')).toMatchObject({ msgid: 1, duplicate: true })
     expect(send(7_919, 'laptop', 'other')).toEqual({ error: 'MESSAGE_ID_REUSED' })
     expect(send(1, 'laptop')).toMatchObject({ msgid: keyWindow + 1, duplicate: false })
-    // The first key has left the window, the second one is still in it.
+    // The first key has left the window, but the second is still in it.
     expect(send(2 * 7_919)).toMatchObject({ msgid: 2, duplicate: true })
     expect(send(7_919)).toMatchObject({ msgid: keyWindow + 2, duplicate: false })
   })

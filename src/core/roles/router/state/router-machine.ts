@@ -20,7 +20,7 @@ import { applySplits } from './splits/apply-splits.ts'
 
 /** Applies committed entries, on every replica. */
 export class RouterMachine extends RouterState implements StateMachine {
-  /** The wall clock in the last entry that this process has applied. */
+  /** The wall-clock timestamp of the last entry that this process applied. */
   appliedAtMs: number | undefined
   readonly isHousekeeping = isHousekeeping
   #counted: CountedRows | undefined

@@ -50,31 +50,41 @@ const bothMembers = 0b11
 /** Observes entries while they are applied. Must not change rows. */
 export interface MachineListener extends RecordListener {
   /**
-   * A message was added to a timeline, or is the first for a member here. Never change `message`.
+   * Called when a message is appended to a timeline, or is a local member's first message. Must not
+   * modify `message`.
    */
   appended(row: SessionRow, msgid: number, message: Message): void
-  /** Positions in a session have changed. @param members bit i = member i sees the change. */
+  /**
+   * Called when a session's read cursors or receipts change.
+   * @param members a bitmask in which bit i is set if member i sees the change.
+   */
   changed(row: SessionRow, members: number, isReceipt: boolean): void
   queued(targetSet: string, position: number, session: string, message: Buffer): void
-  /** A connection was registered. @param replaced the connections that it has replaced. */
+  /**
+   * Called when a connection is registered.
+   * @param replaced the connections that it has replaced.
+   */
   registered(route: Route, replaced: readonly Route[]): void
-  /** An operator has closed these connections. */
+  /** Called when an operator closes these connections. */
   ended(routes: readonly Route[], reason: 'kicked' | 'banned' | 'signed-out' | 'role-changed'): void
-  /** The connection has ended, whether it still had a route or not. */
+  /** Called when a connection closes, whether or not it still had a route. */
   unregistered(route: Route): void
-  /** A user has a new connection, or has lost one. */
+  /** Called when a user gains or loses a connection. */
   connectionsChanged?(slot: number, uid: string): void
-  /** This user connected or disconnected at this wall-clock time. */
+  /** Called when a user connects or disconnects, with the wall-clock time. */
   wasConnected?(uid: string, wallMs: number): void
-  /** A conversation was added to a user's index. */
+  /** Called when a conversation is added to a user's index. */
   indexed?(slot: number, uid: string): void
-  /** These users have joined or left a group, or were introduced. Undefined: any user. */
+  /**
+   * Called when users join, leave or are introduced to a group. `uids` is undefined if any member
+   * may have changed.
+   */
   membersChanged?(row: SessionRow, uids: readonly string[] | undefined): void
-  /** A large group has received a message. */
+  /** Called when a large group receives a message. */
   largeGroupChanged?(): void
-  /** Only this user sees a change: of settings, or of the read state in a group. */
+  /** Called for a change that only this user sees: new settings, or a group's read state. */
   ownChanged?(row: SessionRow, uid: string): void
-  /** Messages of a session are to be deleted at this wall-clock time. */
+  /** Called when messages are scheduled for deletion at this wall-clock time. */
   scheduled?(dueMs: number): void
 }
 
@@ -122,10 +132,13 @@ export class RouterState {
   readonly permits: Permits
   readonly revocations: RevocationLog
   readonly orders: StoredOrders
-  /** Index of the entry that is being applied, or that was applied last; 0 after a start. */
+  /** The index of the entry being applied, or else the last applied entry. 0 after startup. */
   index = 0
 
-  /** Constructs all tables. @param cacheBytes the memory for the decoded rows of all kinds. */
+  /**
+   * Constructs all tables.
+   * @param cacheBytes the total size of the decoded-row caches.
+   */
   constructor(listener: MachineListener, cacheBytes?: number) {
     const catalog = new RowCatalog(cacheBytes)
     this.listener = listener
@@ -174,8 +187,8 @@ export class RouterState {
   }
 
   /**
-   * The current entry has changed positions of members of a session.
-   * @param members bit i = member i sees the change.
+   * Records that the current entry changed the cursors of a session's members.
+   * @param members a bitmask in which bit i is set if member i sees the change.
    */
   changed(row: SessionRow, members: number, isReceipt = false): void {
     this.sessions.touch(row)
@@ -185,14 +198,14 @@ export class RouterState {
     this.listener.changed(row, members, isReceipt)
   }
 
-  /** The current entry has changed the settings of one member, or the read state in a group. */
+  /** Records that the current entry changed one member's settings or group read state. */
   ownChanged(row: SessionRow, uid: string): void {
     this.changes.addOwn(this.index, uid, row.session)
     this.orders.note(row, uid)
     this.listener.ownChanged?.(row, uid)
   }
 
-  /** These users have joined or left a group. Undefined: any user. */
+  /** Records that `uids` joined or left a group. Undefined means any member may have changed. */
   rosterChanged(
     entry: { rows: Rows; space: SlotSpace },
     row: SessionRow,
@@ -225,7 +238,7 @@ export class RouterState {
     return this.users.unmarkLeft(rows, slot, member.uid, row.session)
   }
 
-  /** A message was added to a timeline, or is the first for a member here. */
+  /** Records that a message was appended to a timeline, or is a local member's first message. */
   appended(row: SessionRow, msgid: number, message: Message): void {
     this.changes.add(this.index, row.session, bothMembers)
     this.orders.note(row)
@@ -238,7 +251,10 @@ export class RouterState {
     if (informed !== 0) this.changed(row, informed)
   }
 
-  /** Adds a message to the outboxes for these sets. @param msgid 0 for `stateMessage`. */
+  /**
+   * Adds a message to the outboxes for these sets.
+   * @param msgid the message's msgid, or 0 for a `stateMessage`.
+   */
   queue(
     rows: Rows,
     { slot, session }: Pick<SessionRow, 'slot' | 'session'>,

@@ -3,10 +3,7 @@ import { type Row, type RowCatalog, storedAs } from './rows/row-kind.ts'
 import { rowOwners } from './rows/row-owners.ts'
 import { type RowReader, SlotTable } from './rows/row-table.ts'
 
-/**
- * The numbers of each era begin at a multiple of this number, which is more than a sequence can
- * use.
- */
+/** The size of the number range reserved for each era, which is more than a sequence can use. */
 const eraNumbers = 2 ** 40
 
 export interface SequenceRange {
@@ -15,13 +12,13 @@ export interface SequenceRange {
 }
 
 interface SequenceRow extends Row {
-  /** No number above this one was ever assigned. */
+  /** An upper bound on all numbers assigned so far. */
   ceiling: number
 }
 
 /**
- * Name → ceiling. The leader assigns the numbers below it from memory, so they may jump but never
- * repeat.
+ * Stores each named sequence's ceiling. The leader assigns the numbers below it from memory, so
+ * they may jump but never repeat.
  */
 export class Sequences extends SlotTable<SequenceRow> {
   constructor(catalog: RowCatalog) {
@@ -37,8 +34,8 @@ export class Sequences extends SlotTable<SequenceRow> {
 
   /**
    * Raises the ceiling. The caller owns the numbers `first` … `last` exclusively.
-   * @param era how often the slot was recovered from a lost set. It is unknown which numbers the
-   * lost replicas had assigned, so the sequence continues with much higher ones.
+   * @param era the number of times the slot was recovered from a lost set. It is unknown which
+   *   numbers the lost replicas had assigned, so the sequence continues with much higher numbers.
    */
   raise(rows: RowReader, slot: number, name: string, step: number, era: number): SequenceRange {
     const row = this.ofSlot(rows, slot, name)

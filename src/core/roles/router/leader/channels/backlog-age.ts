@@ -7,7 +7,7 @@ export class BacklogAge {
   /** The items up to `last` were first seen at `atMs` or a little later. Oldest first. */
   readonly #samples: { last: number; readonly atMs: number }[] = []
 
-  /** Records the positions of the outbox, and returns the age; 0 if nothing waits. */
+  /** Samples the outbox positions. Returns the oldest item's age, or 0 if the outbox is empty. */
   sampleMs(acked: number, last: number, nowMs: number): number {
     const samples = this.#samples
     while (samples.length > 0 && samples[0]!.last <= acked) samples.shift()

@@ -11,7 +11,7 @@ export const pieceBytesMax = 256 * 1024
 /**
  * Reads the base for a copy that needs the messages from `from` on, or the next piece of that base.
  * See `encodeBase`.
- * @param limitBytes the largest size of a piece, regardless of what the cursor asks for.
+ * @param limitBytes the maximum piece size, regardless of what the cursor asks for.
  */
 export function readBase(
   parts: RouterParts,
@@ -26,7 +26,7 @@ export function readBase(
   return base
 }
 
-/** Makes the home of a large group postpone its expiry: see `BaseReaders`. */
+/** Asks a large group's home set to postpone message expiry; see `BaseReaders`. */
 export function holdExpiry(parts: RouterParts, row: SessionRow): void {
   const { env, machine, rows, replica, calls, baseReaders } = parts
   const { slot, session } = row

@@ -34,10 +34,7 @@ type ChannelPacket = Packet<'CHANNEL'>
 interface IncomingChannel {
   /** The leader has applied or proposed everything up to this position. */
   proposed: number
-  /**
-   * The senders of retried batches that are already proposed. They get their responses when these
-   * are applied.
-   */
+  /** Senders that retried an already proposed batch. They are answered once it is applied. */
   waiting: { from: EndpointId; header: PacketHeader }[]
 }
 
@@ -93,7 +90,7 @@ export class ChannelReceiver {
       return
     }
     if (request.payload.routeEpoch < env.table().epoch && this.#hasItemsWithoutMember(request)) {
-      // The sender must learn first that it has to send these items to another set.
+      // The sender has a stale table, and must send these items to another set.
       this.#ports.replies.error(from, request, 'STALE_SLOT')
       return
     }
@@ -156,8 +153,8 @@ export class ChannelReceiver {
     const known = channel.proposed + 1 - firstPosition
     for (let i = known; i < items.length; i++) {
       const { session, message } = items[i]!
-      // The route of a group's message is taken from the table alone, because the command itself
-      // finds out whether this set needs the copy.
+      // Route a group message by the table alone, because the command itself finds out whether this
+      // set needs the copy.
       const isOfGroup = isGroup(session) && !isState(message)
       const route = isOfGroup ? routes.byTable(session) : routes.ofItem(session)
       const item = { slot: route.slot, localMembers: route.localMembers, session, message }

@@ -45,7 +45,7 @@ interface TargetSet {
   trimming: boolean
 }
 
-/** The leader's senders of the channels to all other sets. */
+/** Drives the leader's outgoing channels to all other sets. */
 export class ChannelSender {
   hasWork = false
   readonly #ports: SharedPorts

@@ -32,12 +32,12 @@ const table = routerTable(
 const answerMs = 1_000
 const restMs = 200
 
-/** A leader that pulls; its commands are logged, but applied only if the test says so. */
+/** A leader with a gap puller. Its commands are logged, and the test decides when to apply them. */
 class Stage {
   readonly env = new FakeRoleEnv('router/s1/1')
   readonly gaps = new Map<string, Gap>()
   readonly slots = new Map<string, number>()
-  /** Members of every session that live here. */
+  /** The members of each session that belong to this set. */
   localMembers = 1
   readonly filled: { localMembers: number; messages: number }[] = []
   readonly parts: RouterParts
@@ -95,7 +95,7 @@ class Stage {
     return session
   }
 
-  /** The requests of the next tick. */
+  /** Runs one tick, and returns the requests that it sent. */
   tick(passMs = 20): { to: EndpointId; packet: Packet<'HISTORY_READ'> }[] {
     this.env.now += passMs
     this.parts.calls.tick(this.env.now)
@@ -111,7 +111,7 @@ class Stage {
   }
 }
 
-/** Reads a fill of up to 127 messages. */
+/** Decodes a `fill` command with up to 127 messages. */
 function fillIn(writer: ByteWriter): { localMembers: number; messages: number } {
   const reader = new ByteReader(writer.copy())
   expect(reader.u8()).toBe(commands.fill.number)
@@ -244,8 +244,7 @@ describe('gaps', () => {
     const asked = stage.tick()
     const sets = setsOf(asked)
     expect(['s2', 's3', 's4'].map(set => count(sets, set))).toEqual([16, 1, 1])
-    // A partly filled gap has its next turn while the request to the unavailable set is still
-    // pending.
+    // A partly filled gap is pulled again while the request to the unavailable set is pending.
     stage.answer(asked.find(({ packet }) => packet.payload.session === mine)!, [2])
     expect(setsOf(stage.tick())).toEqual(['s3'])
   })

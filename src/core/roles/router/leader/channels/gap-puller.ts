@@ -26,7 +26,7 @@ type Copy = Pick<Gap, 'slot' | 'session'>
 
 /** A part of the leader that has asked for copies to be brought up to date with their home set. */
 export interface RenewalCaller {
-  /** One of the requested copies is up to date. Not called after leadership is lost. */
+  /** Called when a requested copy is up to date, unless leadership was lost in the meantime. */
   renewed(): void
 }
 
@@ -51,10 +51,7 @@ interface Pull {
 }
 
 const pullsMax = 32
-/**
- * Maximum concurrent pulls per home set, so that a set that does not answer leaves room for the
- * others.
- */
+/** The maximum concurrent pulls per home set, so that one unresponsive set cannot starve others. */
 const pullsPerHomeMax = 16
 const restMs = 200
 const pullMessages = 500
@@ -67,7 +64,7 @@ export class GapPuller {
   readonly #pulls = new Map<string, Pull>()
   /** Copies to bring up to date, whether they have a gap or not. */
   readonly #renewals = new Map<string, Renewal>()
-  /** Sessions to pull, in turn: after a request the session moves to the end. */
+  /** The round-robin queue of sessions to pull. A session moves to the back after each request. */
   readonly #queue = new Set<string>()
 
   constructor(parts: RouterParts, routes: SessionRoutes, proposals: Proposals) {
@@ -87,7 +84,7 @@ export class GapPuller {
     const callers = [...(this.#renewals.get(session)?.callers ?? []), caller]
     this.#renewals.set(session, { callers })
     this.#queue.add(session)
-    // A pull in progress is cancelled, because the home set may answer it using an older table.
+    // Cancel any in-flight pull, because the home set may answer it using an older table.
     const pull = this.#pulls.get(session)
     if (pull?.state !== 'requested') return
     this.#parts.calls.cancel(pull.call)
@@ -228,7 +225,7 @@ export class GapPuller {
     this.#proposals.own(() => {
       if (this.#pulls.get(session) !== pull) return
       this.#pulls.delete(session)
-      // Compare with `latest` of this response. A busy session would never give an empty response.
+      // Compare with this response's `latest`, because a busy session never returns an empty page.
       const { machine, rows } = this.#parts
       const isComplete = machine.sessions.get(rows, wanted.slot, session).latest >= latest
       if (isComplete && this.#renewals.get(session) === pull.renewal) this.#renewed(session)

@@ -22,18 +22,15 @@ interface Flight {
 }
 
 /**
- * New outbox items are kept in memory, so that an open channel does not read them back from the
- * rows.
+ * The maximum number of new outbox items cached in memory, so that an open channel need not read
+ * them back from storage.
  */
 const freshMax = 2_048
-/**
- * Messages below this size are not decoded to estimate their cost. An event of this size has few
- * users.
- */
+/** Messages below this size name few users, so they are not decoded to estimate their cost. */
 const smallEventBytes = 256
 /**
- * The window of small batches grows by one step per this much round-trip time. Otherwise messages
- * to a distant set would wait for the acknowledgements of earlier ones.
+ * The round-trip time that adds one step to the window for small batches. Otherwise messages to a
+ * distant set would wait for the acknowledgements of earlier ones.
  */
 const windowStepMs = 20
 const windowStepsMax = 8
@@ -41,27 +38,27 @@ const firstBackoffMs = 50
 const backoffMaxMs = 2_000
 
 /**
- * The leader's sender of one channel. A window limits the items in flight. All other items stay in
- * the outbox rows, so an unavailable set costs only outbox space (I-5).
+ * The sending side of one channel, on the leader. A window limits the items in flight. All other
+ * items stay in the outbox rows, so an unavailable set costs only outbox space (I-5).
  */
 export class OutgoingChannel {
   readonly targetSet: string
   readonly #parts: RouterParts
   readonly #limits: RouterLimits
-  /** Position applied at the target, according to its responses. The outbox is trimmed later. */
+  /** The highest position that the target has acknowledged. The outbox is trimmed later. */
   acked: number
   /** Everything up to this position is in flight or acknowledged. */
   sent: number
   flights: Flight[] = []
   /** Positions of items that were redirected because their members have left the target set. */
   readonly redirected = new Set<number>()
-  /** Items are being redirected to other sets. */
+  /** Whether items are currently being redirected to other sets. */
   redirecting = false
   #retryAtMs = 0
   #failures = 0
   /** The size of the last result of `nextBatch`. */
   #batchBytes = 0
-  /** After a failure the channel sends one small batch at a time, until one is acknowledged. */
+  /** Set after a failure. The channel then sends one small batch at a time until it gets an ack. */
   #probing = false
   #fresh: ChannelItem[] = []
   #freshFirst = 0
@@ -75,7 +72,7 @@ export class OutgoingChannel {
     this.sent = this.acked
   }
 
-  /** An item was added to the outbox at `position`. */
+  /** Called when an item is added to the outbox at `position`. */
   queued(position: number, session: string, message: Buffer): void {
     const fresh = this.#fresh
     if (fresh.length === 0) {
@@ -107,7 +104,7 @@ export class OutgoingChannel {
 
   /**
    * The number of batches that may be in flight. It grows with the round trip: between sites, a
-   * fixed window would make messages wait for the responses to earlier ones.
+   * fixed window would make messages wait for earlier acknowledgements.
    */
   #window(): number {
     const { channelWindow, channelBytes } = this.#limits
@@ -136,7 +133,7 @@ export class OutgoingChannel {
     this.flights.push({ call, last: this.sent, sizeBytes: this.#batchBytes })
   }
 
-  /** The target has applied everything up to `position`; this answers `call`. */
+  /** Handles the response to `call`, which acknowledges everything up to `position`. */
   answered(call: SetCall | undefined, position: number, nowMs: number): void {
     const flight = this.flights.find(flight => flight.call === call)
     const progress = position > this.acked
@@ -200,7 +197,7 @@ export class OutgoingChannel {
     const { slot, session, msgid } = this.#item(position)
     if (introductionOf(session) !== undefined) return { session, message: emptyState }
     const message = outboxMessage(rows, machine.sessions.get(rows, slot, session), msgid)
-    // The session has moved to a set that was resumed since, and this copy was dropped.
+    // This copy may have been dropped, if the session moved to a set that was later resumed.
     if (message === undefined && this.#parts.env.table().table?.resumptions) {
       return { session, message: emptyState }
     }
@@ -214,8 +211,7 @@ export class OutgoingChannel {
     const { channels } = machine
     let block = this.#block
     const { firstBlock: first } = channels.outbox(rows, this.targetSet)
-    // Blocks are found by following one to the next. If the remembered block was trimmed meanwhile,
-    // the search begins at the oldest one.
+    // Walk the blocks in sequence. Start at the oldest block if the cached block has been trimmed.
     if (block === undefined || position < block.first || block.first < first) {
       block = { first, items: channels.block(rows, this.targetSet, first) }
     }

@@ -14,8 +14,8 @@ import type { RouterParts } from '../admission.ts'
 
 /**
  * Whether a request names a conversation of an isolated tenant in which its user has never taken
- * part. A user keeps what has arrived from a back end, or before the isolation, and may withdraw
- * a request to join. The result does not depend on whether the conversation exists.
+ * part. A user keeps access to messages that came from a back end or predate the isolation, and may
+ * withdraw a request to join. The result does not depend on whether the conversation exists.
  *
  * The caller must have admitted the request, so that the rows are those of a leader.
  */
@@ -24,7 +24,7 @@ export function isOutsideTenant(parts: RouterParts, request: Packet): boolean {
   if (!parts.isolatesTenants() || !('uid' in payload && 'session' in payload)) return false
   const { uid, session } = payload
   const routingKey = readSession(session)?.routingKey
-  // An empty uid is a back end, and an empty session stands for all conversations of the user.
+  // An empty uid means a back end, and an empty session means all of the user's conversations.
   if (uid === '' || routingKey === undefined || !isForeign(parts, uid, session)) return false
   const { env, machine, rows } = parts
   const row = machine.sessions.get(rows, env.table().slotOf(routingKey), session)
@@ -48,7 +48,7 @@ export function mayVisit(parts: RouterParts, row: SessionRow, uid: string): bool
   return exclusionOf({ groups, rows, group: row }, uid, env.wallMs()) === undefined
 }
 
-/** Whether the isolation of tenants separates a user from another user, a group or a room. */
+/** Whether tenant isolation separates a user from another user, a group or a room. */
 export function isSeparated(parts: RouterParts, uid: string, name: string): boolean {
   return parts.isolatesTenants() && !sameTenant(parts.env.table().table!, uid, name)
 }

@@ -23,8 +23,8 @@ const noBlocks = [false, false] as const
 
 /**
  * Whether `uid` has blocked the other member, and whether that member has blocked `uid`. The home
- * is the slot of one of them, and has the blocks of both. A block is acknowledged after it is
- * applied, so the leader can decide this.
+ * slot belongs to one of the two members, and stores the blocks of both. A block is acknowledged
+ * after it is applied, so the leader can decide this.
  */
 export function blocksAtHome(
   { machine, rows }: RouterParts,
@@ -45,7 +45,7 @@ export function hasDeactivated({ machine, rows }: RouterParts, uids: readonly st
   return uids.some(uid => machine.records.deactivated.includes(rows, uid))
 }
 
-/** Whether a message's id belongs in `KeptKeys`. Before cluster version 4.0, none does. */
+/** Whether a message's id belongs in `KeptKeys`. Always false before cluster version 4.0. */
 export function keepsKey({ env }: RouterParts, { hasKey, clientMsgId }: Sent): boolean {
   if (hasKey !== true || clientMsgId < firstKeyId) return false
   return hasLevel(env.table().table, featureLevels.keptKeys)
@@ -91,7 +91,7 @@ export function checkAppend(
   return typeof verdict === 'string' ? verdict : {}
 }
 
-/** The name under which the ids of a message's sender are stored: see `Dedup.get`. */
+/** Returns the key under which the sender's message ids are stored; see `Dedup.get`. */
 export function senderOf({
   uid,
   deviceId,

@@ -1,14 +1,14 @@
 import { firstWhere } from '#base/collections/lookup.ts'
 import type { ListPosition } from '../../state/users/stored-orders.ts'
 
-/** Longer chunks are split, so that an update moves few items. */
+/** The maximum chunk length. Longer chunks are split, so that an update moves few items. */
 const chunkMax = 512
 
 /** The conversations of one user, sorted. */
 export class ConversationOrder {
-  /** The position of each conversation; undefined for one that has nothing to show. */
+  /** Each conversation's list position, or undefined if the conversation has nothing to show. */
   readonly #positions = new Map<string, ListPosition | undefined>()
-  /** The positions in their order, divided into chunks. No chunk is empty. */
+  /** The sorted positions, divided into non-empty chunks. */
   readonly #chunks: ListPosition[][] = []
   #size = 0
 
@@ -23,7 +23,7 @@ export class ConversationOrder {
 
   /**
    * Repositions a conversation according to a timestamp.
-   * @param atMs undefined: the conversation is not shown.
+   * @param atMs the sort timestamp, or undefined to hide the conversation.
    */
   set(session: string, atMs: number | undefined): void {
     const before = this.#positions.get(session)
@@ -33,7 +33,7 @@ export class ConversationOrder {
     this.#positions.set(session, position)
   }
 
-  /** Up to `count` positions that follow `begin`, or the first ones without it. */
+  /** Returns up to `count` positions after `begin`, or from the start if `begin` is undefined. */
   after(begin: ListPosition | undefined, count: number): ListPosition[] {
     const found: ListPosition[] = []
     let [chunk, offset] = begin === undefined ? [0, 0] : this.#following(begin)
@@ -61,7 +61,7 @@ export class ConversationOrder {
     this.#size--
   }
 
-  /** The chunk of a position, and the offset of the first later one in it. */
+  /** Returns the chunk for `position`, and the offset of the next position within that chunk. */
   #following(position: ListPosition): [number, number] {
     const isLater = ({ atMs, session }: ListPosition): boolean =>
       atMs < position.atMs || (atMs === position.atMs && session > position.session)

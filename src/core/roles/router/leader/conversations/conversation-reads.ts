@@ -40,7 +40,10 @@ export function readPins(
   return { asOf: latestForReader(parts, row, uid)!, msgids, messages }
 }
 
-/** Answers REACTIONS. @param done may be called at once. */
+/**
+ * Answers REACTIONS.
+ * @param done may be called synchronously.
+ */
 export function readReactions(
   parts: RouterParts,
   { uid, session, msgid, emoji }: PayloadOf<'REACTIONS'>,

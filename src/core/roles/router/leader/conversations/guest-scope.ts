@@ -19,13 +19,13 @@ import { isPresent } from '../../state/groups/member.ts'
 import type { RouterParts } from '../admission.ts'
 import { listedParticipant, userOf } from './user-views.ts'
 
-/** Users whose profile a guest sees, and those of them to whom the guest may write. */
+/** The users whose profiles a guest can see, and the subset that the guest can message. */
 interface People {
   readonly visible: Set<string>
   readonly reachable: Set<string>
 }
 
-/** The steps of GUEST_SCOPE. */
+/** Computes the response to GUEST_SCOPE incrementally. */
 export function* guestScope(
   parts: RouterParts,
   { uid, sessions, uids }: PayloadOf<'GUEST_SCOPE'>
@@ -48,7 +48,7 @@ export function* guestScope(
       if (people.reachable.has(peer)) scope.writable.push(session)
     } else if (isGroup(session) && machine.copies.listing(rows, slot, uid, session).listed) {
       const participant = listedParticipant(parts, uid, session)
-      // The introduction has arrived before the roster, so the caller must ask again.
+      // If the introduction arrived before the roster, the caller must retry.
       if (participant === undefined) return 'ROUTER_BEHIND'
       scope.readable.push(session)
       if (participant.isPresent) scope.writable.push(session)
@@ -65,7 +65,8 @@ function peerIn(session: string, uid: string): string | undefined {
 
 /**
  * A guest can reach the users who have written to the guest, and the current members of the guest's
- * groups. A former member stays visible if the guest can read a part of that membership.
+ * groups. A former member stays visible if the guest can read messages from the time of that
+ * membership.
  */
 function* findPeople(
   parts: RouterParts,

@@ -13,7 +13,7 @@ const [owner] = near
 const [ann] = far
 const withPeer = (i: number): string => p2pSession(ann, `u${i}`)
 
-/** Ann has a group, and a message from each of some other users. */
+/** A world in which Ann has one group, and one message from each of several other users. */
 class World extends GroupWorld {
   #sent = 0
 

@@ -5,8 +5,8 @@ import { readMessage } from '../../state/sessions/timelines.ts'
 import type { RouterParts } from '../admission.ts'
 
 /**
- * Marks a recall whose target has no sender, or is in a dissolved group. Replicas apply such a
- * recall only if it has the mark.
+ * Flags a recall whose target message has no sender or is in a dissolved group. Replicas apply such
+ * a recall only if it is flagged.
  */
 export function withMarkedRecall(
   { machine, rows }: RouterParts,

@@ -23,7 +23,7 @@ export class OrderBuilder {
     this.#isProposing = false
   }
 
-  /** Whether the user has a complete stored order. If the user needs one, it will be built. */
+  /** Returns whether the user's stored order is complete, and schedules a build if needed. */
   examine(user: UserRef): boolean {
     const { machine, rows } = this.#ports.parts
     const { sessionCount, groupCount } = machine.users.counts(rows, user.slot, user.uid)

@@ -10,14 +10,14 @@ import { ConversationOrder } from './conversation-order.ts'
 import { listedParticipant } from './user-views.ts'
 
 /**
- * Maximum total conversations in all cached orders of a leader. A single larger order is kept
- * alone.
+ * The maximum number of conversations across all cached lists. A list that exceeds this limit by
+ * itself is still cached, but as the only entry.
  */
 const orderedSessionsMax = 250_000
 
 /**
- * One user's sorted conversation list. The requests of that user share the work on it, and continue
- * the work of a request that has timed out.
+ * One user's sorted conversation list. The user's requests share the work of building it, so a
+ * request continues where a timed-out request stopped.
  */
 interface CachedOrder {
   readonly order: ConversationOrder
@@ -31,8 +31,8 @@ interface CachedOrder {
 }
 
 /**
- * Caches the sorted conversation lists of users with many conversations. A message does not touch
- * it: the next list request updates it from the change log.
+ * Caches the sorted conversation lists of users with many conversations. New messages do not update
+ * the cache. Instead, the next list request updates it from the change log.
  */
 export class OrderCache {
   readonly #parts: RouterParts
@@ -60,7 +60,8 @@ export class OrderCache {
   /**
    * A user's sorted conversations, reflecting all entries that were applied before the call. Each
    * step examines one conversation.
-   * @param onlyPresentGroups the other conversations are in a stored order.
+   * @param onlyPresentGroups if true, includes only the user's current groups, because a stored
+   *   order covers the other conversations.
    */
   *of(user: UserRef, onlyPresentGroups: boolean): Generator<void, ConversationOrder> {
     const { machine, rows } = this.#parts

@@ -7,7 +7,7 @@ import type { RouterLimits } from '../../limits.ts'
 const hourMs = 3_600_000
 /** Maximum tracked conversations. Beyond it, the oldest is evicted before its hour is up. */
 export const countedMax = 200_000
-/** Each call forgets at most this many expired conversations, so that its work is bounded. */
+/** The maximum number of expired conversations removed per call, which bounds its work. */
 const expiredPerCall = 2_048
 
 interface Counted {
@@ -38,8 +38,8 @@ export class Quotas {
   }
 
   /**
-   * Counts one group or some conversations, all or none. A session counts once, even across
-   * retries.
+   * Atomically charges one group or several conversations to the user's quota. A session counts
+   * once, even across retries.
    * @returns the refusal, if the user would exceed the limit.
    */
   take(uid: string, sessions: readonly string[]): ErrorCode | undefined {

@@ -10,26 +10,26 @@ import type { RouterParts } from '../admission.ts'
 import type { Proposals } from '../proposals.ts'
 import { readStateFor } from './user-views.ts'
 
-/** The size of one page of tasks: about 50, which are sent at once. */
+/** The size of a page of tasks. A page holds about 50 tasks, which are sent together. */
 const pageBytes = 4 * 1024
 const passEveryMs = 100
 
-/** The work of one term. A pass visits each slot with tasks once. */
+/** Creates the state for one leader term. A pass visits each slot that has tasks once. */
 const newTerm = () => ({
   slots: new Set<number>(),
   /** The pages that this pass has yet to read. */
   pages: [] as { readonly slot: number; readonly after: string }[],
-  /** Sets that have failed in this pass. Their other tasks wait for the next one. */
+  /** The sets that failed in this pass. Their remaining tasks wait for the next pass. */
   failed: new Set<string>(),
   open: 0,
   passAtMs: 0,
-  /** Slot → the ownership epoch in which a pass has found no tasks in it. */
+  /** For each slot, the ownership epoch in which a pass found it free of tasks. */
   doneEpochs: new Map<number, number>(),
   ownershipChanges: -1
 })
 type Term = ReturnType<typeof newTerm>
 
-/** Completes the blocks and clears of this set's users, even if their requests have timed out. */
+/** Completes the block and clear operations of this set's users, even if the requests timed out. */
 export class RestrictionSender {
   readonly #parts: RouterParts
   readonly #proposals: Proposals
@@ -62,7 +62,7 @@ export class RestrictionSender {
     readRows({ after, before, maxBytes: pageBytes }, ({ rows, more }) => {
       term.open--
       if (term !== this.#term) return
-      // After a split, the count of a slot includes the tasks of the other part.
+      // After a split, a slot's task count still includes the tasks of the other half.
       if (rows.length === 0 && after === slotRowKey(slot, taskRows.name, ''))
         term.slots.delete(slot)
       if (more) term.pages.push({ slot, after: rows.at(-1)![0] })
@@ -93,7 +93,7 @@ export class RestrictionSender {
   }
 
   /**
-   * Completes one task with the steps of `changeSettings` in the logic. Each step can be retried.
+   * Completes a task with the same steps as the logic's `changeSettings`. Each is safe to retry.
    */
   #complete(term: Term, task: RestrictionTask): void {
     const { env, machine, rows } = this.#parts

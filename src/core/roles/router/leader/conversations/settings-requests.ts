@@ -16,7 +16,7 @@ export function isSettingsRequest(request: Packet): request is SettingsRequest {
   return request.kind === 'SETTINGS' || request.kind === 'PRIVACY' || request.kind === 'RESTRICT'
 }
 
-/** The key whose slot the request is for. Throws the error for an invalid request. */
+/** Validates a request and returns its routing key. Throws if the request is invalid. */
 export function checkedKey({ kind, payload }: SettingsRequest): string {
   const { uid } = payload
   checkUid(uid)
@@ -61,9 +61,7 @@ export function commandOf(
   return writer => writeCommand(writer, name, command)
 }
 
-/**
- * The response to a request whose command was applied; undefined if the user's slot has left since.
- */
+/** Builds the response after the command is applied, or undefined if the slot has moved away. */
 export function answerOf(
   parts: RouterParts,
   { kind, payload }: SettingsRequest
@@ -78,7 +76,7 @@ export function answerOf(
 function hidePresence(parts: RouterParts, { uid, session }: PayloadOf<'RESTRICT'>): void {
   const { env, machine, rows } = parts
   const peer = userOf(parts, peerOf(parseSession(session), uid)!)
-  // The request may be older than an unblock.
+  // The user may have been unblocked since the request was sent.
   if (!machine.settings.isBlocked(rows, peer, session, uid)) return
   for (const route of machine.presence.routes(rows, peer.slot, peer.uid)) {
     const { transferId, transferBootId, connId } = route

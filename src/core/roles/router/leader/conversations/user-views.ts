@@ -44,7 +44,7 @@ export function privacyOf(parts: RouterParts, uid: string): Privacy {
   return { version, firstMessage, groupAdds, blocked, ...(userLevel && { userLevel }) }
 }
 
-/** A user as a participant of a session. It works in the user's set, and in the session's home. */
+/** Returns the user as a session participant. Valid in the user's set and in the home set. */
 export function participantOf(
   parts: RouterParts,
   row: SessionRow,
@@ -74,10 +74,7 @@ export function latestForReader(
   return participant?.latest ?? (isVisitor(parts, row, uid) ? row.latest : undefined)
 }
 
-/**
- * A user of this set in one of the user's conversations. The session's row is not added to the
- * cache.
- */
+/** Returns a local user as a participant of a conversation, without caching the session row. */
 export function listedParticipant(
   parts: RouterParts,
   uid: string,
@@ -94,7 +91,7 @@ export function listedParticipant(
   return participant?.isListed ? participant : undefined
 }
 
-/** The threads of a user of this set; undefined for a direct conversation that has had no reply. */
+/** Returns a local user's followed threads. Undefined for a direct conversation without replies. */
 export function threadsOf(
   parts: RouterParts,
   { row, member }: Participant,
@@ -105,7 +102,7 @@ export function threadsOf(
   return new FollowedThreads(parts.machine, parts.rows, row, member ?? pairMember(uid), slot)
 }
 
-/** The read state of a user of this set; undefined if the conversation is not one of the user's. */
+/** Returns a local user's read state, or undefined if the user is not in the conversation. */
 export function readStateFor(
   parts: RouterParts,
   uid: string,
@@ -116,8 +113,8 @@ export function readStateFor(
 }
 
 /**
- * The read state with the settings of a user of this set, and their effects. Its counts omit the
- * messages of erased users, those that have disappeared, and broadcasts that were read in threads.
+ * Returns a local user's read state with the user's settings applied. The counts exclude messages
+ * from erased users, disappeared messages, and broadcasts already read in their threads.
  */
 export function shownState(parts: RouterParts, uid: string, participant: Participant): ReadState {
   const { machine, rows } = parts
@@ -177,7 +174,7 @@ function withoutErased(
   return count === 0 ? state : { ...state, unread: Math.max(state.unread - count, 0) }
 }
 
-/** The unread mentions, without recalled ones and those by blocked users. */
+/** Counts unread mentions, excluding recalled messages and messages from blocked users. */
 function countMentions(
   { machine, rows }: RouterParts,
   row: SessionRow,
@@ -194,7 +191,7 @@ function countMentions(
   }).length
 }
 
-/** Whether only the other member has written, and has begun at `sinceMs` or later. */
+/** Whether all messages are from the other member, and none was sent before `sinceMs`. */
 function isUnanswered(
   { rows }: RouterParts,
   { slot, session, first, latest, state }: SessionRow,
@@ -209,10 +206,9 @@ function isUnanswered(
 }
 
 /**
- * The messages of a session as a user sees them. It works in the user's set, and in the session's
- * home. It does not check that the user may read: a user outside a group gets the view of a
- * visitor.
- * @param visitor replaces the user's entry in the roster.
+ * The messages of a session as a user sees them. Valid in the user's set and in the home set. Does
+ * not check read permission: a user outside a group gets the view of a visitor.
+ * @param visitor if specified, used instead of the user's roster entry.
  */
 export function messageViewOf(
   parts: RouterParts,

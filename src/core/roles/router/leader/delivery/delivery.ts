@@ -36,7 +36,7 @@ import type { SessionRoutes } from '../session-routes.ts'
 import { messageOverheadBytes } from '../sync/message-pages.ts'
 import { UnsentChanges } from './unsent-changes.ts'
 
-/** Limits on one DELIVER, approximately. */
+/** Approximate size limits for one DELIVER packet. */
 const deliverBytes = 256 * 1024
 const deliverItems = 1_000
 
@@ -67,7 +67,7 @@ export class Delivery {
   readonly #routes: SessionRoutes
   readonly #arrivals = new SmallMap<string, Arrivals>()
   readonly #unsent: UnsentChanges<MessageRef>
-  /** The pages of this turn, by the instance of the gateway that gets them. */
+  /** This turn's pages, keyed by the receiving gateway instance. */
   readonly #outgoing = new SmallMap<string, Outgoing>()
 
   constructor(
@@ -91,7 +91,10 @@ export class Delivery {
     })
   }
 
-  /** A message was added to a timeline. @param leads whether this replica delivers it. */
+  /**
+   * Called when a message is appended to a timeline.
+   * @param leads whether this replica is the leader, and so delivers the message.
+   */
   appended(row: SessionRow, msgid: number, message: Message, leads: boolean): void {
     if (leads) this.#add(row, msgid, message)
     else this.#unsent.keep({ slot: row.slot, session: row.session, msgid })
@@ -156,7 +159,7 @@ export class Delivery {
     else known.messages.push(message)
   }
 
-  /** Sends the messages as pages of bounded size without a gap. */
+  /** Sends the messages as contiguous pages of bounded size. */
   #route({ slot, session, messages }: Arrivals): void {
     const { machine, rows } = this.#parts
     const row = machine.sessions.get(rows, slot, session)

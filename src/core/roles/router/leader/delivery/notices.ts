@@ -36,13 +36,13 @@ interface Outgoing {
   readonly items: Map<string, Item>
 }
 
-/** The read state of a session has changed. */
+/** A change to a session's read state. */
 interface Change {
   readonly slot: number
   readonly session: string
-  /** Bit i = member i sees the change. */
+  /** A bitmask in which bit i is set if member i sees the change. */
   readonly members: number
-  /** The only member who sees it, instead of `members`. */
+  /** If set, only this user sees the change, and `members` is ignored. */
   readonly uid?: string
   /** Connections opened before this wall-clock time already know of the change. */
   readonly sinceMs?: number
@@ -53,7 +53,7 @@ const signalsMax = 1_000
 
 /**
  * Whether this endpoint may originate the signal. A `piece` of a streamed message must come from
- * the server API, which limits them by the group's size. Users cannot send one.
+ * the server API, which limits pieces according to the group's size. Users cannot send pieces.
  */
 const isOrigin = (from: EndpointId, { piece }: PayloadOf<'SIGNAL'>): boolean =>
   isFrom(from, 'control') || (!piece && isFrom(from, 'logic'))
@@ -73,7 +73,7 @@ export class Notices {
 
   /**
    * Starts with no pending changes.
-   * @param deliveredTo returns the receipt of the other member that is not stored yet; 0 = none.
+   * @param deliveredTo returns the msgid of the other member's unstored receipt, or 0 if none.
    */
   constructor(
     parts: RouterParts,
@@ -92,8 +92,7 @@ export class Notices {
   }
 
   /**
-   * Sends a receipt that is not stored yet, without an additional delay: it has waited at the
-   * device and the gateway already.
+   * Sends an unstored receipt immediately, since the device and gateway have already delayed it.
    */
   delivered({ slot, session }: SessionRow, members: number): void {
     this.#add({ slot, session, members }, true)
@@ -110,7 +109,7 @@ export class Notices {
     this.hasWork = true
   }
 
-  /** Sends a signal to the devices of the other members. Both leaders and followers do that. */
+  /** Sends a signal to the other members' devices. Runs on both leaders and followers. */
   signal(from: EndpointId, payload: PayloadOf<'SIGNAL'>): void {
     const { uid: sender, session, name, piece } = payload
     this.hasWork = true

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { ReceiptPacer } from './receipt-pacer.ts'
 
-/** The mean rate of stores from an endless backlog, in a set that has requests. */
+/** Returns the mean rate at which a busy set stores receipts from an unlimited backlog. */
 function storesPerSecond(arrivalsPerTick: number, pending: number, isUrgent = false): number {
   const pacer = new ReceiptPacer()
   let stores = 0

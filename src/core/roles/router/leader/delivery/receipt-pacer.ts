@@ -1,18 +1,18 @@
 import { TokenBucket } from '#base/token-bucket.ts'
 
-/** While the set has requests, a backlog of receipts shrinks at this rate. */
+/** The rate at which a receipt backlog is drained while the set is serving requests. */
 const backlogPerSecond = 150
-/** Unused allowance is kept up to this number, because receipts become due in groups. */
+/** The maximum unused allowance that can accumulate. Receipts become due in bursts. */
 const allowanceMax = 500
-/** Messages wait while receipts are stored, so a tick stores only a few. */
+/** The maximum receipts stored per tick. It is small, because storing receipts delays messages. */
 const storesPerTick = 12
 const urgentStoresPerTick = 64
-/** With this many commands in progress, requests are queueing, and receipts wait. */
+/** The number of pending commands at which the log counts as busy, so that receipts wait. */
 const busyCommands = 64
-/** A set without a request for this long has no message that a receipt could delay. */
+/** The time without requests after which a set is idle, so that receipts delay no messages. */
 const idleMs = 100
 
-/** What the leader's log is doing: see `Proposals`. */
+/** The current load on the leader's log; see `Proposals`. */
 interface LogActivity {
   readonly pending: number
   readonly requestCount: number
@@ -29,20 +29,20 @@ export class ReceiptPacer {
   #requestCount = 0
   #idleAtMs = 0
 
-  /** A new receipt will have to be stored. */
+  /** Called for each new receipt that will need to be stored. */
   arrived(): void {
     this.#allowance.add(1)
   }
 
-  /** A receipt has been proposed to the log. */
+  /** Called when a receipt is proposed to the log. */
   stored(): void {
     this.#allowance.tokens = Math.max(this.#allowance.tokens - 1, 0)
   }
 
   /**
    * The number of receipts that this tick may store.
-   * @param isUrgent whether receipts can no longer yield, because there are too many or they are
-   *   too old.
+   * @param isUrgent whether receipts can no longer be postponed, because there are too many or they
+   *   are too old.
    */
   tick(nowMs: number, { pending, requestCount }: LogActivity, isUrgent: boolean): number {
     if (requestCount !== this.#requestCount) this.#idleAtMs = nowMs + idleMs

@@ -28,36 +28,36 @@ import { ReceiptPacer } from './receipt-pacer.ts'
 
 type Item = PayloadOf<'RECEIPTS'>['items'][number]
 
-/** A receipt that is ahead of the stored one. */
+/** An in-memory receipt that is newer than the stored receipt. */
 interface Receipt {
   readonly session: string
-  /** The user who sees it, and the position of the other member in the session id. */
+  /** `viewer` sees the receipt. `member` is the other member's index in the session id. */
   readonly viewer: string
   readonly member: number
   msgid: number
   dueAtMs: number
-  /** When the receipt was sent to the devices of the viewer, by the wall clock; 0 if it was not. */
+  /** The wall-clock time at which the viewer's devices were notified, or 0 if they were not. */
   shownAtMs: number
   /**
-   * The receipt came from the other member's set, which should store it and send it through the
-   * channel. This set waits one extra `storeAfterMs` for that, and then stores it itself.
+   * Whether the receipt came from the other member's set, which should store it and send it through
+   * the channel. This set waits one extra `storeAfterMs` for that, and then stores it itself.
    */
   waits: boolean
 }
 
 /** A receipt is stored after this time, unless the user has read the messages by then. */
 export const storeAfterMs = 30_000
-/** A due receipt yields to messages for at most this time. */
+/** The maximum time for which a due receipt is postponed in favor of messages. */
 const yieldMaxMs = 300_000
 /** Limit on the due receipts that one tick examines, including those that need no command. */
 const visitsPerTick = 64
-/** Receipts are due at multiples of this time, so that they share entries. */
+/** Due times are rounded to multiples of this interval, so that receipts share log entries. */
 const gridMs = 500
 /** Margin for the time that a connection takes to open, and for clock skew. */
 const connectMarginMs = 10_000
 /**
- * Heartbeats may repeat hundreds of receipts at once, each for a different connection. Beyond this
- * number in `restMs`, the viewer gets a receipt when it is stored.
+ * The maximum number of heartbeat receipts announced per `restMs`. Heartbeats may report hundreds
+ * at once, each for a different connection. The excess is announced when it is stored.
  */
 const repeatedNoticesMax = 80
 /**
@@ -65,9 +65,9 @@ const repeatedNoticesMax = 80
  * report them again.
  */
 const receiptsMax = 65_536
-/** Once there are this many, receipts no longer yield to messages. */
+/** The backlog size at which receipts are no longer postponed in favor of messages. */
 const urgentReceipts = 0.75 * receiptsMax
-/** Limit on one packet to another set. */
+/** The maximum number of receipts per packet to another set. */
 const itemsMax = 1_000
 
 /** The leader's receipts that are not stored yet. */
@@ -79,7 +79,7 @@ export class Receipts {
   readonly #byViewer = new Map<string, Map<string, Receipt>>()
   /** The receipts in the order in which they are due. */
   readonly #queue = new Set<Receipt>()
-  /** The receipts of this turn for the viewers in other sets, by set. */
+  /** This turn's receipts for viewers in other sets, keyed by set id. */
   #outgoing = new Map<string, Item[]>()
   #repeatedNotices = 0
   readonly #pacer = new ReceiptPacer()
@@ -116,7 +116,8 @@ export class Receipts {
 
   /**
    * Records one receipt.
-   * @param checked the user's set has checked it. The copy here may have fewer messages.
+   * @param checked if true, the user's set has already validated the receipt. The local copy of the
+   *   session may have fewer messages.
    */
   #add(item: Item, checked: boolean): void {
     const route = this.#ports.routes.ofMember(item.session, item.uid)
@@ -128,7 +129,7 @@ export class Receipts {
 
   /**
    * Records that a device of a user has all messages of a session up to `msgid`.
-   * @returns false if that was known.
+   * @returns false if that was already known.
    */
   #raise(item: Item, route: SessionRoute, row: SessionRow, checked: boolean): boolean {
     const { uid, session, msgid } = item
@@ -163,8 +164,8 @@ export class Receipts {
   /**
    * Decides who needs a second notice when a receipt is stored. Older connections were told when it
    * arrived, or learn it by heartbeat.
-   * @param viewers bit i = member i sees the receipt.
-   * @returns a wall-clock time: notify the connections opened since then. 0 means all.
+   * @param viewers a bitmask in which bit i is set if member i sees the receipt.
+   * @returns a wall-clock time. Connections opened since then must be notified; 0 means all.
    */
   unknownSinceMs({ session, state }: SessionRow, viewers: number): number {
     if (this.#queue.size === 0 || (viewers !== 1 && viewers !== 2)) return 0
@@ -174,7 +175,7 @@ export class Receipts {
     return isShown ? Math.max(0, receipt.shownAtMs - connectMarginMs) : 0
   }
 
-  /** The msgid of the other member's receipt that is not stored yet; 0 = none. */
+  /** Returns the msgid of the other member's unstored receipt, or 0 if there is none. */
   deliveredTo(viewer: string, session: string): number {
     return this.#byViewer.get(viewer)?.get(session)?.msgid ?? 0
   }
@@ -182,7 +183,7 @@ export class Receipts {
   /**
    * Stores all receipts that the viewer may have seen, so that a conversation list read afterwards
    * does not show delivered messages as undelivered.
-   * @returns false if there are none; otherwise `done` is called afterwards.
+   * @returns false if there is nothing to store. Otherwise `done` is called on completion.
    */
   settle(viewer: string, done: () => void): boolean {
     const receipts = [...(this.#byViewer.get(viewer)?.values() ?? [])]
@@ -294,8 +295,7 @@ export class Receipts {
       slot,
       slotEpoch: machine.ownership.slotEpoch(rows, slot),
       localMembers: route.localMembers,
-      // Only the set of the member who has received the messages sends the stored receipt to the
-      // other set.
+      // Only the recipient's set forwards the stored receipt to the other set.
       targetSets: isOwn ? route.targetSets : [],
       homeSlot: route.slot,
       session,

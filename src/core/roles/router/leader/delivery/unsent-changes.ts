@@ -1,14 +1,12 @@
 import type { Route } from '#protocol/packets/layouts.ts'
 import type { RouterParts } from '../admission.ts'
 
-/** A follower keeps this many of the newest changes, for this long. */
+/** How many recent changes a follower keeps, and for how long. */
 const recentMax = 1_024
 const recentMs = 2_000
-/** Maximum changes kept for sealed slots. Further ones are dropped, and heartbeats find them. */
+/** The maximum changes kept for sealed slots. The excess is dropped and recovered by heartbeats. */
 const withheldMax = 4_096
-/**
- * One turn sends at most this many of the kept changes, because a new leader has more urgent work.
- */
+/** The maximum deferred changes sent per turn, since a new leader has more urgent work. */
 const duePerTurn = 32
 
 /** What a change is about: a session, or a group as one member sees it. */
@@ -31,7 +29,7 @@ export class UnsentChanges<T extends Subject> {
   readonly #parts: RouterParts
   #recent: { readonly change: T; readonly atMs: number }[] = []
   #recentNext = 0
-  /** Sealed slot → session → its newest change. */
+  /** The newest change of each session, grouped by sealed slot. */
   readonly #withheld = new Map<number, Map<string, T>>()
   #due: T[] = []
 
@@ -46,8 +44,9 @@ export class UnsentChanges<T extends Subject> {
   }
 
   /**
-   * The connections that get a change. A user whose slot is sealed has none: the new set has its
-   * copy already, and a device must not see more than its set can return afterwards.
+   * Returns the connections that should receive a change. Returns none if the user's slot is
+   * sealed: the new set has already copied the slot, and a device must not see data that the new
+   * set cannot serve.
    */
   routes(userSlot: number, uid: string, change: T): readonly Route[] {
     const { machine, rows } = this.#parts
@@ -65,7 +64,7 @@ export class UnsentChanges<T extends Subject> {
   }
 
   onLeadership(leading: boolean): void {
-    // The unsent changes are kept, because this replica may lead again before any other has led.
+    // Keep the unsent changes, because this replica may also be the next leader.
     for (const change of this.#due.splice(0)) this.keep(change)
     this.#withheld.clear()
     if (!leading) return

@@ -14,7 +14,7 @@ import type { RouterParts } from '../admission.ts'
 import type { Proposals } from '../proposals.ts'
 import type { CallKind } from '../set-calls.ts'
 
-/** One attempt of a request or a command. It calls `done` once, without a result if it failed. */
+/** One attempt at a request or command. Calls `done` once, with undefined on failure. */
 interface Step {
   (done: (result: object | undefined) => void): void
   /** The slot to which a request goes. */
@@ -26,13 +26,13 @@ type Progress = 'eraseSettings' | 'postponeRooms' | 'finishErasure'
 interface Run {
   readonly user: UserRef
   /**
-   * The `beginsAtMs` of the erasure; 0 for a run that only examines the postponed rooms of a
-   * finished one.
+   * The erasure's `beginsAtMs`, or 0 if the run only handles the postponed rooms of a finished
+   * erasure.
    */
   readonly beginsAtMs: number
   readonly steps: Steps
   step: Step | undefined
-  /** The time of the next attempt; Infinity while one is in progress. */
+  /** The time of the next attempt, or Infinity while an attempt is in progress. */
   dueAtMs: number
 }
 
@@ -57,13 +57,13 @@ export class Eraser {
   readonly #proposals: Proposals
   /** The erasures in progress, by uid. */
   readonly #runs = new Map<string, Run>()
-  /** Slots that may have an erasure without a run. */
+  /** Slots that may contain an erasure for which no run has been started. */
   readonly #unexamined = new Set<number>()
-  /** Slots in which an erasure has begun or ended. They do not wait behind all others. */
+  /** Slots in which an erasure has started or finished. They are examined first. */
   readonly #urgent = new Set<number>()
-  /** Slot → the ownership epoch in which it was found without any erasure. */
+  /** For each slot, the ownership epoch in which it was found to have no erasures. */
   readonly #quietEpochs = new Map<number, number>()
-  /** Tenant → the earliest time for the next step of one of its erasures. */
+  /** For each tenant, the earliest time at which its next erasure step may run. */
   readonly #nextStepsMs = new Map<string, number>()
   /** A key that changes when a slot arrives, so that the slots are examined again. */
   #ownershipKey = ''
@@ -117,12 +117,12 @@ export class Eraser {
     for (const slot of [this.#urgent, this.#unexamined].flatMap(slots => firstOf(slots))) {
       this.#urgent.delete(slot)
       this.#unexamined.delete(slot)
-      // It waits behind the other slots, which may be those of another tenant.
+      // Requeue the slot behind the others, which may belong to another tenant.
       if (!this.#startRunsOf(slot)) this.#unexamined.add(slot)
     }
   }
 
-  /** @returns false if an erasure of the slot must wait for capacity. */
+  /** Starts a slot's erasures. Returns false if any of them must wait for capacity. */
   #startRunsOf(slot: number): boolean {
     const { env, machine, rows } = this.#parts
     if (machine.ownership.state(rows, slot) !== 'owned') return true
@@ -195,9 +195,9 @@ export class Eraser {
   }
 
   /**
-   * Charges a step to the user's tenant, or returns false if the step must wait. The steps run
-   * after their call has ended, so its limits do not slow them. They do not wait in the tenant's
-   * queue, because an erasure must finish however busy its tenant is.
+   * Charges a step to the user's tenant, or returns false if the step must wait. Steps run after
+   * the original call has returned, so that call's limits do not throttle them. They bypass the
+   * tenant's queue, because an erasure must finish however busy its tenant is.
    */
   #tryChargeTenant(uid: string): boolean {
     const { env } = this.#parts
@@ -217,8 +217,7 @@ export class Eraser {
     for (const session of machine.users.sessions(rows, slot, uid, first)) {
       yield* this.#eraseSession(user, session, { beginsAtMs, position: ++position })
     }
-    // The user may have blocked users with whom there is no conversation. Their sessions are erased
-    // too.
+    // Also erase the sessions with blocked users, even where no conversation exists.
     for (const peer of machine.settings.privacy(rows, user).blocked) {
       yield* this.#eraseSession(user, p2pSession(uid, peer), { beginsAtMs, position })
     }
@@ -230,7 +229,8 @@ export class Eraser {
 
   /**
    * All slots, including those of a split that happens meanwhile.
-   * @param among limits them to the families of these slots, which may have been split since.
+   * @param among if specified, yields only the families of these slots, which may since have been
+   *   split.
    */
   *#allSlots(among?: readonly number[]): Generator<number> {
     const { env } = this.#parts
@@ -270,7 +270,7 @@ export class Eraser {
         })
         const answer = (yield done =>
           request(result => {
-            // The table alone may be outdated.
+            // Postpone only after a failed request, because the table may be stale.
             if (result || !mayPostpone || !this.#isDown(slot)) return done(result)
             silentSets.add(setOf(slot))
             slots.push(slot)
@@ -306,8 +306,7 @@ export class Eraser {
     const id = parseSession(session)
     const homeSlot = env.table().slotOf(id.routingKey)
     let clearedTo = 0
-    // The routers are examined before the archive, because a message may move to the archive at any
-    // time.
+    // Check the routers before the archive, because a message may be archived at any time.
     for (const inArchive of [false, true]) {
       for (let from = 1; from > 0; ) {
         const answer = yield* this.#call(homeSlot, 'ERASE', { uid, session, from, inArchive })
@@ -315,8 +314,8 @@ export class Eraser {
         clearedTo = Math.max(clearedTo, answer.latest)
       }
     }
-    // The restriction in the other slot is reset first. Once the user's own settings are reset,
-    // nothing shows that it is out of date.
+    // Reset the restriction in the other slot first. Once the user's own settings are reset,
+    // nothing would show that the restriction is stale.
     const before = machine.settings.of(rows, user, session)?.version ?? 0
     const version = nextVersion(before, machine.eras.get(rows, slot))
     const otherSlot = env.table().slotOf(peerOf(id, uid) ?? id.routingKey)

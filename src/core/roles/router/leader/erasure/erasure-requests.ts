@@ -35,7 +35,7 @@ interface Ports extends SharedPorts {
   readonly eraser: Eraser
 }
 
-/** One USER_ROOMS examines rooms up to one of these limits. */
+/** Limits on how much one USER_ROOMS request scans. */
 const pageRooms = 8
 const pageBytes = 256 * 1024
 
@@ -90,8 +90,8 @@ export class ErasureRequests {
   }
 
   /**
-   * The slot of a request, after a check of its sender: only the eraser of a router may request
-   * single steps.
+   * Authorizes the sender and returns the request's slot. Only a router's eraser may request
+   * individual steps.
    */
   #slotOf(from: EndpointId, request: Request): number {
     const { parts, routes } = this.#ports
@@ -150,7 +150,10 @@ export class ErasureRequests {
     )
   }
 
-  /** Erases a page of archived messages by recalling them, so devices, sinks and files follow. */
+  /**
+   * Erases a page of archived messages by recalling them, which also updates devices, sinks and
+   * attachments.
+   */
   #eraseArchived(from: EndpointId, request: Packet<'ERASE'>): void {
     const { parts, replies } = this.#ports
     const { slot, slotEpoch, payload } = request
@@ -190,8 +193,7 @@ export class ErasureRequests {
   #readRooms(from: EndpointId, request: Packet<'USER_ROOMS'>, scanned: Scanned): void {
     const { slot, after } = request.payload
     const prefix = slotRowKey(slot, keepingRoomRows, '')
-    // The character `0` follows the slash that ends the prefix, so the range has all keys with that
-    // prefix.
+    // `0` is the character after `/`, so the range covers all keys with the prefix.
     const range = { after: prefix + after, before: `${prefix.slice(0, -1)}0`, maxBytes: 1_024 }
     this.#ports.parts.readRows(range, ({ rows, more }) => {
       const rooms = rows.map(([key]) => slotRowName(key).id)

@@ -24,8 +24,9 @@ export function isRetired(parts: RouterParts, uid: string): boolean {
 }
 
 /**
- * Why the leader must not propose an unban. Each retirement counts as a change of the user, so one
- * that is logged but not applied yet makes the command fail, unless `after` anticipates it.
+ * Returns the reason to refuse an unban, if any. Retiring a uid counts as a user change. So a
+ * retirement that is logged but not yet applied makes the command fail, unless `after` already
+ * counts it.
  */
 export function unbanRefusal(
   parts: RouterParts,

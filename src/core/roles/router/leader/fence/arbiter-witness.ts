@@ -6,11 +6,11 @@ import type { RouterParts } from '../admission.ts'
 /** A leader reports its mark to the arbiters at this interval, while its log grows. */
 export const markReportMs = 1_000
 
-/** Asks the arbiters for their marks of this set, and reports new ones, in one term. */
+/** Fetches this set's marks from the arbiters and reports new marks. Lasts for one leader term. */
 export class ArbiterWitness {
   readonly #parts: RouterParts
   readonly #arbiters: () => readonly EndpointId[]
-  /** The marks of the last response; undefined before the first one. */
+  /** The marks in the latest response, or undefined until a response arrives. */
   #held: readonly SetMark[] | undefined
   /** The arbiter that has answered the last request. Only their leader answers. */
   #leader: EndpointId | undefined

@@ -56,7 +56,7 @@ class World extends RouterWorld {
     return (answer as Packet<'REGISTER_OK'>).payload
   }
 
-  /** Runs `whileCut` while s1 reaches no witness. */
+  /** Runs `whileCut` while s1 is cut off from all witnesses. */
   isolate(whileCut: () => void): void {
     this.cutOff('s2')
     this.cut.add('arbiter/1')

@@ -40,7 +40,7 @@ import type { WarmUp } from './warm-up.ts'
 /** Bounds of the retry backoff for WITNESS. In the state `waiting` it stays at the minimum. */
 const firstPauseMs = 50
 const pauseMaxMs = 1_000
-/** How a proof names the arbiters as its witness. Other witnesses are named by their set id. */
+/** The witness name that denotes the arbiters in a proof. Other witnesses use their set id. */
 const arbitersWitness = ''
 
 /** The state of a WITNESS request to another set. */
@@ -61,8 +61,8 @@ export function isAbandoned({ env, machine, rows, setId }: RouterParts): boolean
 export class Fence {
   /**
    * A leader that is not `open` refuses requests and does no background work.
-   * - `waiting`: it is the first one after a start, and a witness has not answered yet. Or it has
-   *   an uncommitted proof, which may just mean that a newer leader has replaced it.
+   * - `waiting`: it is the first leader since startup, and a witness has not answered yet. Or it
+   *   has an uncommitted proof, which may just mean that a newer leader has replaced it.
    * - `fenced`: the log has a proof, or belongs to an abandoned history.
    * - `resuming`: an operator has chosen this history, and `SetResumption` has not ended.
    */
@@ -73,25 +73,25 @@ export class Fence {
   readonly #arbiters: () => readonly EndpointId[]
   #ofArbiters: ArbiterWitness
   readonly #questions = new Map<string, Question>()
-  /** Witness → its proof, until that is proposed. */
+  /** The proofs that have not been proposed yet, keyed by witness. */
   readonly #proofs = new Map<string, CommandOf<'fence'>>()
-  /** The witnesses whose last response had a mark that this log lacks. */
+  /** The witnesses whose last response contained a mark that is missing from this log. */
   readonly #accusers = new Set<string>()
   /**
    * The era of the table's last recovery. A witness may have a different history after a recovery.
    */
   #era = 0
   #isLeading = false
-  /** The log has a proof, or will have one. */
+  /** Whether the log contains a proof, or is about to. */
   #hasProof = false
-  /** The set serves although some witness has not answered since the set started. */
+  /** Whether the set is serving even though a witness has not responded since the set started. */
   #isUnchecked = false
-  /** The current fence has been written to the process log. */
+  /** Whether the current fence has been written to the process log. */
   #isReported = false
   /** Whether this leader stopped waiting before all witnesses answered. */
   #hasGivenUp = false
   #isProposingCheck = false
-  /** The end of the wait for the witnesses; 0 if the leader does not wait. */
+  /** The deadline for the witnesses to respond, or 0 if the leader is not waiting. */
   #waitsUntilMs = 0
 
   constructor(
@@ -129,9 +129,7 @@ export class Fence {
     this.#update()
   }
 
-  /**
-   * A link to a witness has opened. It may have started from a newer disk, so it is asked again.
-   */
+  /** Queries a witness again when its link opens, since it may have restarted on a newer disk. */
   onContact(peer: EndpointId): void {
     if (isFrom(peer, 'arbiter')) {
       this.#ofArbiters.askAgain()
@@ -144,7 +142,7 @@ export class Fence {
     this.tick(this.#ports.parts.env.nowMs())
   }
 
-  /** Advances the check of the set. The router calls this method in each `state`. */
+  /** Advances the check against the witnesses. The router calls this regardless of `state`. */
   tick(nowMs: number): number {
     this.#update()
     if (!this.#branchStart.isWitnessed) return restMs
@@ -165,9 +163,9 @@ export class Fence {
   }
 
   /**
-   * The mark to report to the arbiters, if any. Suppose the set runs on old disks by mistake: a
-   * mark from now would fence it after the right disks are restored. So an unchecked set reports
-   * none until the arbiters have answered and it has a new message to protect.
+   * The mark to report to the arbiters, if any. Suppose the set runs on old disks by mistake: a new
+   * mark would fence it after the right disks are restored. So an unchecked set reports none until
+   * the arbiters have answered and it has a new message to protect.
    *
    * The mark names the last change by a user or an operator, because the loss of later elections
    * and housekeeping is no reason to fence a set.
@@ -183,7 +181,7 @@ export class Fence {
 
   /**
    * The mark of the last applied entry, for the witnesses. Undefined unless this replica leads an
-   * `open` set: a mark from outdated disks would fence the newer ones when they are restored.
+   * `open` set: a mark from outdated disks would fence the newer disks when they are restored.
    */
   mark(): SetMark | undefined {
     const { machine, rows, replica } = this.#ports.parts
@@ -211,21 +209,19 @@ export class Fence {
     return !this.#isUnchecked || this.maySendTo(setId)
   }
 
-  /** Whether the set has served since a start, and the arbiters have not confirmed its log. */
+  /** Whether the set has been serving since startup without the arbiters confirming its log. */
   get mayBeOutdated(): boolean {
     return this.#isUnchecked && !this.#ofArbiters.hasAnswered
   }
 
-  /**
-   * Handles WITNESS_OK of an arbiter. Each response is checked, not only the first one of a term.
-   */
+  /** Handles an arbiter's WITNESS_OK. Every response is checked, not just the first in a term. */
   onArbiterAnswer(from: EndpointId, answer: Packet<'WITNESS_OK'>): void {
     if (!isFrom(from, 'arbiter') || !this.#branchStart.isWitnessed) return
     this.#ofArbiters.onAnswer(from, answer)
     this.#check(arbitersWitness, answer.payload.marks)
   }
 
-  /** Fences the set, because another one has applied items that its outbox lacks. */
+  /** Fences this set because another set has applied items that are missing from our outbox. */
   onLostItems(witness: string): void {
     this.#addProof({ witness, lost: undefined })
   }
@@ -261,7 +257,7 @@ export class Fence {
   }
 
   /**
-   * Compares a witness's marks with the log, and records a proof if one is missing. Marks from
+   * Compares a witness's marks with the log, and records a proof if a mark is missing. Marks from
    * before the last resumption are ignored: the operator has abandoned those histories.
    */
   #check(witness: string, marks: readonly SetMark[]): void {
@@ -303,7 +299,7 @@ export class Fence {
 
   /**
    * Records in the Raft log whether the set serves unchecked. Otherwise a second restart would hide
-   * that the rollback may have happened at the first one.
+   * that the rollback may have happened at the first restart.
    */
   #proposeCheck(): void {
     if (this.state !== 'open' || this.#isProposingCheck) return

@@ -36,7 +36,7 @@ export function historyReport(parts: RouterParts, fence: Fence) {
   }
 }
 
-/** Whether the log has seen a move or a resumption that the table lacks, or the reverse. */
+/** Whether the log and the routing table disagree about a move or a resumption. */
 function hasOtherSlots({ env, machine, rows, setId }: RouterParts): boolean {
   const { table } = env.table()
   const { ownership } = machine
@@ -48,7 +48,7 @@ function hasOtherSlots({ env, machine, rows, setId }: RouterParts): boolean {
     for (let slot = run.first; slot < run.first + run.count; slot++) {
       const state = ownership.state(rows, slot)
       const slotEpoch = ownership.slotEpoch(rows, slot)
-      // A new set has not taken the slots of the first table yet.
+      // A new set may not have claimed its slots from the first table yet.
       if (state === 'sealed' || state === 'imported' || (slotEpoch === 0 && run.slotEpoch === 1))
         continue
       if (state === 'owned' ? !isOwn || slotEpoch !== run.slotEpoch : isOwn) return true

@@ -18,7 +18,10 @@ export class WarmUp {
     this.#waitMs = waitMs
   }
 
-  /** Records the term in which the replica follows a leader. @param term 0 if it follows none. */
+  /**
+   * Records the term in which the replica follows a leader.
+   * @param term the leader's term, or 0 if the replica is not following a leader.
+   */
   follows(term: number, nowMs: number): void {
     if (term !== this.#term) {
       this.#term = term

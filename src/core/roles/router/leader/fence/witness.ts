@@ -33,8 +33,8 @@ export class Witness {
   }
 
   /**
-   * Proposes the newest mark of a set, unless it is stored. @returns false if too many commands are
-   * pending.
+   * Proposes a set's newest mark, unless it is already stored.
+   * @returns false if too many commands are pending.
    */
   store(setId: string): boolean {
     const { proposals } = this.#ports

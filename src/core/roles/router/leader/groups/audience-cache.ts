@@ -3,7 +3,7 @@ import type { RouterParts } from '../admission.ts'
 import { Audience } from './audience.ts'
 import type { OnlineUsers } from './online-users.ts'
 
-/** An audience of up to this size is built in one turn, so it never waits for room. */
+/** The maximum size of an audience that is built in one turn, and never waits for cache space. */
 const smallAudience = 512
 
 /**
@@ -15,16 +15,16 @@ export class AudienceCache {
   readonly #parts: RouterParts
   readonly #online: OnlineUsers
   readonly #listenersMax: number
-  /** The audiences by session, in the order of their last use. */
+  /** The audiences by session, least recently used first. */
   readonly #audiences = new Map<string, Audience>()
   /**
-   * The audiences that have not received their first page, each with the size that it can reach.
-   * Together these sizes are `#reserved`.
+   * The audiences that are still waiting for their first page, each with its maximum possible size.
+   * `#reserved` is the sum of these sizes.
    */
   readonly #unused = new Map<Audience, number>()
   readonly #leaving = new Set<Audience>()
   #reserved = 0
-  /** The size of the cache: each group counts as one, and so does each of its listeners. */
+  /** The cache size: the number of groups plus the number of listeners. */
   #size = 0
 
   constructor(parts: RouterParts, online: OnlineUsers, listenersMax: number) {
@@ -46,8 +46,8 @@ export class AudienceCache {
   }
 
   /**
-   * The audience of a group, which is created empty if the cache lacks it. The result is undefined
-   * while the audiences that are being built may fill the cache.
+   * Returns a group's audience, creating an empty audience on a cache miss. Returns undefined if
+   * the audiences under construction could already fill the cache.
    */
   open(group: GroupRef): Audience | undefined {
     const known = this.#audiences.get(group.session)
@@ -69,7 +69,7 @@ export class AudienceCache {
     return audience
   }
 
-  /** Marks an audience as the most recently used one, because it gets a page. */
+  /** Marks an audience as most recently used. Called when it is sent a page. */
   use(audience: Audience): void {
     this.#release(audience)
     this.#audiences.delete(audience.group.session)
@@ -106,8 +106,8 @@ export class AudienceCache {
   }
 
   /**
-   * Whether an audience is about to be removed. It must get no further page, or its digests would
-   * never end.
+   * Whether an audience is about to be removed. It must receive no more pages, or its digests would
+   * never drain.
    */
   isLeaving(audience: Audience): boolean {
     return this.#leaving.has(audience)

@@ -12,7 +12,7 @@ const isSame = (a: ConnectionRef, b: ConnectionRef): boolean =>
 /** A page being sent to the active listeners, which may take several turns. */
 export interface Round {
   readonly page: Page
-  /** The page ends with the newest message. */
+  /** Whether the page ends with the newest message. */
   readonly isWhole: boolean
   readonly listeners: Iterator<Listener>
   connections: number
@@ -25,11 +25,11 @@ export interface Round {
 export class Audience {
   readonly group: GroupRef
   /**
-   * The listeners who get each message. A connection is here until its gateway reports a different
-   * interest.
+   * The listeners who get each message. A connection stays in this map until its gateway reports a
+   * different interest.
    */
   readonly active = new Map<string, Listener>()
-  /** The listeners who get digests. Only a large group has them, from its first page on. */
+  /** The listeners who receive digests. Only set for a large group, when its first page is sent. */
   passive: { readonly shown: PassiveListeners; readonly hidden: PassiveListeners } | undefined
   /**
    * The users whose membership and connections the leader must look up before it sends the next
@@ -38,7 +38,7 @@ export class Audience {
   readonly unread = new Set<string>()
   /** Users who may be listeners, and are not in `unread` yet. */
   candidates: Iterator<string> | undefined
-  /** The first roster page not yet added to `unread`; undefined once all have been. */
+  /** The first roster page not yet added to `unread`; undefined once all pages are added. */
   next: number | undefined
   /** The page that some of the active listeners have yet to get. */
   round: Round | undefined
@@ -89,7 +89,7 @@ export class Audience {
     return this.#lists().some(([, listeners]) => listeners.has(uid))
   }
 
-  /** Replaces what is known of a user. Connections keep their interest. */
+  /** Replaces a user's listener entry. Existing connections keep their interest. */
   set(uid: string, listener: Listener | undefined): void {
     const { size } = this
     if (listener !== undefined && this.passive !== undefined) {
@@ -100,9 +100,9 @@ export class Audience {
   }
 
   /**
-   * Moves a connection to the list of another interest.
+   * Changes a connection's interest.
    * @returns the listener with only this connection, and its former interest; undefined if nothing
-   * has changed.
+   *   has changed.
    */
   setInterest(uid: string, connection: ConnectionRef, interest: Interest) {
     const known = this.#lists().flatMap(([, listeners]) => listeners.get(uid) ?? [])

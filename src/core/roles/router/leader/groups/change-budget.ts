@@ -13,8 +13,8 @@ import type { StorageQuota } from '../retention/storage-quota.ts'
 import type { TenantQuota } from '../retention/tenant-quota.ts'
 
 /**
- * These actions are not limited: they write no event, or they end something that was counted when
- * it began.
+ * The actions that are exempt from limits. They either write no event, or undo something that has
+ * already been charged.
  */
 const freeActions = new Set(['leave', 'remove', 'decline', 'dissolve', 'invite'])
 
@@ -40,7 +40,7 @@ export class ChangeBudget {
     this.#joins = new Limiter('groupJoins', parts.env, () => limits.joinsPerHour)
   }
 
-  /** Refuses a change of a user or a back end if the tenant of the group has reached its quota. */
+  /** Refuses a change by a user or a back end if the group's tenant has reached its quota. */
   tenantRefusal(payload: PayloadOf<'GROUP_CHANGE'>): ErrorCode | undefined {
     const { session, change } = payload
     if (freeActions.has(change.action) || !this.#limits.retention.quotas?.length) return undefined
@@ -61,8 +61,9 @@ export class ChangeBudget {
   }
 
   /**
-   * Counts a change, or returns its refusal. Call `giveBack` if it has had no effect.
-   * @param isSettled no command of the group is being logged, so its rows predict the result.
+   * Charges for a change, or returns a refusal. Call `giveBack` if the change had no effect.
+   * @param isSettled whether the group has no commands in flight, so that its rows predict the
+   *   result.
    */
   take(payload: PayloadOf<'GROUP_CHANGE'>, isSettled: boolean): ErrorCode | { giveBack(): void } {
     const { uid, session, change } = payload
@@ -89,7 +90,7 @@ export class ChangeBudget {
     const isLimitedAdd = change.action === 'add' && member(uid)?.role === 'member'
     for (const one of new Set(change.action === 'join' ? [uid] : isLimitedAdd ? change.uids : [])) {
       if (isSettled && isPresent(member(one))) continue
-      // A member must not use up the joins of the user whom it adds.
+      // Use a separate key, so that a member cannot exhaust the added user's own join limit.
       const key = isLimitedAdd ? `${uid} adding ${one} to ${session}` : `${one} in ${session}`
       if (this.#joins.of(key).tryTake() > 0) {
         giveBack()

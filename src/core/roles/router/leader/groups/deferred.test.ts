@@ -9,7 +9,7 @@ const [ann] = near
 const [bob] = far
 const root = 2
 
-/** `ann` has written the root, which `bob` has not read. */
+/** A group in which `ann` has written a thread root that `bob` has not read. */
 class World extends GroupWorld {
   constructor() {
     super()

@@ -10,11 +10,11 @@ import {
   messageKinds
 } from '#protocol/packets/message-header.ts'
 
-/** A digest with this many entries is full. With one more page, it still fits in a summary. */
+/** The entry count at which a digest is full. One more page would still fit in a summary. */
 const entriesMax = 4_096
 /**
- * A digest tracks the replies of at most this many threads. The next heartbeat of a device finds
- * those in further threads.
+ * The maximum number of threads whose replies a digest tracks. A device discovers replies in other
+ * threads with its next heartbeat.
  */
 const threadsMax = 256
 
@@ -28,13 +28,13 @@ const routineActions: ReadonlySet<GroupEvent['action']> = new Set([
   'decline'
 ])
 
-/** When a digest has to be sent. `never`: only together with later messages. */
+/** When a digest must be sent. `never` means that it is only sent along with later messages. */
 export type Urgency = 'never' | 'soon' | 'now'
 
 /**
- * Collects consecutive messages of a large group for its passive devices. It sorts them into those
- * that the devices get as they are, and those that summaries replace. It keeps only msgids, so that
- * a recall also affects what is not sent yet. See docs/internals/large-groups.md.
+ * Collects consecutive messages of a large group for its passive devices. Each message is either
+ * delivered in full or replaced by a summary. The digest stores only msgids, so a recall also
+ * applies to messages that are still unsent. See docs/internals/large-groups.md.
  */
 export class Digest {
   readonly isShown: boolean
@@ -44,21 +44,24 @@ export class Digest {
   urgency: Urgency = 'never'
   hasEvents = false
   readonly counted: number[] = []
-  /** The root of each thread → its newest reply. */
+  /** Maps each thread root to its newest reply. */
   readonly replies = new Map<number, number>()
   /**
-   * User → the last message that was due to the user at once, such as a mention. For this user the
-   * digest begins after that message. If its page was lost, the device therefore sees a gap, and
-   * requests the message; a summary over it would hide the loss.
+   * For each user, the last message that had to be sent immediately, such as a mention. The user's
+   * digest starts after that message. If the message was lost, the device therefore sees a gap and
+   * fetches it, whereas a summary covering it would hide the loss.
    */
   readonly sentTo = new Map<string, number>()
   readonly #isListener: (uid: string) => boolean
   readonly #kept: number[] = []
   readonly #routineEvents: number[] = []
-  /** A message with new reactions → the newest of them. That one is sent with the counts of all. */
+  /** Maps each message to its newest reaction, which is sent with the total reaction counts. */
   readonly #reactions = new Map<number, number>()
 
-  /** Creates an empty digest. @param isShown whether its devices show the group. */
+  /**
+   * Creates an empty digest.
+   * @param isShown whether the receiving devices are displaying the group.
+   */
   constructor(isShown: boolean, isListener: (uid: string) => boolean) {
     this.#isListener = isListener
     this.isShown = isShown
@@ -69,7 +72,7 @@ export class Digest {
     return entries + this.sentTo.size + this.#reactions.size >= entriesMax
   }
 
-  /** Whether `add` can take messages from this one on. */
+  /** Whether the message continues the digest without a gap, as `add` requires. */
   isContinuedBy({ msgid }: Message): boolean {
     return this.last === 0 || msgid <= this.last + 1
   }
@@ -77,7 +80,7 @@ export class Digest {
   /**
    * Adds the next messages of the group.
    * @param preview the msgid of the group's newest message in the main timeline.
-   * @returns the messages that only some users get, by user. They are due at once.
+   * @returns the messages addressed to individual users, by uid. They must be sent immediately.
    */
   add(messages: readonly Message[], preview: number): Map<string, number[]> {
     const personal = new Map<string, number[]>()
@@ -97,10 +100,7 @@ export class Digest {
     return personal
   }
 
-  /**
-   * The msgids of the messages that are sent as they are, in no order. Admins also get each join
-   * and leave.
-   */
+  /** Returns the unsorted msgids to deliver in full. Admins also get every join and leave. */
   kept(isAdmin: boolean): number[] {
     return [...this.#kept, ...this.#reactions.values(), ...(isAdmin ? this.#routineEvents : [])]
   }
@@ -149,7 +149,7 @@ export class Digest {
   /**
    * The online users named in a join or leave. Each returned user takes an entry in `sentTo`, so
    * the offline users of a bulk change would fill the digest. They need no entry: every page
-   * contains the join and the leave of its reader (`PassiveListeners`).
+   * contains its reader's own join and leave events (`PassiveListeners`).
    */
   #listenersIn(event: Message): readonly string[] {
     return usersConcerned(event).filter(this.#isListener)

@@ -15,14 +15,14 @@ function create(world: GroupWorld, name: string, uids: string[]): void {
 
 let clientMsgId = 10_000
 
-/** Delivers a message to the leader, without a turn. */
+/** Passes a message to the leader without running a turn. */
 function post(world: GroupWorld, name: string): void {
   const sent = { uid: owner, deviceId: 'phone', clientMsgId: ++clientMsgId, type: 0 }
   const message = { ...sent, session: groupSession(name), body: Buffer.from('hi') }
   world.post(world.leader('s1').endpoint, 'APPEND', message, world.routedBy(name))
 }
 
-/** For each turn of the leader, the number of connections that get a page, by session. */
+/** Runs `count` leader turns. For each, returns how many connections got a page, by session. */
 function turnsOf(world: GroupWorld, count: number): Record<string, number>[] {
   const { router, env } = world.leader('s1')
   return Array.from({ length: count }, () => {

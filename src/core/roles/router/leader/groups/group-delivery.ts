@@ -15,7 +15,7 @@ import type { OnlineUsers } from './online-users.ts'
 import { type Listener, PageViews, pausePerConnectionMs } from './page-views.ts'
 import { PassiveListeners } from './passive-listeners.ts'
 
-/** A group whose messages from `msgid` on are not sent yet. */
+/** A group with unsent messages, starting at `msgid`. */
 export interface Backlog extends GroupRef {
   msgid: number
 }
@@ -27,27 +27,25 @@ export interface GroupOutput {
   withhold(userSlot: number, backlog: Backlog): void
 }
 
-/** Maximum groups with unsent messages. Heartbeats find the messages of further groups. */
+/** The maximum number of groups with a backlog. Beyond it, delivery is left to heartbeats. */
 export const backlogsMax = 65_536
-/** One turn looks up at most this many members for pages, and as many again for digests. */
+/** The maximum member lookups per turn. Pages and digests each get this budget. */
 const lookUpsPerTurn = 512
-/**
- * A member who is known to be offline, or who gets a page, counts as this fraction of a look-up.
- */
+/** The cost, in lookups, of skipping a member known to be offline or of sending a member a page. */
 const visitCost = 1 / 8
-/** A group whose audience has no room in the cache is examined again after this time. */
+/** The retry delay for a group whose audience does not fit in the cache. */
 const roomRetryMs = 10
 const pageBytes = 128 * 1024
 /**
- * The first digest of a leader also covers this many earlier messages, which the previous leader
- * may have collected and not sent.
+ * A new leader's first digest also covers this many earlier messages, which the previous leader may
+ * have collected and not sent.
  */
 const overlapMessages = 256
 
 /**
- * Sends the messages of groups to the gateways of their members in this set, each page once per
- * gateway. The connections of the members are cached, and updated one user at a time.
- * The work of a turn is limited, and the group that reaches the limit is last in the next turn.
+ * Sends group messages to the gateways of this set's members, each page once per gateway. Member
+ * connections are cached, and updated one user at a time. Each turn has a work budget, and the
+ * group that exhausts it goes last in the next turn.
  */
 export class GroupDelivery {
   readonly #parts: RouterParts
@@ -58,7 +56,7 @@ export class GroupDelivery {
   readonly #backlogs = new Map<string, Backlog>()
   /** Passive listeners whose digests are not sent yet. */
   readonly #digests = new Map<PassiveListeners, Audience>()
-  /** Uid → slot, for users whose connections have changed in this turn. */
+  /** The slot of each user whose connections changed in this turn, keyed by uid. */
   readonly #changedUsers = new Map<string, number>()
   #lookUpsLeft = 0
   #wakesAtMs = 0
@@ -84,7 +82,7 @@ export class GroupDelivery {
     this.#changedUsers.clear()
   }
 
-  /** Schedules the messages of a group from this one on. */
+  /** Schedules a group's messages for delivery, starting at `msgid`. */
   add({ slot, session }: GroupRef, msgid: number): void {
     const known = this.#backlogs.get(session)
     if (known !== undefined) known.msgid = Math.min(known.msgid, msgid)
@@ -95,7 +93,7 @@ export class GroupDelivery {
 
   /**
    * Records that the membership of some users has changed.
-   * @param uids undefined: any member may have changed, and the audience is rebuilt.
+   * @param uids the affected users, or undefined if unknown, which rebuilds the audience.
    */
   membersChanged(session: string, uids: readonly string[] | undefined): void {
     const audience = this.#audiences.find(session)
@@ -127,8 +125,8 @@ export class GroupDelivery {
 
   /**
    * Sends the newest message to a connection whose interest has changed. Its gateway may have
-   * dropped pages that were made for the former interest. From this message, the device sees what
-   * it lacks.
+   * dropped pages that were made for the former interest. The newest message lets the device detect
+   * what it missed.
    */
   #sendNewest(
     { group }: Audience,
@@ -173,8 +171,8 @@ export class GroupDelivery {
   }
 
   /**
-   * Sends a page of each group with a backlog, as far as the turn allows.
-   * @returns the time at which there is work again.
+   * Sends one page for each group with a backlog, within the turn's budget.
+   * @returns the time at which more work is due.
    */
   #sendBacklogs(nowMs: number): number {
     this.#lookUpsLeft = lookUpsPerTurn
@@ -202,8 +200,8 @@ export class GroupDelivery {
   }
 
   /**
-   * Sends the digests that are due, as far as the turn allows.
-   * @returns the time at which there is work again.
+   * Sends the digests that are due, within the turn's budget.
+   * @returns the time at which more work is due.
    */
   #sendDigests(nowMs: number): number {
     this.#lookUpsLeft = lookUpsPerTurn
@@ -223,7 +221,7 @@ export class GroupDelivery {
   }
 
   /**
-   * Looks up the users of an audience that are new or have changed.
+   * Looks up an audience's new and changed users.
    * @returns false if the turn has used up its look-ups before the audience is complete.
    */
   #update(audience: Audience): boolean {
@@ -240,7 +238,7 @@ export class GroupDelivery {
     }
   }
 
-  /** Takes the next candidate, or the next page of the roster. */
+  /** Queues the next candidate, or the next roster page, for lookup. */
   #addUnread(audience: Audience): void {
     const { group, unread, candidates } = audience
     if (candidates !== undefined) {
@@ -292,7 +290,7 @@ export class GroupDelivery {
       } while (audience.round !== undefined && this.#lookUpsLeft > 0)
       this.#sendViews(views, audience.passive && 'all')
       if (audience.round !== undefined) return
-      // If the page was full, further messages wait, so the pause is half as long.
+      // Halve the pause after a full page, because more messages are waiting.
       const pauseMs = round.connections * pausePerConnectionMs * (round.isWhole ? 1 : 0.5)
       audience.pausedUntilMs = nowMs + pauseMs
     }
@@ -300,8 +298,8 @@ export class GroupDelivery {
   }
 
   /**
-   * Takes a page from the backlog, and adds it to the digests. Undefined if there is nothing to
-   * send. A backlog without messages has the msgid `endless`.
+   * Takes a page from the backlog, and adds it to the digests. Returns undefined if there is
+   * nothing to send. An empty backlog has the msgid `endless`.
    */
   #beginRound(backlog: Backlog, audience: Audience, nowMs: number): Round | undefined {
     const { session, msgid } = backlog
@@ -322,8 +320,8 @@ export class GroupDelivery {
   }
 
   /**
-   * The passive listeners of a group, which its first page creates; undefined unless the group is
-   * large.
+   * Returns a large group's passive listeners, creating them for its first page. Returns undefined
+   * for other groups.
    * @param next the page that is being sent.
    */
   #passiveOf(audience: Audience, next: Page): Audience['passive'] {

@@ -12,7 +12,7 @@ import type { RouterParts } from '../admission.ts'
 import { sessionRowOf, userOf } from '../conversations/user-views.ts'
 import type { SessionRoutes } from '../session-routes.ts'
 
-/** Answers the reads about groups. */
+/** Serves read requests for groups. */
 export class GroupReads {
   readonly #parts: RouterParts
   readonly #routes: SessionRoutes
@@ -58,9 +58,7 @@ export class GroupReads {
     }
   }
 
-  /**
-   * Answers GROUP_MEMBERS. A page ends with a whole row of the roster, and each row is one step.
-   */
+  /** Answers GROUP_MEMBERS, yielding after each roster row. Pages end on row boundaries. */
   *members(
     request: PayloadOf<'GROUP_MEMBERS'>
   ): Generator<undefined, PayloadOf<'GROUP_MEMBERS_OK'> | ErrorCode> {
@@ -77,7 +75,7 @@ export class GroupReads {
     }
     const enough = Math.min(request.enough || groupLimits.pageMembers, groupLimits.pageMembers)
     const members: GroupMember[] = []
-    // A cursor below `shardCount` is a shard. A higher one names a bucket.
+    // A cursor below `shardCount` is a shard number. Any other cursor identifies a bucket.
     let next: number | undefined = after < shardCount ? after * bucketsPerShard : after - shardCount
     while (next !== undefined && next < bucketCount) {
       if (members.length >= enough) {
@@ -86,7 +84,7 @@ export class GroupReads {
       }
       const page = groups.page(rows, group, next, filter)
       const found = shown(page.members)
-      // The cost of the response covers listed members, but not former ones or near misses.
+      // Charge for the members that were read but filtered out. The response covers the rest.
       this.#parts.work.bytes += prices.value * (page.members.length - found.length)
       members.push(...found)
       next = page.next

@@ -22,7 +22,7 @@ import { prepareChange } from './prepare-change.ts'
 
 type Settle = (result: unknown, changed: boolean) => void
 
-/** The commands of a group that are being logged. */
+/** A group's commands that have been proposed but not yet applied. */
 interface Unapplied {
   commands: number
   /** The users that these commands may add. */
@@ -31,8 +31,8 @@ interface Unapplied {
 }
 
 /**
- * Proposes the changes of the groups whose home is here, and routes their messages. Each callback
- * of a proposal runs exactly once, so no state remains after a term.
+ * Proposes changes to the groups homed in this set, and routes their messages. Every proposal
+ * callback runs exactly once, so no state outlives a term.
  */
 export class GroupRequests {
   hasWork = false
@@ -41,7 +41,7 @@ export class GroupRequests {
   readonly #proposals: Proposals
   readonly #limits: RouterLimits
   readonly #unapplied = new Map<string, Unapplied>()
-  /** Changes whose preparation continues in a later turn. One of them runs in each. */
+  /** Changes whose preparation is paused. Each turn resumes one change. */
   readonly #paused: (() => void)[] = []
 
   constructor(parts: RouterParts, proposals: Proposals, limits: RouterLimits) {
@@ -93,20 +93,20 @@ export class GroupRequests {
     return { localMembers, targetSets }
   }
 
-  /** Whether no change of the group is being logged. */
+  /** Whether the group has no changes in flight. */
   isSettled(session: string): boolean {
     return !this.#unapplied.has(session)
   }
 
   /**
-   * Proposes a change of a group.
+   * Proposes a group change.
    * @param settle receives the result of the command, or a refusal. It is not called if the term
-   * ends first.
+   *   ends first.
    */
   propose(request: Packet<'GROUP_CHANGE'>, settle: Settle): void {
     const { session, change } = request.payload
     const { table } = this.#parts.env.table()
-    // The invitation of a recovered group may have been revoked.
+    // After a recovery, the group may still hold an invitation that was revoked.
     if (change.action === 'join' && isClosedTo(table, parseSession(session).routingKey)) {
       settle(commandError('SET_UNAVAILABLE'), false)
       return
@@ -168,12 +168,12 @@ export class GroupRequests {
   }
 
   /**
-   * Introduces the members of a large group again, one step after the other. If a step fails, the
-   * next message of the group begins again.
+   * Reintroduces a large group's members in sequential steps. If a step fails, the group's next
+   * message restarts the process.
    */
   #introduceFrom(command: CommandOf<'introduceAgain'>, from: number): void {
     const { env, machine, rows } = this.#parts
-    // After a split, the owners in the command lack the new slots.
+    // After a split, the command's owner list is missing the new slots.
     const isOutdated = env.table().table!.splits?.some(({ epoch }) => epoch > command.epoch)
     const writer = isOutdated ? undefined : this.#proposals.open()
     if (writer === undefined) return
@@ -246,7 +246,7 @@ export function checkChange({ uid, change }: PayloadOf<'GROUP_CHANGE'>): void {
   }
 }
 
-/** Throws FEATURE_DISABLED for a setting that not all nodes know. */
+/** Throws FEATURE_DISABLED for a setting that some nodes do not support yet. */
 export function checkSettingLevels({ env }: RouterParts, settings: SettingsPatch): void {
   for (const [name, value] of Object.entries(settings)) {
     if (value !== undefined && !hasLevel(env.table().table, levelOfSetting(name, value))) {
@@ -257,7 +257,7 @@ export function checkSettingLevels({ env }: RouterParts, settings: SettingsPatch
 
 /**
  * Throws USER_DEACTIVATED if a change names a deactivated user. Only a back end may add such users,
- * and no caller can transfer ownership to one.
+ * and no caller can transfer ownership to them.
  */
 export function checkDeactivated(
   parts: RouterParts,

@@ -365,9 +365,9 @@ describe('the members of a group', () => {
 })
 
 describe('the cost of a group', () => {
-  /** Rows that one message changes in both sets, and the packets that carry it. */
+  /** Measures the rows that one message changes in both sets, and the packets that carry it. */
   function costOfMessage(made: GroupWorld) {
-    // The fifth id of a device gives it a row for deduplication.
+    // A device gets its own deduplication row with its fifth message id.
     for (let i = 0; i < 5; i++) made.send(owner)
     // Wait until more than a second after the outbox was trimmed.
     made.pass(2_500)

@@ -17,7 +17,7 @@ class RosterWorld extends GroupWorld {
   readonly locals = Array.from({ length: 1_200 }, (_, i) => `${i}`.padEnd(60, 'x')).filter(
     uid => this.view.owner(this.view.slotOf(uid))!.setId === 's1'
   )
-  /** The owner sends ten messages per second. */
+  /** If true, the owner sends ten messages per second. */
   isBusy = false
   /** Whether a piece would arrive after the timeout of its call. */
   isLate = (_piece: Buffer): boolean => false
@@ -44,7 +44,7 @@ class RosterWorld extends GroupWorld {
     return this.carried.flatMap(({ packet }) => basesIn(packet).map(({ length }) => length))
   }
 
-  /** Each piece takes one tick. */
+  /** Delays each piece by one tick. */
   #delayPieces(): void {
     for (const { router } of this.nodes.values()) {
       const onPacket = router.onPacket.bind(router)

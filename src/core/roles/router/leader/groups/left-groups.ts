@@ -4,10 +4,10 @@ import { writeCommand } from '../../state/commands.ts'
 import type { GroupRef } from '../../state/groups/groups.ts'
 import type { SharedPorts } from '../shared-ports.ts'
 
-/** One tick records at most this many groups. Further ones wait until a read finds them again. */
+/** The maximum groups recorded per tick. The rest are handled when a read finds them again. */
 const notedMax = 1_024
 
-/** Removes the groups that users have left from their indexes, when a read finds them there. */
+/** Lazily removes groups from a user's index when a read finds that the user has left them. */
 export class LeftGroups {
   readonly #ports: SharedPorts
   /** The groups to remove, by user. */

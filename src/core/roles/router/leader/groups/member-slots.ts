@@ -4,17 +4,17 @@ import type { GroupRef } from '../../state/groups/groups.ts'
 import { isPresent } from '../../state/groups/member.ts'
 import type { RouterParts } from '../admission.ts'
 
-/** One call reads this many members of a large group. An empty row counts as a few. */
+/** The number of a large group's members read per call. Each row also costs `rowCost` members. */
 const membersPerCall = 2_048
 const rowCost = 4
 
-/** The slots of the members in the roster, as far as it was read. */
+/** The slots of the roster members that have been read so far. */
 interface Count {
   readonly splitCount: number
   readonly slots: Set<number>
-  /** The bucket at which the roster continues; undefined at its end. */
+  /** The next roster bucket to read, or undefined once the whole roster has been read. */
   next: number | undefined
-  /** The roster may have forgotten former members, whose sets still have copies. */
+  /** Whether the roster may have evicted former members whose sets still have copies. */
   mayLackMembers: boolean
 }
 
@@ -24,14 +24,14 @@ interface Count {
  */
 export class MemberSlots {
   readonly #parts: RouterParts
-  /** The key is the cached row with the group's data, so the row cache bounds this one too. */
+  /** Keyed by the group's cached row, so the row cache also bounds the size of this map. */
   readonly #counts = new WeakMap<object, Count>()
 
   constructor(parts: RouterParts) {
     this.#parts = parts
   }
 
-  /** The slots of all current and former members, and perhaps other slots of their families. */
+  /** Returns the slots of all current and former members, and possibly others in their families. */
   of(group: GroupRef): Iterable<number> {
     const { env, machine, rows } = this.#parts
     const table = env.table().table!
@@ -47,7 +47,7 @@ export class MemberSlots {
     return new Set(info.slots.flatMap(slot => slotFamily(slot, table)))
   }
 
-  /** Records that these users have joined or left. Undefined: any user. */
+  /** Records that `uids` joined or left. Undefined means that any member may have changed. */
   membersChanged(group: GroupRef, uids: readonly string[] | undefined): void {
     const { env, machine, rows } = this.#parts
     const { table } = env.table()

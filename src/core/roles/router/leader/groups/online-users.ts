@@ -7,7 +7,7 @@ const pageBytes = 64 * 1024
 
 /**
  * The users of this set who may be online, so that a new leader need not look up each member of a
- * large group. Every replica keeps them, from the first message of such a group on.
+ * large group. Every replica tracks them, starting with the first message in any large group.
  */
 export class OnlineUsers {
   hasWork = false
@@ -29,7 +29,7 @@ export class OnlineUsers {
     return this.#isComplete ? this.#uids : undefined
   }
 
-  /** The set of users follows the rows, so it stays valid when the leadership changes. */
+  /** The user set is derived from the rows, so it stays valid across leadership changes. */
   onLeadership(): void {}
 
   request(): void {

@@ -10,7 +10,7 @@ import {
 } from '../../state/groups/member.ts'
 import { messageOverheadBytes } from '../sync/message-pages.ts'
 
-/** A member in this set who is online, with some or all connections. */
+/** An online member in this set, with some or all of that member's connections. */
 export interface Listener {
   readonly slot: number
   readonly member: Member
@@ -23,7 +23,7 @@ export interface Listener {
  */
 export const pausePerConnectionMs = 0.1
 
-/** What some members see of a page, and their connections. */
+/** A page as some members see it, together with those members' connections. */
 interface PageView {
   readonly pages: readonly Page[]
   readonly gateways: { readonly route: Route; readonly connIds: number[] }[]
@@ -35,7 +35,7 @@ export class PageViews {
   readonly #whole: PageView
   readonly #others = new Map<string, PageView>()
   readonly #first: number
-  /** A member who may read from this message on gets the page as it is; 0 if no member does. */
+  /** Members who can read back to this msgid get the page unchanged. 0 if no member does. */
   readonly #oldest: number
 
   constructor(page: Page) {
@@ -55,7 +55,7 @@ export class PageViews {
 
   /**
    * Adds a member to those who get the same view of the page.
-   * @returns the number of connections that get anything.
+   * @returns the number of connections that will receive messages.
    */
   add(member: Member, routes: readonly Route[]): number {
     const { from, to } = lastInterval(member)

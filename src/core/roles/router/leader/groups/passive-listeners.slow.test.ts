@@ -12,7 +12,9 @@ const [bob, cid, dan] = far
 /** After this time, no digest is pending. */
 const untilSentMs = delaysMs.hidden + 1_000
 
-/** A large group of four, in which `bob` has this interest. `news` returns what he gets next. */
+/**
+ * Creates a four-member large group in which `bob` has `interest`. `news` returns his new pages.
+ */
 function groupWith(interest: Interest) {
   const made = new GroupWorld({ limits: { largeGroupAbove: 2 } })
   made.change(owner, 'create', { uids: [local, bob, cid] })

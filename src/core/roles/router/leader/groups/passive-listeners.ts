@@ -9,14 +9,14 @@ import { digestPage } from './summary-pages.ts'
 
 /** How long a digest waits for further messages. */
 export const delaysMs = { shown: 1_000, hidden: 3_000 } as const
-/** Listeners that one turn serves. */
+/** The maximum number of listeners served per turn. */
 const listenersPerTurn = 2_048
 
 export interface PassiveOutput {
   send(views: PageViews): void
   /** Whether the user has a connection with any interest. */
   isListener(uid: string): boolean
-  /** Whether a slot's users may get the messages up to this one now. */
+  /** Whether a slot's users may now receive the messages up to `msgid`. */
   isServed(userSlot: number, msgid: number): boolean
 }
 
@@ -31,8 +31,8 @@ interface Round {
 type Batch = Map<string, PageViews | undefined>
 
 /**
- * The passive devices of a large group that either display it or do not. They receive digests,
- * except that messages concerning their own user are sent immediately.
+ * A large group's passive devices that share one interest, `shown` or `hidden`. They receive
+ * digests, except that messages concerning their own user are sent immediately.
  */
 export class PassiveListeners {
   readonly listeners = new Map<string, Listener>()
@@ -59,14 +59,14 @@ export class PassiveListeners {
     this.#digest = this.#newDigest()
   }
 
-  /** The time at which `flush` has something to do; Infinity while nothing is to be sent. */
+  /** The time at which `flush` is next due, or Infinity if there is nothing to send. */
   get dueAtMs(): number {
     if (this.#round !== undefined) return 0
     if (this.#digest.isFull) return 0
     return Math.max(this.#digest.urgency === 'now' ? 0 : this.#delayedUntilMs, this.pausedUntilMs)
   }
 
-  /** Whether the next page has to wait until the digest is sent. This bounds its size. */
+  /** Whether the next page must wait until the digest is sent, which bounds the digest's size. */
   get isFull(): boolean {
     return this.#digest.isFull || (this.#digest.isShown && this.#digest.urgency === 'now')
   }
@@ -77,8 +77,8 @@ export class PassiveListeners {
   }
 
   /**
-   * Adds messages that an earlier leader may not have sent. They cause no digest, but the next one
-   * covers them too.
+   * Adds messages that an earlier leader may not have sent. They do not trigger a digest, but are
+   * included in the next digest that is sent.
    */
   begin(earlier: readonly Message[]): void {
     for (const [uid, msgids] of this.#take(earlier)) this.#digest.sentTo.set(uid, msgids.at(-1)!)
@@ -94,8 +94,8 @@ export class PassiveListeners {
     const batch: Batch = new Map()
     for (const [uid, msgids] of personal) {
       const listener = this.listeners.get(uid)
-      // The listener first gets its part of the round in progress. If the personal page overtook
-      // that, the device would see a gap, and request the messages.
+      // First send the listener its part of the current round. If the personal page arrived
+      // earlier, the device would see a gap and fetch the messages.
       if (listener && this.#round) this.#addTo(earlier, this.#round.digest, listener)
       if (listener) this.#addTo(batch, digest, listener, msgids)
       digest.sentTo.set(uid, listener ? digest.last : msgids.at(-1)!)
@@ -105,8 +105,8 @@ export class PassiveListeners {
   }
 
   /**
-   * Begins or continues a round. Call it when it is due, and the listeners are up to date.
-   * @returns the number of listeners that it has visited.
+   * Starts or continues a round. The round must be due, and the listeners must be up to date.
+   * @returns the number of listeners visited.
    */
   flush(nowMs: number): number {
     if (this.#round === undefined) {
@@ -128,8 +128,8 @@ export class PassiveListeners {
   }
 
   /**
-   * Adds messages to the digest, and returns those that are due to individual users. A digest has
-   * no gap, so it restarts after one. The devices then request what they lack.
+   * Adds messages to the digest, and returns those addressed to individual users. A digest must be
+   * contiguous, so it restarts after a gap. Devices then fetch the missing messages.
    */
   #take(messages: readonly Message[]): Map<string, number[]> {
     const { machine, rows } = this.#parts
@@ -149,8 +149,8 @@ export class PassiveListeners {
 
   /**
    * Adds a listener to the page with its part of a digest.
-   * @param own further messages that this user gets as they are.
-   * @returns the number of connections that get anything.
+   * @param own additional msgids that this user receives in full.
+   * @returns the number of connections that will receive messages.
    */
   #addTo(batch: Batch, digest: Digest, listener: Listener, own?: readonly number[]): number {
     const { slot, member, routes } = listener
@@ -164,8 +164,7 @@ export class PassiveListeners {
     const isUsual = from === digest.after + 1 && isPresent && !(isAdmin || joins || own)
     const key = isUsual ? '' : `${from} ${to} ${joins} ${isPresent} ${isAdmin} ${own}`
     const views = getOrInsert(batch, key, () => {
-      // The join and the leave of the reader are always sent as they are: no summary may replace
-      // them.
+      // The reader's own join and leave events are always sent in full, never summarized.
       const kept = [...digest.kept(isAdmin), ...(own ?? []), period.from, period.to]
       const page = digestPage(this.#parts, this.#group, digest, { from, to, kept, isPresent })
       return page && new PageViews(page)

@@ -25,7 +25,9 @@ const attemptsMax = 4
 const lookupUsers = 200
 const membersPerTurn = 2_048
 
-/** Asks other sets for what a change depends on. Returns the change to log, or its refusal. */
+/**
+ * Fetches the facts that a change needs from other sets. Returns the change to log, or a refusal.
+ */
 export function* prepareChange(
   parts: RouterParts,
   { slot, payload }: Packet<'GROUP_CHANGE'>,
@@ -47,7 +49,7 @@ export function* prepareChange(
   }
   // A bot must not become the owner: it cannot manage a group, and cannot transfer it back.
   if (isTransfer && change.uids.some(isBotUid)) return 'FORBIDDEN'
-  // A guest must not become the owner either. Only the owner gets this refusal, because it shows
+  // A guest must not become the owner either. Only the owner gets this refusal, because it reveals
   // who is a guest.
   const mayTransfer = isTransfer && (uid === owner || uid === '')
   if (mayTransfer && (yield* isGuestMember(parts, at, change.uids[0]!))) return 'FORBIDDEN'
@@ -57,8 +59,8 @@ export function* prepareChange(
 }
 
 /**
- * Whether a member is a guest. The result is false if the member's set does not answer: that must
- * not stop a transfer.
+ * Whether a member is a guest. Returns false if the member's set does not respond, because an
+ * outage must not block an ownership transfer.
  */
 function* isGuestMember(parts: RouterParts, at: GroupRows, uid: string): Steps<boolean> {
   if (!isPresent(at.groups.member(at.rows, at.group, uid))) return false
@@ -66,8 +68,8 @@ function* isGuestMember(parts: RouterParts, at: GroupRows, uid: string): Steps<b
 }
 
 /**
- * Adding a user who has asked to join approves that request. It is valid only while the user could
- * make it again, so the approval waits for the user's set.
+ * Adding a user who has asked to join approves that request. The request is valid only if the user
+ * would still be allowed to make it, so the user's set is consulted first.
  */
 function* approvalRefusal(
   parts: RouterParts,
@@ -77,7 +79,7 @@ function* approvalRefusal(
   const { groups, rows, group } = at
   const { requests, settings } = groups.info(rows, group)
   for (const applicant of requests.filter(one => change.uids.includes(one))) {
-    // Somebody who may not add users must learn nothing about the requests.
+    // A caller who cannot add users must learn nothing about pending join requests.
     const refusal = memberRefusal(at, uid)
     if (refusal !== undefined) return refusal
     if (uid !== '' && !mayAdd(settings, groups.member(rows, group, uid)!.role)) return 'NOT_ADMIN'
@@ -88,7 +90,7 @@ function* approvalRefusal(
   return undefined
 }
 
-/** Undefined if the user's set does not answer. */
+/** Returns the user's access state, or undefined if the user's set does not respond. */
 function* accessOf(parts: RouterParts, uid: string): Steps<UserAccess | undefined> {
   const { env, machine, rows } = parts
   const slot = env.table().slotOf(uid)
@@ -98,7 +100,10 @@ function* accessOf(parts: RouterParts, uid: string): Steps<UserAccess | undefine
   return (yield* ask(parts, uid, 'LOOKUP', { uids: [uid] }))?.users[0]
 }
 
-/** Reserves a name at the home of its lower-case form. For that form, the command does it. */
+/**
+ * Reserves a name in the home set of its lowercase form. A name that is already lowercase is
+ * reserved by the command itself.
+ */
 function* nameRefusal(parts: RouterParts, name: string): Steps<ErrorCode | undefined> {
   const owner = groupNameOwner(name, parts.env.table().table!.tenants)
   if (owner === name) return undefined
@@ -118,8 +123,9 @@ function* nameRefusal(parts: RouterParts, name: string): Steps<ErrorCode | undef
 }
 
 /**
- * Puts the first successor who is not banned, and is not a bot or guest, into `uids`. It skips sets
- * that are down. Without a successor, `untilMs` is the version of the group that has none.
+ * Puts the first successor who is not banned, and is not a bot or guest, into `uids`. Sets that are
+ * down are skipped. If there is no successor, `untilMs` is set to the group version for which the
+ * search failed.
  */
 function* withSuccessor(
   parts: RouterParts,
@@ -156,7 +162,7 @@ function* withSuccessor(
   return silentSets.size > 0 ? retryLater : { ...change, untilMs: version }
 }
 
-/** The next members who could own the group, in their order. */
+/** Returns the next candidates for group ownership, in order of succession. */
 function* successorsAfter(
   { groups, rows, group }: GroupRows,
   after: Member | undefined,

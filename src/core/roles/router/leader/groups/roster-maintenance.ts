@@ -5,8 +5,8 @@ import type { SharedPorts } from '../shared-ports.ts'
 import type { GroupRequests } from './group-requests.ts'
 
 /**
- * One command corrects the rows of about this many members. A bucket of the largest group has about
- * 100.
+ * The approximate number of members whose rows one command corrects. For comparison, a bucket of
+ * the largest group holds about 100 members.
  */
 const membersPerTick = 512
 
@@ -29,7 +29,10 @@ export class RosterMaintenance {
     return this.#restate() || this.#settle() ? 0 : restMs
   }
 
-  /** Proposes the next parts of a restatement. @returns false if no group waits for one. */
+  /**
+   * Proposes the next parts of a restatement.
+   * @returns false if no group needs a restatement.
+   */
   #restate(): boolean {
     const { parts, proposals } = this.#ports
     const { ownership, groups } = parts.machine
@@ -49,7 +52,7 @@ export class RosterMaintenance {
   }
 
   /**
-   * Proposes the next step of the queue of replaced buckets.
+   * Proposes the next step in draining the replaced-bucket queue.
    * @returns false if the queue is empty.
    */
   #settle(): boolean {

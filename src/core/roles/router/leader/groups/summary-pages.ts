@@ -37,9 +37,9 @@ const anyMember: Member = {
   intervals: [{ from: 1, to: endless }]
 }
 
-/** What some members get of a digest. */
+/** The part of a digest that is sent to a subset of the members. */
 export interface DigestPart extends MsgidRange {
-  /** Messages that are sent as they are. */
+  /** The msgids that are sent in full instead of being summarized. */
   readonly kept: readonly number[]
   /**
    * Whether the readers are current members. A former member learns nothing about the current
@@ -85,8 +85,8 @@ export function digestPage(
 }
 
 /**
- * What a passive device gets in place of the messages that it has missed in one period of
- * membership: the events at both ends, the newest unread mentions, and summaries between them.
+ * Builds the page that replaces the messages a passive device missed during one membership period.
+ * It contains the events at both ends, the newest unread mentions, and summaries between them.
  */
 export function catchUpPage(
   parts: RouterParts,
@@ -102,7 +102,7 @@ export function catchUpPage(
   const kept = [...new Set([...intervals.flatMap(({ from, to }) => [from, to]), ...mentions])]
     .filter(msgid => missed.from <= msgid && msgid <= to)
     .sort((a, b) => a - b)
-  // The first range is empty. It is there because a page needs at least one.
+  // The first range is an empty placeholder, because a page needs at least one range.
   const ranges = [{ from: missed.from, to: 0 }, ...kept.map(msgid => ({ from: msgid, to: msgid }))]
   const { page, bytes } = pages.ofUser(uid, participant, ranges, 0, kept.length, limitBytes)
   const lastRead = page.messages.at(-1)?.msgid
@@ -123,8 +123,8 @@ export function catchUpPage(
 
 /**
  * Fills the gaps between some messages of a range with summaries.
- * @param group the facts of the group at the end of the range.
- * @param contentOf receives a predicate that matches the msgids of a gap.
+ * @param group the group's state at the end of the range.
+ * @param contentOf builds a gap's summary, given a predicate that matches the gap's msgids.
  */
 function withSummaries(
   range: MsgidRange,
@@ -164,7 +164,7 @@ function asPreview(message: Message | undefined): Message | undefined {
   return message && messageBytes(message) <= previewBytesMax ? message : undefined
 }
 
-/** A reaction with the counts of its target, which include the reactions that are not sent. */
+/** Adds the target message's reaction counts to a reaction. They include unsent reactions. */
 function withCounts(reaction: Message, shown: (msgid: number) => Message | undefined): Message {
   const header = reaction.header!
   const target = shown(header.target)?.header?.status

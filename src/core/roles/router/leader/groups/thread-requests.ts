@@ -51,17 +51,17 @@ export function checkGroupFields(sent: PayloadOf<'APPEND'>): void {
   }
 }
 
-/**
- * Marks a message whose mentions are to be listed. Replicas add only a marked message to the lists
- * of mentions.
- */
+/** Flags a message for mention indexing. Replicas add only flagged messages to mention lists. */
 export function withIndexedMentions(sent: PayloadOf<'APPEND'>): PayloadOf<'APPEND'> {
   const { header, session } = sent
   if (!header?.mentions.length || !isContent(sent) || !isGroup(session)) return sent
   return { ...sent, header: { ...header, indexed: true } }
 }
 
-/** Answers THREAD. @param done may be called at once. */
+/**
+ * Answers THREAD.
+ * @param done may be called synchronously.
+ */
 export function readThread(
   parts: RouterParts,
   request: PageRequest,
@@ -82,7 +82,7 @@ export function readThread(
   }
 }
 
-/** A visitor follows no thread. */
+/** Returns the user's state in a thread. A visitor never follows a thread. */
 function threadStateOf(parts: RouterParts, { uid, session, root }: PageRequest): ThreadState {
   const participant = participantOf(parts, sessionRowOf(parts, session), uid)
   if (participant === undefined) {
@@ -95,7 +95,10 @@ function threadStateOf(parts: RouterParts, { uid, session, root }: PageRequest):
   return threads.stateOf(threads.of(root))
 }
 
-/** Reads one page of a thread. @param index knows all replies of the thread. */
+/**
+ * Reads one page of a thread.
+ * @param index a view that covers all of the thread's replies.
+ */
 function readPage(
   parts: RouterParts,
   request: PageRequest,
@@ -130,7 +133,8 @@ function readPage(
 
 /**
  * Reads as many of these messages as fit into a page, in the given order.
- * @param done `count`: how many of the msgids are covered. No messages: the archive has failed.
+ * @param done receives the messages and `count`, the number of msgids covered. The messages are
+ *   absent if the archive read failed.
  */
 function readMessages(
   parts: RouterParts,
@@ -176,7 +180,7 @@ function readMessages(
   })
 }
 
-/** Answers THREADS: those with unread replies first, then the newest. One session is one step. */
+/** Answers THREADS, listing unread threads first and then the newest. Yields after each session. */
 export function* listThreads(
   parts: RouterParts,
   { uid, session }: PayloadOf<'THREADS'>
@@ -203,7 +207,7 @@ function groupsOf(parts: RouterParts, uid: string): Iterable<string> {
   return parts.machine.users.groups(parts.rows, userOf(parts, uid).slot, uid)
 }
 
-/** Answers MENTIONS. One group or one message is one step. */
+/** Answers MENTIONS, yielding after each group or message. */
 export function* listMentions(
   parts: RouterParts,
   { uid, skip }: PayloadOf<'MENTIONS'>,

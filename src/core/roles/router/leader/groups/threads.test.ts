@@ -16,7 +16,7 @@ const [ann, local] = near
 const [bob, cid, eve] = far
 const root = 2
 
-/** `ann` has written the root. */
+/** A group in which `ann` has written a thread root. */
 class ThreadWorld extends GroupWorld {
   constructor() {
     super()
@@ -207,7 +207,7 @@ describe('a thread between two users', () => {
       return typeof answer === 'string' ? answer : answer.msgid
     }
 
-    /** `ann` has written the root, after one other message. */
+    /** Has `ann` send one ordinary message, followed by the thread root. */
     begin(): this {
       this.send(ann, 'hello')
       this.send(ann, 'root')

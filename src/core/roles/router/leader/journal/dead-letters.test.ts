@@ -25,7 +25,7 @@ function setUp(maxCount = 0) {
     ann,
     session,
     key,
-    /** Delivers one batch, and confirms it twice. The receiver refuses the text `bad`. */
+    /** Delivers one batch, and acknowledges it twice. The receiver refuses the text `bad`. */
     deliver(): string[] {
       world.ask(world.leaderOf(key), 'EVENTS_LEASE', { sink, bootId: 1, error: '' })
       const { events, progress, resent } = pull({})

@@ -42,8 +42,8 @@ export class EventPage {
   }
 
   /**
-   * Adds the events of a slot that are redelivered to a sink, and then those after its position.
-   * @returns the position that the sink reaches; undefined if it gets nothing.
+   * Adds a slot's events for a sink: first any redeliveries, then the events after its position.
+   * @returns the sink's new position, or undefined if there is nothing to deliver.
    */
   addFor(sink: string, slot: number, after: number): number | undefined {
     const deadLetters = this.#state.machine.journal.deadLetters(this.#state.rows, slot, sink)
@@ -75,7 +75,7 @@ export class EventPage {
     return position
   }
 
-  /** Adds scanned rows. Returns the key of the last one, or undefined if no row follows it. */
+  /** Adds scanned rows. Returns the last row's key, or undefined if the scan is complete. */
   addStored({ rows, more }: RowPage, after: string): string | undefined {
     let last = after
     for (const [key, value] of rows) {
@@ -128,8 +128,8 @@ function nextItems({ machine, rows }: RouterParts, slot: number, after: number):
 }
 
 /**
- * Merges the events of several slots by time. `more`: later ones follow.
- * @param after position 0 stands for the last event before `fromMs`.
+ * Merges the events of several slots by time. `more` is true if later events exist.
+ * @param after the position to continue from in each slot. Position 0 starts at `fromMs`.
  */
 export function mergedEvents(
   state: RouterParts,

@@ -15,12 +15,10 @@ import { EventPage, mergedEvents } from './event-pages.ts'
 
 /** An exporter that has not renewed its lease for this long can be replaced. */
 const leaseMs = 3_000
-/** One batch reads this much of the stored messages of a slot, and of this many slots. */
+/** Scan limits per batch: the bytes of stored messages read per slot, and the number of slots. */
 const scanBytes = 64 * 1024
 const scansMax = 32
-/**
- * No further slot is read after this time, so that the response precedes a retry of the request.
- */
+/** The time budget for a scan, so that the response arrives before the request is retried. */
 const scanMs = 100
 /** Maximum dead-lettered events listed in a response. */
 const listedMax = 500
@@ -38,7 +36,7 @@ type Scan = SinkProgress & { readonly scanAfter: string }
 
 /** What the leader knows about a sink. */
 interface SinkState {
-  /** The slots that may have something for the sink; the one that has waited longest is first. */
+  /** The slots that may have events for the sink, longest-waiting first. */
   readonly due: Set<number>
   lease:
     | { holder: EndpointId; bootId: number; untilMs: number; error: string; warning: string }
@@ -53,13 +51,13 @@ export interface SinkStatus {
   /** The number of events that the sink has not received, and the age of the oldest one. */
   readonly waiting: number
   readonly lagMs: number
-  /** Events that were deleted before the sink got them, since the last replay. */
+  /** The number of events deleted before the sink received them, since the last replay. */
   readonly missed: number
   /** Dead-lettered events, which the receiver rejected because of their content. */
   readonly setAside: number
   /** The warning from the last receiver check; empty if none. */
   readonly warning: string
-  /** Slots whose stored messages an archive has yet to get. */
+  /** The number of slots whose stored messages have not yet been sent to the archive. */
   readonly scanning: number
   /** The error of the last attempt; empty if it succeeded. */
   readonly error: string
@@ -82,7 +80,10 @@ export class EventSource {
     this.#sinks.clear()
   }
 
-  /** Handles a request of an exporter or a reader. @returns false for a packet of another kind. */
+  /**
+   * Handles a request from an exporter or a reader.
+   * @returns false for a packet of another kind.
+   */
   take(from: EndpointId, received: Packet): boolean {
     if (!kinds.has(received.kind as EventRequest['kind'])) return false
     const request = received as EventRequest
@@ -96,10 +97,7 @@ export class EventSource {
     return true
   }
 
-  /**
-   * The state of each sink. It visits each slot, so it is only for status requests. Only the leader
-   * calls it.
-   */
+  /** Returns each sink's state. Visits every slot, so use it only for status. Leader only. */
   status(): SinkStatus[] {
     const { env, machine, rows } = this.#ports.parts
     const { journal, ownership } = machine
@@ -150,7 +148,7 @@ export class EventSource {
   }
 
   /**
-   * Grants or renews the lease of an exporter. The lease only avoids repeated deliveries: two
+   * Grants or renews the lease of an exporter. The lease only avoids duplicate deliveries: two
    * exporters would not lose or reorder events. An exporter in a drained zone loses the lease to
    * any other exporter.
    */
@@ -212,7 +210,7 @@ export class EventSource {
       if (reached === undefined) due.delete(slot)
       else progress.push({ ...at, position: reached })
     }
-    // Move each served slot to the back of the queue, so that a busy one cannot delay the others.
+    // Move each served slot to the back of the queue, so that a busy slot cannot delay others.
     for (const { slot } of progress) if (due.delete(slot)) due.add(slot)
     let untilMs = 0
     const scanNext = (): void => {
@@ -241,7 +239,7 @@ export class EventSource {
     })
   }
 
-  /** A split adds many slots without messages. One scan finds them, instead of three reads each. */
+  /** Finds the many empty slots that a split adds with one scan, instead of three reads each. */
   #findEmpty(scans: readonly Scan[], done: (empty: Scan[]) => void): void {
     const fresh = new Map(scans.filter(at => at.scanAfter === '').map(at => [at.slot, at]))
     if (fresh.size < 2) done([])
@@ -252,7 +250,7 @@ export class EventSource {
     }
   }
 
-  /** Adds the next stored rows of a slot. Its events follow after the last one. */
+  /** Adds a slot's next stored rows to the page. The slot's events follow its last row. */
   #scan(at: Scan, page: EventPage, done: (scanAfter: string | undefined) => void): void {
     const kinds = at.start === undefined ? [timelineRows.name] : scannedKinds
     const after = at.scanAfter || slotRowKey(at.slot, kinds[0]!, '')

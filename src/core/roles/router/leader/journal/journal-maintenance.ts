@@ -13,9 +13,9 @@ import type { SharedPorts } from '../shared-ports.ts'
  */
 const trimRoundMs = 60_000
 const trimRoundMinMs = 1_000
-/** The trimming takes short steps at this interval, because messages wait meanwhile. */
+/** The interval between trim steps. Each step is kept short, because it delays messages. */
 const trimStepMs = 250
-/** One command deletes this many events at most. */
+/** The maximum number of events that one command deletes. */
 const trimItems = 4_096
 const sweepBytes = 32 * 1024
 /** A slot with more bytes than this is searched without a scan of its other rows. */
@@ -35,12 +35,10 @@ export class JournalMaintenance {
   #trimAtMs = 0
   /** The slots in which to search for lost connections. */
   readonly #unswept = new Set<number>()
-  /**
-   * The slots that have left `#unswept` because a scan has found connections, or could not tell.
-   */
+  /** Slots removed from `#unswept` because a scan found connections or was inconclusive. */
   #suspected: number[] = []
   #isSweeping = false
-  /** Slot → the ownership epoch in which it was searched. */
+  /** For each slot, the ownership epoch in which it was last swept. */
   readonly #sweptEpochs = new Map<number, number>()
   #ownershipChanges = -1
   #expiries = 0
@@ -50,7 +48,7 @@ export class JournalMaintenance {
     this.#options = options
   }
 
-  /** The settings are logged before the first request of the term, so that it has its event. */
+  /** Logs the settings before the term's first request, so that the request produces its event. */
   onLeadership(leading: boolean): void {
     this.#unswept.clear()
     this.#suspected = []
@@ -149,7 +147,9 @@ export class JournalMaintenance {
     else if (this.#isSweeping) this.#scan()
   }
 
-  /** Skips the slots without connections. One read for each would keep an idle leader awake. */
+  /**
+   * Skips slots without connections in one scan. A read per slot would keep an idle leader busy.
+   */
   #scan(): void {
     const { parts } = this.#ports
     const { ownership, transfers } = parts.machine

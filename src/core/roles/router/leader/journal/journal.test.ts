@@ -25,7 +25,7 @@ function worldWith(sinks: (typeof feed)[], keepMs = 1_000) {
     send(count: number): void {
       for (let i = 0; i < count; i++) world.append(leader(), 'ann', 'bob', ++sent)
     },
-    /** Pulls and confirms batches until there is none. */
+    /** Pulls and acknowledges batches until none remain. */
     drain(sink: string, set = setId) {
       const exporter = { sink, bootId: 1 }
       world.ask(leader(set), 'EVENTS_LEASE', { ...exporter, error: '' })

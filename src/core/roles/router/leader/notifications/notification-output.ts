@@ -12,14 +12,14 @@ import type { RouterParts } from '../admission.ts'
 import type { Proposals } from '../proposals.ts'
 import { currentNotification } from './notification-view.ts'
 
-/** A sender that has not answered in this time is replaced by the next one. */
+/** How long to wait for a sender's response before trying the next sender. */
 const answerMs = 2_000
 /** After this many attempts without a response, notifications are dropped. */
 export const handOversMax = 15
 /** Maximum notifications awaiting a sender's response. */
 export const unansweredMax = 16_384
 const batchBytes = 256 * 1024
-/** A sender with this backlog is busy for about half a second. */
+/** The backlog at which a sender counts as busy. It takes about half a second to clear. */
 export const busyBacklog = 512
 
 interface Batch {
@@ -35,12 +35,12 @@ export class NotificationOutput {
   readonly #proposals: Proposals
   #forSenders: Notification[] = []
   #forJournal: NotificationRef[] = []
-  /** The batches without a response, by the number of their packet, the oldest first. */
+  /** The unacknowledged batches, keyed by packet sequence number, oldest first. */
   readonly #unanswered = new Map<number, Batch>()
   #unansweredCount = 0
   /** Senders that have not answered their last packet. */
   readonly #silent = new Set<EndpointId>()
-  /** Senders with a backlog. Each is asked again as soon as it has answered. */
+  /** Senders with a backlog. Each is polled again as soon as it responds. */
   readonly #busy = new Set<EndpointId>()
   #sequence = 0
 
@@ -147,7 +147,7 @@ export class NotificationOutput {
     return senders[this.#sequence % senders.length]
   }
 
-  /** Senders in drained zones count only while all others are silent. */
+  /** Returns the responsive senders. Those in drained zones are used only as a last resort. */
   #answering(): EndpointId[] {
     const { table } = this.#parts.env.table()
     const all = this.#parts.notifications!.senders.filter(sender => !this.#silent.has(sender))

@@ -38,9 +38,12 @@ import {
 } from '../conversations/user-views.ts'
 import { isInQuietHours, subscriptionsOf } from './subscribers.ts'
 
-/** The search for a message to show ends after this many messages. */
+/** The maximum number of messages examined when looking for a message to show. */
 export const examinedMessagesMax = 64
-/** An older message causes no notification. A slot move, for example, applies old ones again. */
+/**
+ * The maximum age of a message that triggers a notification. Old messages can be applied again, for
+ * example during a slot move.
+ */
 export const newsAgeMs = 600_000
 
 /** A conversation with unread messages, filtered by its user's notification settings. */
@@ -52,7 +55,7 @@ export class NotificationView {
   readonly #mentions: readonly number[]
   readonly #threads: FollowedThreads | undefined
   readonly #level: NotifyLevel
-  /** The user has read or cleared the messages up to this one. */
+  /** The user has read or cleared the messages up to this msgid. */
   readonly #seenTo: number
   readonly #readInThreads: ReadonlySet<number> | undefined
 
@@ -91,7 +94,7 @@ export class NotificationView {
     return this.#state.latest
   }
 
-  /** Picks the message to show, starting at a msgid: the newest mention, or else the newest one. */
+  /** Picks the message to show, starting at `from`: the newest mention, else the newest message. */
   newsFrom(from: number): number | undefined {
     if (this.#level === 'nothing') return undefined
     const oldest = Math.max(from, this.#seenTo + 1)
@@ -228,8 +231,8 @@ export class NotificationView {
 function contentOf({ type, body }: Message): Notification['content'] {
   const { payloadBytes } = notificationLimits
   const isText = type === messageTypes.text || type === messageTypes.url
-  // This truncation only bounds the size. The sender of the notification truncates the text
-  // further, at a character boundary.
+  // This truncation only bounds the size. The push sender truncates the text further, at a
+  // character boundary.
   if (isText) return { type, body: body.subarray(0, payloadBytes) }
   return body.length <= payloadBytes ? { type, body } : undefined
 }

@@ -20,17 +20,14 @@ import { currentNotification, NotificationView } from './notification-view.ts'
 import { RecentMessages } from './recent-messages.ts'
 import { GroupRounds, Subscribers, subscriptionsOf } from './subscribers.ts'
 
-/**
- * The leader tracks at most this many conversations of users. Above that, it drops the one that has
- * been idle longest.
- */
+/** The maximum number of watches. Beyond it, the watch that has been idle longest is evicted. */
 export const watchesMax = 65_536
 export const examinationsPerTick = 64
 /** Rounds pause while this many checks are queued, so that other notifications stay prompt. */
 const roundBacklog = 1_024
 /**
- * While all senders are busy, the rounds still pass on this many members in a tick, so that no
- * sender can stop them.
+ * The number of members that group rounds process per tick while all senders are busy. It is above
+ * zero so that no sender can stall the rounds.
  */
 const busyPassesPerTick = 2
 /** A gateway reports a device that does not acknowledge within this time. */
@@ -39,11 +36,11 @@ const sealedRetryMs = 1_000
 /** Sentinel msgid used when there is no new message, but an earlier one may have been withdrawn. */
 const noMessage = Number.POSITIVE_INFINITY
 
-/** What a device was notified of. */
+/** Records which messages a device has been notified of. */
 interface Notified {
-  /** The messages up to this one are covered. */
+  /** The highest msgid that the notifications cover. */
   readonly to: number
-  /** The message that the device shows; 0 after its withdrawal. */
+  /** The msgid that the device is showing, or 0 if the notification was withdrawn. */
   readonly shown: number
 }
 
@@ -53,7 +50,7 @@ interface Watch extends WheelEntry {
   readonly session: string
   /** The oldest message that may still need a notification. */
   from: number
-  /** A device that is online is examined again at this time: its gateway may have failed. */
+  /** When to recheck an online device, in case its gateway has failed. */
   recheckAtMs: number
   pausedUntilMs: number
   readonly notified: Map<string, Notified>
@@ -63,8 +60,8 @@ interface Watch extends WheelEntry {
 
 /**
  * Decides which devices get a push notification: see docs/reference/rules.md. A message only starts
- * a timer. When it fires, the rows say what is still unread, so a notification covers all messages
- * until then.
+ * a timer. When it fires, the unread state is read from the rows, so one notification covers all
+ * messages so far.
  */
 export class Notifier {
   readonly groups: GroupRounds
@@ -106,12 +103,12 @@ export class Notifier {
     this.#recent.begin(leading && this.#options?.enabled === true)
   }
 
-  /** Reads what `appended` needs to know of a member. */
+  /** Preloads the member data that `appended` needs. */
   prepare(uid: string): void {
     if (this.#options?.enabled === true) this.#subscribers.has(uid)
   }
 
-  /** The leader has added a message to a timeline. */
+  /** Called when the leader appends a message to a timeline. */
   appended(row: SessionRow, msgid: number, message: Message): void {
     const options = this.#options
     if (options?.enabled !== true) return
@@ -120,7 +117,10 @@ export class Notifier {
     this.#watchMessage(row, msgid, message, uids ?? [], options)
   }
 
-  /** Starts the timers for a new message. @param uids the subscribers among two members. */
+  /**
+   * Starts the timers for a new message.
+   * @param uids for a direct conversation, the members who have a push subscription.
+   */
   #watchMessage(
     row: SessionRow,
     msgid: number,
@@ -157,7 +157,7 @@ export class Notifier {
     }
   }
 
-  /** The leader has written or deleted a record. */
+  /** Called when the leader writes or deletes a record. */
   recordChanged({ slot, owner }: RecordOwner, key: string, exists: boolean): void {
     const isList = this.#subscribers.recordChanged(owner, key, exists)
     if (isList) this.groups.subscriptionsChanged(slot, owner)
@@ -226,8 +226,8 @@ export class Notifier {
   }
 
   /**
-   * Schedules a check of a user's conversation after a delay. The result is undefined at the
-   * `watchesMax` limit.
+   * Schedules a check of a user's conversation after a delay. Returns undefined if `watchesMax` is
+   * reached.
    */
   #watch(uid: string, session: string, from: number, delayMs: number): Watch | undefined {
     const known = this.#watches.get(keyOf({ uid, session }))
@@ -265,7 +265,7 @@ export class Notifier {
     return watch
   }
 
-  /** Sets the timer of a watch, unless it is set to an earlier time. */
+  /** Sets a watch's timer, unless it is already due earlier. */
   #schedule(watch: Watch, atMs: number): void {
     if (this.#due.has(watch) || (watch.wakeTick >= 0 && watch.wakeAtMs <= atMs)) return
     this.#idle.delete(watch)

@@ -26,7 +26,7 @@ export class RecentMessages {
   readonly #parts: RouterParts
   readonly #report: Report
   readonly #seen = new Set<string>()
-  /** The changes from `#end` up to the one before `#next` are not read yet. */
+  /** The unread changes range from `#end` (inclusive) to `#next` (exclusive). */
   #next = 0
   #end = 0
   #sinceMs = 0

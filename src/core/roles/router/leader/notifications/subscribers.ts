@@ -14,17 +14,17 @@ import { userOf } from '../conversations/user-views.ts'
 /** The pause after a round, for each subscriber in it. */
 export const pausePerSubscriberMs = 20
 /**
- * The pause after a round has this limit, because an older message would cause no notification: see
- * `newsAgeMs`.
+ * The maximum pause after a round. With a longer pause, messages would become too old to trigger a
+ * notification; see `newsAgeMs`.
  */
 export const roundPauseMaxMs = 300_000
-/** The pause after the round for a mention of all members of a crowded group. */
+/** The pause after a round that delivers an all-member mention in a crowded group. */
 export const alertPauseMs = 60_000
 /** Maximum cached groups plus subscribers. Beyond it, groups without a round are evicted. */
 export const cachedSubscribersMax = 200_000
 /** Size of the leader's cache of whether each user has a subscription. */
 export const cachedUsersMax = 200_000
-/** Members that one tick looks up, or passes on. */
+/** The maximum number of members looked up or passed to the notifier per tick. */
 const stepsPerTick = 512
 /** The additional rows that `#isAttentive` reads count as this many steps. */
 const attentionSteps = 3
@@ -63,7 +63,7 @@ function readRecord<T>(
   return stored && decodeValue(collection, stored.value)
 }
 
-/** Which users may have a subscription. A message costs one look-up in its cache. */
+/** Caches which users may have a subscription, so that a message costs only one lookup. */
 export class Subscribers {
   readonly #parts: RouterParts
   #young = new Map<string, boolean>()
@@ -86,7 +86,7 @@ export class Subscribers {
     return readRecord(this.#parts, userOf(this.#parts, uid), pushRecords.list) !== undefined
   }
 
-  /** A record was written or deleted. True if it is the list of a user's subscriptions. */
+  /** Handles a record write or deletion. Returns true if the record is a subscription list. */
   recordChanged(owner: string, key: string, exists: boolean): boolean {
     if (key === listKey) this.#set(owner, exists)
     return key === listKey
@@ -113,10 +113,7 @@ interface Audience extends GroupRef {
    * them.
    */
   attentive: Set<string> | undefined
-  /**
-   * The oldest message and the time of the next round that visits all subscribers of a crowded
-   * group.
-   */
+  /** The first msgid and the due time of the next round for all subscribers of a crowded group. */
   alertFrom: number | undefined
   alertDueAtMs: number
   /** The newest message that mentions all members. */
@@ -124,9 +121,9 @@ interface Audience extends GroupRef {
   /** Users to look up, and the first roster page not yet added to them. */
   readonly unread: Set<string>
   next: number | undefined
-  /** Subscribers who are looked up again after the round for a mention of all has begun. */
+  /** Subscribers whose lookup is postponed until the round for an all-member mention has begun. */
   readonly postponed: string[]
-  /** The oldest message of the next round; undefined while there is none. */
+  /** The first msgid of the next round, or undefined if no round is scheduled. */
   from: number | undefined
   dueAtMs: number
   /** The round in progress. */
@@ -135,8 +132,8 @@ interface Audience extends GroupRef {
 
 /**
  * Passes the new messages of groups on to their subscribers, in rounds. A round covers all messages
- * since the last one, and the pause after it grows with its size. So a group causes about 50 checks
- * per second, however busy it is.
+ * since the previous round, and the pause after it grows with its size. So a group causes about 50
+ * checks per second, however busy it is.
  */
 export class GroupRounds {
   readonly #parts: RouterParts
@@ -201,7 +198,7 @@ export class GroupRounds {
 
   /**
    * Records that the membership of some users has changed.
-   * @param uids undefined: any member may have changed.
+   * @param uids the affected users, or undefined if any member may have changed.
    */
   membersChanged(session: string, uids: readonly string[] | undefined): void {
     const audience = this.#audiences.get(session)
@@ -210,7 +207,7 @@ export class GroupRounds {
     else for (const uid of uids) audience.unread.add(uid)
   }
 
-  /** The settings, the threads or the mentions of a member have changed. */
+  /** Called when a member's settings, threads or mentions change. */
   ownChanged(session: string, uid: string): void {
     const audience = this.#audiences.get(session)
     if (audience?.attentive && audience.subscribers.has(uid)) audience.unread.add(uid)
@@ -224,12 +221,14 @@ export class GroupRounds {
     return this.#active.size === 0
   }
 
-  /** Continues the rounds. @param passesMax the number of members that it may pass on. */
+  /**
+   * Continues the rounds.
+   * @param passesMax the maximum number of members to pass to the notifier.
+   */
   tick(passesMax: number): void {
     const { env, machine, rows } = this.#parts
     if (machine.ownership.changes !== this.#ownershipChanges) {
-      // A slot may have arrived, and with it users who have subscriptions. So the rosters are read
-      // again.
+      // Reread the rosters, because a slot with subscribed users may have moved to this set.
       this.#ownershipChanges = machine.ownership.changes
       for (const audience of this.#audiences.values()) {
         if (this.#active.has(audience)) audience.next = 0
@@ -250,15 +249,18 @@ export class GroupRounds {
       if (audience.round === undefined && !isDue && !hasDueAlert(audience, nowMs)) continue
       while (this.#stepsLeft-- > 0 && this.#step(audience));
       if (this.#stepsLeft > 0) continue
-      // Without a packet, the process would count as idle and skip most ticks.
+      // Request a flush, or the process would count as idle and skip most ticks.
       env.flushIn(0)
-      // The round of a large group must not delay those of the others.
+      // Move the group to the back, so that a large group cannot delay the others.
       if (this.#active.delete(audience)) this.#active.add(audience)
       return
     }
   }
 
-  /** Looks up or passes on one member. @returns false when the round is over. */
+  /**
+   * Looks up one member, or passes one member to the notifier.
+   * @returns false when the round is over.
+   */
   #step(audience: Audience): boolean {
     const { machine, rows } = this.#parts
     const { session, unread, round } = audience

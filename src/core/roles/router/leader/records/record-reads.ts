@@ -23,7 +23,10 @@ export function checkRecordNames(owner: string, keys: readonly string[]): void {
   throw new RingsetError('BAD_PACKET', 'invalid record owner or key')
 }
 
-/** The steps of RECORDS_READ. The link has checked that a logic client may read the collection. */
+/**
+ * Serves RECORDS_READ incrementally. The link layer has already checked that a logic client may
+ * read the collection.
+ */
 export function* readRecords(
   parts: RouterParts,
   from: EndpointId,
@@ -60,7 +63,7 @@ function* findRecords(
   return { records, more: page.more || page.rows.length > limit }
 }
 
-/** The steps of RECORDS_FIND. While a slot moves, both of its sets return its records. */
+/** Serves RECORDS_FIND incrementally. During a slot move, both sets return the slot's records. */
 export function* findLocalRecords(
   parts: RouterParts,
   { key, after, limit }: PayloadOf<'RECORDS_FIND'>
@@ -85,7 +88,7 @@ export function* findLocalRecords(
   return { records, next: (more && names.at(-1)?.[0]) || '' }
 }
 
-/** A read of a range of rows, as a step of a long read. */
+/** Reads a range of rows, as one step of a long read. */
 export function* readPage(
   { readRows, work }: RouterParts,
   range: { after: string; before: string; maxBytes: number }

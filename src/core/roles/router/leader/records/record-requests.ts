@@ -32,12 +32,12 @@ import type { TenantQuota } from '../retention/tenant-quota.ts'
 import type { SharedPorts } from '../shared-ports.ts'
 import { checkRecordNames } from './record-reads.ts'
 
-/** A node in a drained zone gets only the due records that other nodes have ignored this long. */
+/** How long a due record must go unclaimed before it is given to a node in a drained zone. */
 const drainedWaitMs = 15_000
 type Write = Packet<'RECORDS_WRITE'>
 type Due = Packet<'RECORDS_DUE'>
 
-/** One RECORDS_DUE reads this much of the index. */
+/** The number of index bytes that one RECORDS_DUE request reads. */
 const duePageBytes = 8 * 1024
 const scanPageBytes = 16 * 1024
 
@@ -47,16 +47,17 @@ const followUps = [
   keyIn(fileRecords.message),
   keyIn(fileRecords.sweep)
 ]
-/** People wait for these tasks, so they follow the majority's clock without the grace period. */
+/** Tasks that users are waiting for. They follow the majority's clock, with no grace period. */
 const punctual = [keyIn(scheduleRecords.item), keyIn(teamRecords.guestChange)]
 /**
- * While the clock is not trusted, the leader searches both kinds of tasks among the records that it
- * holds back: once among all, and at each poll among those that became due within this time.
+ * How far back each poll looks for `followUps` and `punctual` tasks while the clock is untrusted.
+ * The leader searches all held-back records once, and afterwards only those that became due within
+ * this time.
  */
 const followUpMs = 600_000
 /**
- * A worker whose clock is further ahead could fail a punctual message as missed. A wrong time zone
- * stays below this.
+ * How far ahead a worker's clock may be. A clock further ahead could make the worker fail a
+ * punctual message as missed. The limit is large enough to tolerate a wrong time zone.
  */
 const workerAheadMs = 15 * 3_600_000
 
@@ -81,7 +82,7 @@ export class RecordRequests {
     this.#searchedTo = ''
   }
 
-  /** Records that a record with this due time was written. */
+  /** Called when a record with a due time is written. */
   scheduled(dueAtMs: number): void {
     this.#earliestMs = Math.min(this.#earliestMs, dueAtMs)
   }
@@ -149,7 +150,7 @@ export class RecordRequests {
     return undefined
   }
 
-  /** Only new records are limited, so a retry passes. A new file counts with its declared size. */
+  /** Only new records count, so a retry passes. A new file is charged at its declared size. */
   #exceedsTenantQuota(write: Write['payload'] & { readonly slot: number }): boolean {
     const { parts, limits } = this.#ports
     if (!limits.retention.quotas?.length) return false
@@ -180,7 +181,7 @@ export class RecordRequests {
         replies.ok(from, request, 'RECORDS_DUE_OK', { records: [], next: '' })
         return undefined
       }
-      // The first row of the page lowers this time again, and so do writes in the meantime.
+      // The page's first row, and any concurrent write, will lower this time again.
       this.#earliestMs = Number.POSITIVE_INFINITY
     }
     const range = { after: duePrefix + after, before: `${duePrefix}~`, maxBytes: duePageBytes }

@@ -9,9 +9,9 @@ import { isBlocked } from '../conversations/user-views.ts'
 import type { SessionRoutes } from '../session-routes.ts'
 
 /**
- * A user can see the presence of users who have sent a message to this user and are visible. The
- * set of this user stores who has sent a message. The sets of the others store who is visible. In a
- * team, all users of a tenant count as contacts of each other.
+ * Determines whose presence a user can see: users who have messaged that user and are visible. The
+ * user's set records who has sent a message, and each sender's set records that sender's
+ * visibility. In a team, all users of a tenant are contacts of each other.
  */
 export class Contacts {
   readonly #parts: RouterParts

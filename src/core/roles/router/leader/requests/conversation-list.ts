@@ -26,11 +26,11 @@ type Answer = PayloadOf<'CONVERSATIONS_OK'>
 
 /** Size of a conversation in a response, without its message's body. */
 const overheadBytes = 320
-/** Conversations that one step of a page reads. */
+/** The number of conversations read per step. */
 const stepConversations = 32
 const typicalPositionBytes = 160
 
-/** Reads the sessions of a user in the order of their newest content messages, in pages. */
+/** Pages through a user's sessions, ordered by their newest content message. */
 export class ConversationList {
   readonly #parts: RouterParts
   readonly #limits: RouterLimits
@@ -63,8 +63,8 @@ export class ConversationList {
       following = merged([...following, ...stored, ...order.after(begin, size + 1)])
     }
     const wanted = following.slice(0, size).map(({ session }) => session)
-    // A group may have forgotten this former member. The change log does not report that, so the
-    // order is corrected here.
+    // The group may have evicted this former member from its roster. The change log does not report
+    // that, so the order is corrected here.
     const forget = (session: string): void => order.set(session, undefined)
     const { conversations, passed } = yield* this.#read(uid, wanted, forget)
     const last = passed < following.length ? following[passed - 1] : undefined
@@ -72,7 +72,7 @@ export class ConversationList {
     return { conversations, next: last ? `${last.atMs}/${last.session}` : '', total }
   }
 
-  /** Reads sessions until a page is full. `passed` is the number of those that are done. */
+  /** Reads sessions until a page is full. `passed` is the number of sessions processed. */
   *#read(
     uid: string,
     sessions: readonly string[],
@@ -111,7 +111,7 @@ export class ConversationList {
     begin: ListPosition | undefined,
     count: number
   ): Generator<Wait, ListPosition[]> {
-    // The positions come from one read, so that a conversation that moves meanwhile is not missed.
+    // Use a single read, so that a conversation that is reordered concurrently is not missed.
     for (let maxBytes = count * typicalPositionBytes; ; maxBytes *= 4) {
       const page = yield* readPage(this.#parts, {
         ...positionsAfter(user, begin),
@@ -124,7 +124,7 @@ export class ConversationList {
 
   /**
    * The message that the list shows for a conversation.
-   * @param atMs the time of the message, in case it has expired.
+   * @param atMs the message's timestamp, used if the message has expired.
    */
   #preview(row: SessionRow, preview: number, atMs: number): Message {
     const { machine, rows } = this.#parts
@@ -139,7 +139,7 @@ export class ConversationList {
   }
 }
 
-/** The positions in the order of the stored keys, with only the last position of each session. */
+/** Sorts positions in stored-key order, keeping only the last position of each session. */
 function merged(positions: readonly ListPosition[]): ListPosition[] {
   return [...new Map(positions.map(position => [position.session, position])).values()].sort(
     (a, b) => b.atMs - a.atMs || Buffer.from(a.session).compare(Buffer.from(b.session))

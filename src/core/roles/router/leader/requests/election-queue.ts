@@ -5,7 +5,7 @@ import type { Packet } from '#protocol/packets/packet.ts'
 import type { RoleEnv } from '#protocol/role.ts'
 import type { Admission } from '../admission.ts'
 
-/** Maximum wait of a request. It is shorter than the sender's timeout per attempt. */
+/** The maximum time that a request is held. Shorter than the sender's per-attempt timeout. */
 const waitMs = 200
 /** After this time without a leader, the replica is probably partitioned, not in an election. */
 const electionMs = 500
@@ -23,7 +23,7 @@ interface Waiting {
 }
 
 /**
- * Requests that arrive during an election wait for its result. If they were refused, the sender
+ * Holds requests that arrive during an election until it finishes. If they were refused, the sender
  * would retry several times while the election needs the CPU, and would notice the new leader late.
  */
 export class ElectionQueue {
@@ -59,7 +59,7 @@ export class ElectionQueue {
     if (this.#admission.leadership() !== 'NO_LEADER') this.#ledMs = nowMs
   }
 
-  /** Requests whose wait is over, in order of arrival: all of them once a leader is known. */
+  /** Dequeues the requests whose wait has expired, or all requests once a leader is known. */
   take(): readonly Waiting[] {
     const leaderKnown = this.#admission.leadership() !== 'NO_LEADER'
     const nowMs = this.#env.nowMs()

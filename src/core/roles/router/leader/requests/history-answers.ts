@@ -13,7 +13,7 @@ import type { SessionRoutes } from '../session-routes.ts'
 import type { SharedPorts } from '../shared-ports.ts'
 import type { MessagePages } from '../sync/message-pages.ts'
 
-/** Answers HISTORY_READ in the steps of a long read, from the rows and from the archive. */
+/** Serves HISTORY_READ incrementally, from the local rows and from the archive. */
 export class HistoryAnswers {
   readonly #parts: RouterParts
   readonly #limits: RouterLimits
@@ -81,8 +81,7 @@ export class HistoryAnswers {
         }
       : participantOf(this.#parts, row, uid)
     if (reader === undefined) {
-      // A copy may lack the user only because the join is still in flight, so it answers with an
-      // empty page instead of an error.
+      // In a copy, the user's join may still be in flight, so return an empty page, not an error.
       if (stale) return { session, first: 0, latest: 0, messages: [], stale, readable: [] }
       return machine.groups.info(rows, row).version === 0 ? 'GROUP_NOT_FOUND' : 'NOT_MEMBER'
     }

@@ -35,8 +35,9 @@ function send(
 }
 
 /**
- * Empties the caches of all replicas, and lets other work bring back the few rows of the whole set.
- * @returns the most rounds that a replica has needed, and the rows that any has waited for.
+ * Clears all replica caches, and lets other work reload the few set-wide rows.
+ * @returns the maximum number of read rounds on any replica, and the rows that caused blocking
+ *   reads.
  */
 function readsOf(world: GroupWorld, work: () => void): { rounds: number; blocking: string[] } {
   world.pass(1_000)
@@ -72,7 +73,7 @@ describe('a message whose rows are not in the cache', () => {
   it('also brings the rows for the answer, and a new leader reads those that it lacks', () => {
     const world = onlineWorld()
     send(world, ann, bob, 1)
-    // A new leader would send a recent message again.
+    // Let the messages age, because a new leader resends recent messages.
     world.pass(3_000)
     const talk = (): void => {
       send(world, ann, bob, 2)

@@ -11,7 +11,10 @@ import type { Notifier } from '../notifications/notifier.ts'
 import type { SessionRoute } from '../session-routes.ts'
 import type { SharedPorts } from '../shared-ports.ts'
 
-/** The members of a larger group are looked up over several turns, when the message is sent. */
+/**
+ * The largest group whose members are prefetched. Members of larger groups are looked up over
+ * several turns, during delivery.
+ */
 const plannedMembersMax = 256
 
 /**
@@ -35,7 +38,7 @@ export class MessagePlans {
     this.#ports.parts.machine.sessions.coolDown()
   }
 
-  /** Reads ahead for a message whose home is this set. */
+  /** Prefetches the rows for a message whose home is this set. */
   readFor(from: EndpointId, payload: PayloadOf<'APPEND'>, route: SessionRoute): Readiness {
     const { env, machine, replica } = this.#ports.parts
     const isPlain = payload.header === undefined && !payload.hasKey
@@ -81,15 +84,14 @@ export class MessagePlans {
       for (let i = 0; i < members.length; i++) {
         if ((message.localMembers & (1 << i)) === 0) continue
         this.#planUser(attempt, memberSlots[i]!, members[i]!)
-        // The ban of each member is read now, because a reply in this session will be admitted
-        // without a plan.
+        // Read each member's ban now, because a reply in this session is admitted without a plan.
         attempt(() => state.access.bannedSinceMs(rows, memberSlots[i]!, members[i]!))
       }
     }
   }
 
   /**
-   * Attempts the reads for the delivery to a user.
+   * Prefetches the rows needed to deliver to a user.
    * @returns false if the user is known to be offline.
    */
   #planUser(attempt: Attempt, slot: number, uid: string): boolean {
@@ -102,7 +104,7 @@ export class MessagePlans {
     const { env, machine, rows } = this.#ports.parts
     const info = attempt(() => machine.groups.info(rows, group))
     if (info === undefined || info.isLarge || info.memberCount > plannedMembersMax) return
-    // A non-member's message will be refused, and must not cost more than that.
+    // A non-member's message will be refused, so skip the remaining reads.
     if (attempt(() => machine.groups.member(rows, group, group.from())) === undefined) return
     for (const shard of info.shards) {
       for (const uid of attempt(() => machine.groups.shard(rows, group, shard))?.keys() ?? []) {

@@ -81,26 +81,26 @@ interface DueRead extends PendingRead {
   readonly term: number
   /** The time at which the caller stops waiting for the response. */
   readonly lateMs: number
-  /** The rest of a long read in progress. */
+  /** The remaining steps of a long read in progress. */
   rest: Generator<unknown, object | ErrorCode> | undefined
-  /** The work of the earlier steps of the read. */
+  /** The work done by the read's earlier steps. */
   workBytes: number
-  /** The read waits for an event, and is not in the queue. */
+  /** Whether the read has left the queue to wait for an event. */
   isWaiting?: boolean
 }
 
-/**
- * Reads may delay other work for this long. After that, other work gets the same amount of time
- * before the next reads.
- */
+/** The time slice for reads. After each slice, other work gets the same amount of time. */
 const sliceMs = 2
-/** A read gets this much even at the end of a slice, so that a short one needs no second turn. */
+/**
+ * The minimum time given to a read, even at the end of a slice, so that a short read finishes in
+ * one turn.
+ */
 const turnMinMs = 0.5
 
 /**
  * Linearizable reads. The reads of one turn share one ReadIndex round, and are answered from the
  * rows after it is confirmed. Admission is checked on receipt and whenever work on the response
- * continues, because the slot may have left in the meantime.
+ * continues, because the slot may have moved in the meantime.
  */
 export class Reads {
   hasWork = false
@@ -120,14 +120,14 @@ export class Reads {
   readonly #groups: GroupReads
   readonly #targets: ArchivedTargets
   #batch: PendingRead[] = []
-  /** Reads that are confirmed or refused but not answered yet, in fair order of users. */
+  /** Reads that are confirmed or refused but still unanswered, queued fairly by user. */
   readonly #due = new FairQueue<DueRead>(1)
   /** The long reads in `#due`, by `attemptKey`. */
   readonly #longReads = new Set<string>()
   /** The route epoch that is being written to the log. */
   #raising = 0
   #pending = 0
-  /** Until this time, the reads have used more than half of the time. */
+  /** The time until which reads have exceeded their 50% share of the running time. */
   #busyUntilMs = 0
   #wakesAtMs = 0
 
@@ -170,10 +170,10 @@ export class Reads {
   }
 
   /**
-   * Makes a request for the list wait until the user's receipts are stored. The user may have seen
-   * receipts that are only in memory, and the list must have them too.
-   * A read of given sessions follows each message, so it must not cause a log entry.
-   * @returns false if there are none.
+   * Delays a conversation list request until the user's receipts are stored. The user may have seen
+   * receipts that are only in memory, and the list must include them. Reads of specific sessions
+   * are exempt: they follow every message, so they must not create log entries.
+   * @returns false if the request need not wait.
    */
   #settles(from: EndpointId, request: Packet<'CONVERSATIONS'>): boolean {
     if (request.payload.sessions !== undefined) return false
@@ -202,9 +202,9 @@ export class Reads {
   }
 
   /**
-   * A router that renews a copy needs all messages that were not sent to it. So messages that were
-   * routed by an older table than its own must be in the log already, and no more may be routed
-   * that way.
+   * A router that renews a copy needs all messages that were not sent to it. So any message routed
+   * with a table older than the requester's must already be in the log, and that table must no
+   * longer be used for routing.
    */
   #routingRefusal(from: EndpointId, request: ReadPacket): ErrorCode | undefined {
     if (request.kind !== 'HISTORY_READ' || !isFrom(from, 'router')) return undefined
@@ -225,7 +225,7 @@ export class Reads {
     return 'ROUTER_BEHIND'
   }
 
-  /** Reads need no reset: each has the term that confirmed it, and is refused in another. */
+  /** Nothing to reset: each read records the term that confirmed it, and fails in any other. */
   onLeadership(): void {}
 
   submit(): void {
@@ -254,8 +254,8 @@ export class Reads {
   }
 
   /**
-   * Whether a read is a retry of one in progress. Callers retry a slow read, and the response to
-   * the first attempt serves all of them. Executing each one would make a busy leader slower still.
+   * Whether a read duplicates a read in progress. Callers retry slow reads, and one response serves
+   * all attempts. Executing every attempt would make a busy leader even slower.
    */
   #isRepeated(read: PendingRead): boolean {
     if (!isLong(read.request)) return false
@@ -292,8 +292,8 @@ export class Reads {
 
   #addDue(read: DueRead): void {
     const { payload } = read.request
-    // The reads of a tenant that need further time slices share one turn. Otherwise a tenant could
-    // delay every other read by one slice for each of its users.
+    // A tenant's unfinished reads share one fair-queue key. Otherwise a tenant could delay every
+    // other read by one slice for each of its users.
     const tenant = read.rest && tenantOfSlot(this.#parts.env.table().table!, read.request.slot)
     const caller = 'uid' in payload ? payload.uid : read.from
     this.#due.add(tenant ? `\n${tenant.id}` : caller, read, 1)
@@ -332,7 +332,7 @@ export class Reads {
   }
 
   /**
-   * Takes the next steps of a long read, until `untilMs`.
+   * Continues a long read until `untilMs`.
    * @returns true once the read is answered.
    */
   #continue(read: DueRead, request: LongRead, untilMs: number): boolean {
@@ -355,7 +355,7 @@ export class Reads {
     read.isWaiting = true
     wait(() => {
       read.isWaiting = false
-      // The callback of the archive continues the request.
+      // The archive's callback resumes the request.
       read.workBytes = Math.max(read.workBytes, this.#parts.work.ofRequest)
       this.#addDue(read)
     })
@@ -460,7 +460,7 @@ export class Reads {
     }
   }
 
-  /** A member may also ask the copy, by routing the packet to the slot of the uid. */
+  /** A member can also read from the copy, by routing the packet to the member's own slot. */
   #checkGroup(request: Packet<'GROUP_INFO' | 'GROUP_MEMBERS' | 'GROUP_READERS'>) {
     const { kind, payload } = request
     const home = this.#routes.homeSlot(payload.session)
@@ -474,7 +474,7 @@ export class Reads {
     return { code: isOutsider ? ('NOT_MEMBER' as const) : code, slot }
   }
 
-  /** The packet is routed by its first key; the slots of the others must be here too. */
+  /** The packet is routed by its first key, but this set must own the slots of all its keys. */
   #checkAll(
     request: ReadPacket,
     keys: readonly string[],

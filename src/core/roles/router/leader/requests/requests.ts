@@ -110,7 +110,7 @@ interface Pending {
 export class Requests {
   hasWork = false
   readonly #with: RequestHandlers
-  /** The messages that wait for a log entry, by sender. */
+  /** The messages waiting to be added to a log entry, queued by sender. */
   readonly #appends = new FairQueue<Pending>(quantumBytes)
   readonly #targets: ArchivedTargets
   readonly #changes: ChangeBudget
@@ -128,7 +128,7 @@ export class Requests {
     this.#with = handlers
   }
 
-  /** Number of messages that wait for a log entry. */
+  /** The number of messages waiting to be added to a log entry. */
   get waiting(): number {
     return this.#appends.size
   }
@@ -208,8 +208,8 @@ export class Requests {
       return
     }
     const { uid } = payload
-    // Charge nothing, only to mark the tenant as active in this process, so that other tenants here
-    // must share with it. The real work is charged by the sender's gateway, perhaps elsewhere.
+    // Charge zero to mark the tenant as active in this process, so that other tenants here must
+    // share with it. The real work is charged by the sender's gateway, perhaps elsewhere.
     const { tenantWork } = this.#with.parts.env
     if (!isBackEnd(from)) tenantWork?.charge(tenantWork.tenantOf(uid), 0)
     const costBytes = messageBytes(payload) + appendCostBytes
@@ -237,8 +237,8 @@ export class Requests {
   }
 
   /**
-   * The route of a session that a user names. Throws BAD_SESSION, and FORBIDDEN for a session of
-   * two other users.
+   * Returns the route of a session that a user specified. Throws BAD_SESSION, or FORBIDDEN if the
+   * session is between two other users.
    */
   #routeOf(session: string, uid: string): SessionRoute {
     const route = this.#with.routes.byTable(session)
@@ -248,7 +248,7 @@ export class Requests {
     throw new RingsetError('FORBIDDEN')
   }
 
-  /** Whether the next message has its rows, and the next log entry has room for it. */
+  /** Whether the next message's rows are loaded, and the next log entry has room for it. */
   get maySubmit(): boolean {
     if (this.#appends.size === 0 || !this.#with.proposals.hasRoom()) return false
     return this.#appends.peek()!.reads.isReady
@@ -434,7 +434,7 @@ export class Requests {
     }
     const blocks = isUser ? blocksAtHome(this.#with.parts, route, { session, uid }) : [false]
     if (blocks[0]) throw new RingsetError('USER_BLOCKED')
-    // A blocked user must not delete the messages of the blocker through a retention policy. The
+    // A blocked user must not delete the blocker's messages through a retention policy. The
     // response looks like a version conflict, so that it does not reveal the block.
     if (blocks.includes(true)) {
       this.settle(from, request, {})
@@ -489,7 +489,7 @@ export class Requests {
     checkDeviceId(route.deviceId)
     if (!this.#admit(from, request, this.#slotOf(uid))) return
     if (request.kind === 'REGISTER' && this.#isGatewayOfOtherSet(route.transferId)) {
-      // This is a late request from a gateway of the set that had the slot before.
+      // This is a late request from a gateway in the slot's previous set.
       this.#refuse(from, request, request.slot, 'MOVED')
       return
     }
@@ -590,7 +590,7 @@ export class Requests {
       this.#with.sequences.onRequest(from, request)
   }
 
-  /** A request's command was applied, or was refused or lost (`CommandError`). */
+  /** Handles a command's result, which is a `CommandError` if it was refused or lost. */
   settle(caller: EndpointId, request: Packet, result: unknown): void {
     const { replies } = this.#with
     if (isCommandError(result)) {

@@ -17,7 +17,7 @@ interface Pending {
 interface Allocation {
   readonly name: string
   slot: number
-  /** Slot epoch at the time when the range was raised. */
+  /** The slot epoch at the time the range was reserved. */
   slotEpoch: number
   next: number
   last: number
@@ -33,7 +33,7 @@ interface Allocation {
 export const sequenceCountMax = 1_000_000
 const firstStep = 10_000
 const stepMax = 10_000_000
-/** If a range is used up sooner than this, the next one is twice as long. */
+/** If a range is exhausted within this time, the next range is twice as large. */
 const growWithinMs = 1_000
 const allocationsMax = 10_000
 const waitingMax = 10_000
@@ -42,7 +42,7 @@ const waitingMax = 10_000
  * Assigns numbers below ceilings that this leader has raised through the log. A range is discarded
  * when leadership is lost: the next leader starts above the ceiling, so numbers may jump but never
  * repeat. Before it assigns numbers from memory, a leader confirms that it still leads. Otherwise a
- * lower number could follow the higher ones of its successor.
+ * lower number could follow higher numbers issued by its successor.
  */
 export class SequenceAllocator {
   hasWork = false
@@ -50,7 +50,7 @@ export class SequenceAllocator {
   readonly #allocations = new Map<string, Allocation>()
   /** Requests that the ranges in memory can serve, once leadership is confirmed. */
   #unconfirmed: Pending[] = []
-  /** Requests without a response, including `#unconfirmed`. */
+  /** The number of unanswered requests, including `#unconfirmed`. */
   #waiting = 0
 
   constructor(ports: SharedPorts) {
@@ -101,7 +101,7 @@ export class SequenceAllocator {
     const { name, count } = pending.request.payload
     const { slot, slotEpoch } = pending.request
     const { machine, rows } = this.#ports.parts
-    // The slot may have left in the meantime, and its new set may have assigned higher numbers.
+    // The slot may have moved in the meantime, and its new set may have assigned higher numbers.
     const moved = machine.ownership.refusal(rows, slot, slotEpoch, name)
     const allocation = this.#allocation(name, pending.request)
     if (moved !== undefined) this.#answerError(pending, moved)
@@ -132,8 +132,8 @@ export class SequenceAllocator {
   #allocation(name: string, { slot, slotEpoch }: SequencePacket): Allocation | undefined {
     const known = this.#allocations.get(name)
     if (known !== undefined) {
-      // The slot has been in another set since then: the remaining numbers are below those assigned
-      // there.
+      // If the slot has been in another set since, discard the remaining numbers, because that set
+      // assigned higher numbers.
       if (known.slotEpoch !== slotEpoch) known.last = known.next - 1
       return Object.assign(known, { slot, slotEpoch })
     }
@@ -199,7 +199,7 @@ export class SequenceAllocator {
       return
     }
     const { first, last } = result as SequenceRange
-    // Usually the new range continues the old one. Otherwise the rest of the old one is dropped.
+    // If the new range does not continue the old range, discard the old range's remainder.
     if (first !== allocation.last + 1) allocation.next = first
     allocation.last = last
     const { waiting } = allocation

@@ -15,7 +15,7 @@ import type { Wait } from '../search/searched-session.ts'
 
 const pageBytes = 64 * 1024
 
-/** The steps of NAMES. It reads existing rows, so writes maintain no extra index. */
+/** Serves NAMES incrementally. It scans existing rows, so writes maintain no extra index. */
 export function* slotNames(
   parts: RouterParts,
   request: PayloadOf<'NAMES'>
@@ -54,7 +54,10 @@ function* namesOfSlot(
   return { names, next: '' }
 }
 
-/** A profile is used only for a user without a conversation, so each user has one row. */
+/**
+ * Returns the uid to list for a row. Profiles count only for users without conversations, so that
+ * each user is listed once.
+ */
 function listedUser(parts: RouterParts, { slot, kind, id }: SlotRowName): string | undefined {
   const { rows } = parts
   const [uid = '', key = ''] = id.split(recordSeparator)

@@ -4,8 +4,8 @@ import { slotRowName } from '../../state/rows/row-keys.ts'
 import { timelineRows } from '../../state/sessions/timelines.ts'
 
 /**
- * The kinds of rows that a refill reads, in its order. The bases are last: they record the gaps of
- * a session, which makes it readable again.
+ * The row kinds that a refill reads, in order. Bases come last, because they record a session's
+ * gaps, which makes the session readable again.
  */
 export const scannedKinds: readonly string[] = [
   tombstoneRows.name,

@@ -3,9 +3,7 @@ import type { RouterParts } from '../admission.ts'
 import type { SessionRange } from './archive.ts'
 import { pauseAfter } from './expiry-plan.ts'
 
-/**
- * After a failure, the archive is not asked for this long, so that it does not delay the timers.
- */
+/** How long to stop querying the archive after a failure, so that it does not delay timers. */
 const failurePauseMs = 5_000
 
 /** Asks the archive whether it has messages that are about to leave the routers. */
@@ -21,7 +19,7 @@ export class ArchiveProofs {
   /**
    * Asks the archive for a proof.
    * @param done receives the proven sessions, and the retry delay for the others. It may be called
-   *   at once.
+   *   synchronously.
    */
   request(
     ranges: readonly SessionRange[],

@@ -7,23 +7,23 @@ import type { Inventory } from './archive.ts'
 import { type ArchivePosition, covers } from './archive-position.ts'
 
 const checkEveryMs = 2_000
-/** One command starts the refill of at most this many slots. */
+/** The maximum number of slots for which one command starts a refill. */
 const refilledMax = 4_096
 
 /** The archive as the leader of one set sees it. */
 export interface ArchiveHealth {
   readonly sink: string
-  /** Time since the start of the last check in which the archive lacked nothing. */
+  /** The time since the start of the last check that found the archive complete. */
   readonly verifiedAgoMs: number
-  /** Why the last check has failed; empty if it succeeded. */
+  /** Why the last check failed; empty if it succeeded. */
   readonly error: string
-  /** Slots whose stored messages the archive has yet to get. */
+  /** The number of slots whose stored messages have not yet been sent to the archive. */
   readonly refilling: number
-  /** When the archive was last found to have lost rows; 0 = never. */
+  /** When the archive was last found to have lost rows, or 0 if never. */
   readonly behindAtMs: number
-  /** Lost messages of all sets, excluding those whose loss is accepted. */
+  /** The number of lost messages across all sets, excluding accepted losses. */
   readonly missing: number
-  /** The set has used an archive, but the configuration has none. */
+  /** Whether the set has used an archive that is no longer configured. */
   readonly isRemoved: boolean
 }
 
@@ -70,8 +70,8 @@ export class ArchiveWatch {
     const sink = this.#sink()
     if (sink === undefined || table === undefined) return
     const slots = [...machine.ownership.slotsIn(rows, 'owned')]
-    // The cursors are read before the archive is asked. The archive stores a batch before its
-    // cursor moves, so it must have all that they have passed.
+    // Read the cursors before querying the archive. A batch is stored before the cursor advances,
+    // so the archive must contain everything up to these cursors.
     const cursors = slots.map(slot => {
       const cursor = machine.journal.cursor(rows, slot, sink)
       return { ...cursor, slot, era: cursor.scanEra }
@@ -90,8 +90,8 @@ export class ArchiveWatch {
   }
 
   /**
-   * The health of the archive; undefined without one. It visits each slot. Only the leader calls
-   * it.
+   * Returns the archive's health, or undefined if there is no archive. Visits every slot. Leader
+   * only.
    */
   health(): ArchiveHealth | undefined {
     const { env, machine, rows, archive, lacksArchive } = this.#parts

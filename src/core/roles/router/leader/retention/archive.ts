@@ -17,15 +17,15 @@ export interface ArchiveQuery {
 }
 
 export interface ArchivedPage {
-  /** The first messages of the ranges; at least one if there is any. */
+  /** The first messages in the ranges. Empty only if the ranges contain no messages. */
   readonly messages: readonly Buffer[]
-  /** All amendments of these messages, ascending for each of them. */
+  /** All amendments to these messages, in ascending order per message. */
   readonly amendments: readonly Buffer[]
   /** The replies to these messages, ascending. A search omits them. */
   readonly replies?: readonly (Reply & { readonly root: number; readonly withheld?: boolean })[]
-  /** The last message of the session in the archive, if that belongs to this cluster. */
+  /** The session's last archived msgid. Set only if the archive belongs to this cluster. */
   readonly newest?: number | undefined
-  /** The ranges have no messages beyond this page. */
+  /** Whether this is the last page of the ranges. */
   readonly isComplete: boolean
 }
 
@@ -33,7 +33,7 @@ export interface CandidateQuery {
   readonly uid: string
   /** The keys of the words to find: see `SearchQuery.keys`. */
   readonly keys: readonly number[]
-  /** What the user may read. `horizon`: the last edit of the session that the user may know. */
+  /** The ranges that the user may read. Edits after `horizon` are hidden from the user. */
   readonly ranges: readonly (SessionRange &
     Pick<ArchiveQuery, 'first'> & { readonly horizon: number })[]
   readonly after: SearchPosition | undefined
@@ -41,16 +41,16 @@ export interface CandidateQuery {
 }
 
 export interface Candidates {
-  /** Session → the newest message in the archive. */
+  /** The newest archived msgid of each session. */
   readonly archivedTo: ReadonlyMap<string, number>
   /**
    * The candidates in the order of the results. Each has one message, with at least one version
    * that contains all the keys.
    */
   readonly candidates: readonly (SearchPosition & Omit<ArchivedPage, 'isComplete'>)[]
-  /** No further candidates follow. */
+  /** Whether these are the last candidates. */
   readonly isComplete: boolean
-  /** The archive has lost some of the messages that were to be searched. */
+  /** Whether the archive has lost some of the messages that were to be searched. */
   readonly hasGaps: boolean
 }
 
@@ -67,13 +67,13 @@ export interface SenderPage {
 export interface Inventory {
   /** The position of the archive in each slot. */
   readonly positions: ReadonlyMap<number, ArchivePosition>
-  /** Lost messages of all sets, excluding those whose loss is accepted. */
+  /** The number of lost messages across all sets, excluding accepted losses. */
   readonly missing: number
 }
 
 /**
- * The archive as a router uses it. The callback runs once, within a bounded time, in a later turn
- * of the router.
+ * The router's interface to the archive. Each callback runs once, within a bounded time, in a later
+ * turn of the router.
  */
 export interface Archive {
   /** Reads a page of messages. The page is undefined if the archive has failed, or is behind. */
@@ -81,7 +81,7 @@ export interface Archive {
   search(query: CandidateQuery, done: (found: Candidates | undefined) => void): void
   findSent(range: SenderRange, done: (page: SenderPage | undefined) => void): void
   /**
-   * Finds the newest msgid of each session. This call and the next one fail unless the cluster owns
+   * Finds the newest msgid of each session. This method and `prove` fail unless the cluster owns
    * the archive.
    */
   newest(

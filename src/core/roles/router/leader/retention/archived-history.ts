@@ -19,9 +19,9 @@ interface HistoryRequest {
 }
 
 /**
- * Extends a page of the history into the archive.
- * @param stored the response from the rows of the router. It has the permissions of the reader.
- * @param done receives undefined if the archive has failed. It may be called at once.
+ * Extends a history page with archived messages.
+ * @param stored the page read from the router's rows, which includes the reader's permissions.
+ * @param done receives the page, or undefined if the archive failed. May be called synchronously.
  */
 export function withArchive(
   parts: RouterParts,

@@ -16,21 +16,21 @@ import { sessionRowOf } from '../conversations/user-views.ts'
 import { messageOverheadBytes } from '../sync/message-pages.ts'
 import type { ArchivedPage, ArchiveQuery } from './archive.ts'
 
-/** A page ends after the message with which its amendments on the routers exceed this size. */
+/** A page ends once the amendments that the routers store for its messages exceed this size. */
 const storedAmendmentBytesMax = 1024 * 1024
-/** A read examines this much of what the archive lacks. A refill covers the rest. */
+/** The maximum bytes of unarchived messages that a read examines. A refill covers the rest. */
 const unarchivedBytesMax = 128 * 1024
 const readAttempts = 3
 
 /**
- * Archived messages with all their amendments applied, in rows of their own. The archive decides
- * which amendments exist below `first` of the session, and the router from there on.
+ * Archived messages with all amendments applied, held in temporary rows. The archive is
+ * authoritative for amendments below the session's `first`, and the router for the rest.
  */
 export class ArchivedMessages {
   readonly row: SessionRow
   readonly rows = temporaryRows()
   readonly amendments: Amendments
-  /** The ranges of the query have no messages beyond these. */
+  /** Whether these are the last messages in the queried ranges. */
   readonly isComplete: boolean
   readonly #parts: RouterParts
   readonly #msgids: number[] = []
@@ -80,7 +80,7 @@ export class ArchivedMessages {
     return this.#msgids.map(msgid => view.show(this.read(msgid)!))
   }
 
-  /** An amendment in the page is already there, and a recall may have erased it. */
+  /** Stores a message, but never overwrites an amendment, which a recall may have erased. */
   #put(msgid: number, encoded: Buffer): void {
     if (this.read(msgid) !== undefined) return
     putMessage(this.rows, this.row.slot, this.row.session, msgid, timelineRow(encoded))
@@ -157,8 +157,8 @@ export function isInArchive(parts: RouterParts, row: SessionRow, msgid: number):
 }
 
 /**
- * Whether an amendment may be missing from both a response of the archive and the rows, because it
- * has moved to the archive in between.
+ * Whether an amendment may be missing from both the archive's response and the local rows, because
+ * it was archived between the two reads.
  * @param first the session's `first` when the archive was queried.
  */
 export function mayLackAmendment(parts: RouterParts, row: SessionRow, first: number): boolean {
@@ -166,8 +166,9 @@ export function mayLackAmendment(parts: RouterParts, row: SessionRow, first: num
 }
 
 /**
- * Whether the archive lacks a stored message that has erased an archived one, as after a rewind.
- * @param newest the last message of the session in the archive.
+ * Whether the archive is missing a stored message that erased an archived message, which can happen
+ * after a rewind.
+ * @param newest the session's last archived msgid.
  */
 export function lacksErasure({ rows }: RouterParts, row: SessionRow, newest: number): boolean {
   let bytes = 0
@@ -182,9 +183,7 @@ export function lacksErasure({ rows }: RouterParts, row: SessionRow, newest: num
   return false
 }
 
-/**
- * The callback for a query of the archive. The query and its response are charged to the request.
- */
+/** Wraps an archive query's callback, charging the query and its response to the request. */
 export function archiveAnswer<T>(
   { work }: RouterParts,
   done: (answer: T) => void
@@ -199,7 +198,7 @@ type Done = (found: ArchivedMessages | undefined) => void
 
 /**
  * Reads archived messages with their amendments.
- * @param done runs in a later turn. It gets undefined if the archive has failed.
+ * @param done called in a later turn with the messages, or with undefined if the archive failed.
  */
 export function readArchived(
   parts: RouterParts,

@@ -19,7 +19,7 @@ const waitingMax = { all: 256, user: 16 } as const
 /** The target of an amendment, or the root of a reply; 0 for none. */
 const targetOf = ({ header }: Amendment): number => header?.thread?.root ?? header?.target ?? 0
 
-/** Fetches the targets of amendments from the archive, at the home of their sessions. */
+/** Fetches amendment targets from the archive. Runs in the session's home set. */
 export class ArchivedTargets {
   readonly #parts: RouterParts
   #waiting: { readonly sent: Amendment; readonly done: Done }[] = []
@@ -28,7 +28,7 @@ export class ArchivedTargets {
     this.#parts = parts
   }
 
-  /** Whether a message amends an archived one. Only messages on the routers can be pinned. */
+  /** Whether a message amends an archived message. Archived messages cannot be pinned. */
   isNeededFor(sent: Amendment): boolean {
     const kind = sent.header?.kind
     if (kind === messageKinds.pin || kind === messageKinds.unpin) return false
@@ -98,8 +98,7 @@ export class ArchivedTargets {
     const effect = effectOf(amendments, rows, row, { ...sent, from: sent.uid })
     if (effect === false) return 'none'
     if (effect === 'TOO_MANY_EDITS') return effect
-    // The index of late amendments also has the reactions that were removed, so its size is limited
-    // too.
+    // The late-amendment index also contains removed reactions, so its size needs a limit too.
     const { length } = this.#parts.machine.amendments.late.msgids(this.#parts.rows, row, target)
     const isFull = kind === messageKinds.reaction && length >= conversationLimits.reactions
     return effect === true && !isFull ? 'changes' : 'TOO_MANY_REACTIONS'

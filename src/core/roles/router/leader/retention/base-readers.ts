@@ -1,13 +1,13 @@
 import type { RoleEnv } from '#protocol/role.ts'
 
 /**
- * The expiry of a group waits for this long after each piece. After its last piece, the reader
- * needs time to get ahead of the expiry.
+ * How long a group's expiry is postponed after each piece is read. After the last piece, the reader
+ * still needs time to get ahead of the expiry.
  */
 const holdMs = 5_000
 /**
- * The expiry waits for at most this time, because a reader that never finishes must not stop
- * deletions. Deletions then run for the same time.
+ * The maximum time for which expiry is postponed, so that a reader that never finishes cannot block
+ * deletions. Deletions then get an equally long period to run.
  */
 export const expiryHoldMaxMs = 600_000
 
@@ -17,7 +17,7 @@ export const expiryHoldMaxMs = 600_000
  */
 export class BaseReaders {
   readonly #env: RoleEnv
-  /** The groups that are being read, in the order of their last reads. */
+  /** The groups that are being read, least recently read first. */
   readonly #reads = new Map<string, { readonly sinceMs: number; readonly untilMs: number }>()
 
   constructor(env: RoleEnv) {

@@ -12,22 +12,25 @@ const jumpMs = 10_000
 const skewMs = 1_000
 const noteEveryMs = 300_000
 /**
- * A longer gap since the last logged time means an outage or a wrong clock. A leader cannot tell
- * which.
+ * If more than this has passed since the last logged time, the cause is an outage or a wrong clock.
+ * A leader cannot tell which.
  */
 const gapMs = 3 * noteEveryMs
 /** A replica's clock reading is refreshed at this age. */
 const readingMaxAgeMs = 10_000
 const askEveryMs = 250
-/** A clock that is further ahead is reported, and its leader does not work on the schedule. */
+/** How far ahead the clock may be before the leader reports it and pauses scheduled work. */
 const aheadMaxMs = 60_000
-/** Scheduled items follow a smaller step at once, and a larger one after `scheduleGraceMs`. */
+/**
+ * Scheduled items follow a clock jump below this size immediately, and a larger jump only after
+ * `scheduleGraceMs`.
+ */
 const scheduleJumpMs = 3_600_000
 const scheduleGraceMs = 300_000
 
 /** A wall clock that follows a forward jump only if it persists. */
 class SteadyClock {
-  /** The wall clock minus the monotonic one, before a jump. */
+  /** The offset of the wall clock from the monotonic clock, excluding a pending jump. */
   offsetMs: number
   jumpedAtMs: number | undefined
   readonly #env: RouterParts['env']
@@ -93,7 +96,7 @@ export class DeletionClock {
     if (isUnexplained) this.#steady.offsetMs = (hasGap ? notedMs : env.wallMs()) - env.nowMs()
   }
 
-  /** Keeps a recent time in the log, for a leader that starts with a wrong clock. */
+  /** Logs the time regularly, as a reference for a leader that starts with a wrong clock. */
   tick(): number {
     // The grace period of a jump begins when it is noticed.
     this.#punctualMs()
@@ -107,8 +110,7 @@ export class DeletionClock {
     const isRecent = (ms: number): boolean => Math.abs(ms - notedMs) < noteEveryMs
     const steadyMs = this.#steadyMs()
     if (isRecent(steadyMs) && this.#steady.jumpedAtMs === undefined && this.#aheadMs === 0) return
-    // A logged time can only delay deletions, so the first one does not wait for the other
-    // replicas.
+    // A logged time can only delay deletions, so the first is logged without asking other replicas.
     const wallMs = notedMs === 0 ? Math.floor(steadyMs) : this.wallMs()
     if (wallMs <= 0 || isRecent(wallMs) || this.#isNoting) return
     const writer = env.table().table && this.#proposals.open()
@@ -121,8 +123,8 @@ export class DeletionClock {
   }
 
   /**
-   * The time by which the leader may delete. It is never ahead of the wall clock, and is 0 until
-   * enough replicas have answered.
+   * Returns the time to use for deletion decisions. It is never ahead of the wall clock, and is 0
+   * until enough replicas have answered.
    */
   wallMs(): number {
     const wallMs = Math.max(Math.floor(Math.min(this.#steadyMs(), this.majorityMs())), 0)
@@ -146,7 +148,7 @@ export class DeletionClock {
     return this.#steady.read(this.#limits.retention.graceMs)
   }
 
-  /** The time by which scheduled items are due. It ignores a short, large jump of all clocks. */
+  /** Returns the time to use for scheduled items. It ignores a brief, large jump of all clocks. */
   scheduleMs(): number {
     return Math.min(this.#punctualMs(), this.majorityMs())
   }

@@ -22,17 +22,17 @@ export interface DeletionExtent {
   exact: boolean
 }
 
-/** The settings that are examined. */
+/** The settings whose effect is measured. */
 export interface DeletionLimits {
   readonly retention: RetentionSettings
   readonly events: JournalTimes
 }
 
-/** No further slot is examined after this time. */
+/** The time budget for the measurement. Once it is spent, the remaining slots are skipped. */
 const budgetMs = 5_000
-/** Slots that are read at the same time. Each read takes a turn, even for an empty slot. */
+/** The number of slots read concurrently. Each read takes a turn, even for an empty slot. */
 const slotsAtOnce = 8
-/** One read covers about 40 sessions, so that requests do not wait for long. */
+/** The size of one read: about 40 sessions, so that other requests are not delayed for long. */
 const pageBytes = 4 * 1024
 
 /** Counts the current data that these limits would delete at the end of their grace period. */

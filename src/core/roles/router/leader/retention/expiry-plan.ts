@@ -16,11 +16,11 @@ const eventBytesPerMessage = 64
 export const pauseAfter = (lagMs: number): number =>
   Math.ceil(Math.min(Math.max(lagMs / 4, retryMs), pauseMaxMs))
 
-/** What the next step does with a session. `first` is 0 if it deletes nothing. */
+/** The next expiry step for a session. `first` is 0 if the step deletes nothing. */
 export interface ExpiryPlan extends Expiry {
-  /** Time until the next step, if this one deletes nothing. */
+  /** The delay before the following step, if this step deletes nothing. */
   readonly pauseMs: number
-  /** The work of the step. */
+  /** The cost of the step, in messages and bytes. */
   readonly messages: number
   readonly sizeBytes: number
 }
@@ -41,8 +41,8 @@ function missesArchive(
 }
 
 /**
- * The time before which all sinks have a session's messages. A dead-lettered event holds back only
- * its own session.
+ * Returns the time up to which all sinks have received a session's messages. A dead-lettered event
+ * holds back only its own session.
  */
 function exportedBeforeMs({ machine, rows }: RouterParts, row: SessionRow): number {
   const { journal, divisions } = machine
@@ -57,7 +57,10 @@ function exportedBeforeMs({ machine, rows }: RouterParts, row: SessionRow): numb
   return Math.min(journal.exportedBeforeMs(rows, row.slot), ...refusedAtMs)
 }
 
-/** Decides what the next step deletes of a session. @param wallMs see `DeletionClock`. */
+/**
+ * Decides which of a session's messages the next step deletes.
+ * @param wallMs the current time according to `DeletionClock`.
+ */
 export function planExpiry(parts: RouterParts, row: SessionRow, wallMs: number): ExpiryPlan {
   const { env, machine, rows, archive, baseReaders } = parts
   if (missesArchive(parts, row)) return pause(pauseMaxMs)
@@ -92,7 +95,7 @@ export function planExpiry(parts: RouterParts, row: SessionRow, wallMs: number):
 }
 
 /**
- * The time of the last change of a message. The archive shows a message with its amendments, which
+ * Returns when a message was last changed. The archive shows a message with its amendments, which
  * may be much newer.
  */
 function changedAtMs({ machine, rows }: RouterParts, row: SessionRow, message: Message): number {
@@ -102,7 +105,7 @@ function changedAtMs({ machine, rows }: RouterParts, row: SessionRow, message: M
   return Math.max(storedAtMs(message), (asOf && readMessage(rows, row, asOf)?.atMs) || 0)
 }
 
-/** The msgids of the oldest messages, while they have expired and are older than `beforeMs`. */
+/** Returns the leading run of messages that have expired and are older than `beforeMs`. */
 function findExpired(
   parts: RouterParts,
   row: SessionRow,

@@ -26,9 +26,9 @@ interface Step extends Due {
   readonly plan: ExpiryPlan
 }
 
-/** The work of one term. */
+/** The expiry state for one leader term. */
 interface Term {
-  /** The schedule has no session before this time, apart from those in `queue`. */
+  /** No session is due before this time, apart from those in `queue`. */
   nextMs: number
   queue: Due[]
   /** Reads and commands in progress. */
@@ -37,9 +37,9 @@ interface Term {
 }
 
 const pageBytes = 32 * 1024
-/** One round has at most this many sessions, and ends after the work of one full step. */
+/** The maximum sessions per round. A round also ends once it has done one full step of work. */
 const roundSessions = 128
-/** Reading the schedule writes all changed rows, so it is not done at each tick. */
+/** The interval between schedule reads. Each read flushes all dirty rows, so it is expensive. */
 const readEveryMs = 200
 const noPlan: ExpiryPlan = {
   first: 0,
@@ -87,7 +87,7 @@ export class Expiry {
     if (term.open > 0 || env.nowMs() < term.pausedUntilMs) return
     if (term.queue.length === 0 && term.nextMs > env.wallMs()) return
     if (env.table().table === undefined || isBehind(this.#ports.parts)) return
-    // Commands schedule by the time of their entry, which must not be far ahead either.
+    // Commands schedule by their entry's timestamp, so wait while our clock is far ahead.
     if (this.#ports.clock.wallMs() === 0 || this.#ports.clock.aheadMs > 0) return
     if (term.queue.length > 0) this.#round(term)
     else this.#readSchedule(term)
@@ -133,10 +133,7 @@ export class Expiry {
     if (moves.length > 0) this.#move(term, moves)
   }
 
-  /**
-   * Removes messages that have moved to the archive. It deletes only what the archive has just
-   * proved to have.
-   */
+  /** Deletes messages from the routers, but only after the archive confirms that it has them. */
   #move(term: Term, steps: readonly Step[]): void {
     const { machine, rows } = this.#ports.parts
     const ranges = steps.map(({ slot, session, plan }) => {
@@ -177,7 +174,7 @@ export class Expiry {
   /**
    * Proposes the next step of a session's timer. After a failure the session is still in the
    * schedule.
-   * @returns the work, in full steps.
+   * @returns the work done, measured in full steps.
    */
   #advanceTimer(term: Term, { slot, slotEpoch, session }: Step): number {
     const { env, machine, rows } = this.#ports.parts
@@ -255,7 +252,7 @@ export class Expiry {
     env.flushIn(0)
   }
 
-  /** Goes through the deduplication rows of the session, a page at a time. */
+  /** Scans the session's deduplication rows, one page at a time. */
   #expireSenders(term: Term, step: Step, last: string): void {
     const { env, readRows } = this.#ports.parts
     const { slot, slotEpoch, session } = step
@@ -283,10 +280,7 @@ export class Expiry {
     })
   }
 
-  /**
-   * Makes the leader read the schedule again for a session whose step has failed. The session is
-   * still in it.
-   */
+  /** Retries a failed step by rereading the schedule, which still contains the session. */
   #retry(term: Term, { dueMs }: Due): void {
     term.nextMs = Math.min(term.nextMs, dueMs)
     term.pausedUntilMs = this.#ports.parts.env.nowMs() + retryMs

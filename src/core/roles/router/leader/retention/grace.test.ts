@@ -9,7 +9,7 @@ import type { DeletionExtent } from './deletion-extent.ts'
 
 const dayMs = 86_400_000
 
-/** A message and its event, which both have a day to live. */
+/** Creates a message and its event, both of which expire in a day. */
 function worldWithData() {
   const retention = { ...defaultRouterLimits.retention, maxAgeMs: dayMs, graceMs: 10_000 }
   const events = { keepMs: dayMs, backlogMs: dayMs, sinks: [] }

@@ -8,7 +8,7 @@ export interface PendingDeletion {
 }
 
 /**
- * The grace period between tightening a retention limit and deleting by it, in which an operator
+ * The grace period between tightening a retention limit and enforcing it, during which an operator
  * can undo a mistake. It follows the monotonic clock, and restarts with each change and each term,
  * so nothing but `retention.graceMs` can shorten it.
  */
@@ -42,7 +42,10 @@ export class Grace {
     this.hold([])
   }
 
-  /** Sets the limits that should take effect. @returns true if they begin a new period. */
+  /**
+   * Sets the limits that should take effect.
+   * @returns true if the limits changed, which restarts the grace period.
+   */
   want(limits: readonly unknown[]): boolean {
     const wanted = JSON.stringify(limits)
     if (wanted === this.#wanted) return false
@@ -53,7 +56,7 @@ export class Grace {
 
   /**
    * Tells the operator which deletions are postponed until the grace period ends: logs a warning
-   * for each new one, sets the gauge, and lists them in `pending`.
+   * for each new deletion, sets the gauge, and lists them in `pending`.
    * @param held descriptions of all postponed deletions. They replace the previous list.
    */
   hold(held: readonly string[]): void {

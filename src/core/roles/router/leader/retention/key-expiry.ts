@@ -4,7 +4,7 @@ import { writeCommand } from '../../state/commands.ts'
 import { bucketOfIndex, keyIndexAt } from '../../state/sessions/kept-keys.ts'
 import type { SharedPorts } from '../shared-ports.ts'
 
-/** A key may outlive its window by this share, so that one write of a bucket removes many keys. */
+/** The fraction by which a key may outlive its window, so that one write removes many keys. */
 const slackShare = 0.05
 const pauseMaxMs = 60_000
 const pageBytes = 8 * 1024
@@ -48,7 +48,7 @@ export class KeyExpiry {
   #readPage(scan: Scan): void {
     const { env, readRows } = this.#ports.parts
     const before = this.#dueBelow(env.wallMs())
-    // The clock has gone back, or the window has grown.
+    // Restart the scan if the clock has gone back or the window has grown.
     if (scan.after >= before) scan.after = keyIndexAt(0)
     scan.isBusy = true
     readRows({ after: scan.after, before, maxBytes: pageBytes }, ({ rows }) => {

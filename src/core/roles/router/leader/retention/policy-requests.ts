@@ -12,7 +12,7 @@ import { inheritedPolicy } from './slot-policies.ts'
 
 /* The steps of RETENTION. `Reads` answers it without a policy, and `Requests` with one. */
 
-/** Checks a request for a policy. Throws the error for an invalid one. */
+/** Validates a RETENTION request. Throws if it is invalid. */
 export function checkRetention({ uid, session, policy }: PayloadOf<'RETENTION'>): void {
   const parts = parseSession(session)
   if (uid !== '') checkUid(uid)
@@ -25,8 +25,8 @@ export function checkRetention({ uid, session, policy }: PayloadOf<'RETENTION'>)
 }
 
 /**
- * Whether a change of the policy counts toward the storage quota, as each event does. A user who is
- * over quota may still turn off a timer, and retry a request.
+ * Whether a policy change counts toward the storage quota, as each event does. A user who is over
+ * quota may still turn off a timer, and retry a request.
  */
 export function needsQuota(
   parts: RouterParts,

@@ -18,7 +18,7 @@ import { Grace } from './grace.ts'
 
 /** Size of the session rows scheduled per command. */
 const pageBytes = 32 * 1024
-/** Slots whose sessions are being scheduled at one time. */
+/** The maximum number of slots whose sessions are scheduled concurrently. */
 const scansMax = 64
 const checkEveryMs = 250
 
@@ -27,7 +27,7 @@ function tenantOf({ env }: RouterParts, slot: number): string | undefined {
   return table && tenantOfSlot(table, slot)?.id
 }
 
-/** The policy that the settings give to a slot's sessions. */
+/** Returns the policy that a slot's sessions inherit from the settings. */
 export function inheritedPolicy(
   parts: RouterParts,
   { retention }: { readonly retention: Policies },
@@ -43,12 +43,12 @@ export function inheritedPolicy(
 export class SlotPolicies {
   readonly grace: Grace
   readonly #ports: SharedPorts
-  /** The table and the settings with which all slots agree. */
+  /** Identifies the table and settings that have been applied to all slots. */
   #settled: string | undefined
   #checkAtMs = 0
-  /** The epoch of the table if the set had no sessions when it got the settings; else -1. */
+  /** The table epoch at which the settings arrived if the set had no sessions then, or else -1. */
   #emptyInEpoch = -1
-  /** The number of commands and scans in progress. Each of them ends, even after the term. */
+  /** The number of commands and scans in progress. They always complete, even if the term ends. */
   #open = 0
 
   constructor(ports: SharedPorts) {
@@ -103,8 +103,7 @@ export class SlotPolicies {
       }
       const row = machine.retention.ofSlot(rows, slot)
       let policy = inheritedPolicy(this.#ports.parts, this.#ports.limits, slot)
-      // The policy has archived messages so far. One that deletes them is new, and has its grace
-      // period.
+      // The policy used to archive messages. Deleting them is a new policy, with a grace period.
       if (this.#ports.parts.lacksArchive() && machine.retention.archiveUse(rows, slot).isUsed) {
         policy = { maxAgeMs: 0, maxCount: 0 }
       }

@@ -5,22 +5,20 @@ import type { RouterParts } from '../admission.ts'
 
 /** The usage of a user in another set. */
 interface Estimate {
-  /** The usage according to the last response of the user's set. */
+  /** The usage last reported by the user's set. */
   usedBytes: number
-  /** What this leader has accepted since it last asked. */
+  /** The bytes that this leader has accepted since it last queried the usage. */
   addedBytes: number
   askedAtMs: number
 }
 
-/**
- * A leader remembers the usage of this many users of other sets. Above that, it forgets the oldest.
- */
+/** The maximum number of remote users whose usage is cached. The oldest entry is evicted first. */
 export const estimatesMax = 100_000
 const askEveryMs = 1_000
 
 /**
- * Applies `limits.storedBytesPerUser`. Only the set of a user knows the usage. The home of a
- * session asks it in the background, so no message waits for another set (I-5).
+ * Applies `limits.storedBytesPerUser`. Only the user's set knows the usage. A session's home set
+ * queries it in the background, so no message waits for another set (I-5).
  */
 export class StorageQuota {
   readonly #parts: RouterParts

@@ -13,14 +13,14 @@ import type { SharedPorts } from '../shared-ports.ts'
 
 /** While a tenant writes, its usage is recomputed at this interval. */
 const refreshMs = 1_000
-/** What a tenant may still write for its administration, in each set, when it is at its quota. */
+/** The allowance per set for administrative writes by a tenant that has reached its quota. */
 const rationBytesPerHour = 1024 * 1024
 
 /** What this leader knows about the usage of one tenant. */
 interface Estimate {
   /** The usage in this set at the last refresh, plus what the leader has accepted since. */
   ownBytes: number
-  /** The last response of each other set. */
+  /** The usage last reported by each other set. */
   readonly otherBytes: Map<string, number>
   refreshedAtMs: number
 }
@@ -63,13 +63,13 @@ export class TenantQuota {
     return refreshMs
   }
 
-  /** Whether the quota of a slot's tenant refuses a write of this size. If not, charges it. */
+  /** Whether a write of this size exceeds the tenant's quota. If not, the write is charged. */
   isExceeded(slot: number, bodyBytes: number, atQuota: AtQuota = 'refused'): boolean {
     const { quotas } = this.#ports.limits.retention
     if (quotas === undefined || quotas.length === 0) return false
     const { env, machine, rows } = this.#ports.parts
     const table = env.table().table!
-    // All tenants wait while a restore replays the revocations, so no quota may refuse those.
+    // Quotas must not block a restore's revocation replay, because all tenants are waiting for it.
     if (table.closure !== undefined && hasSlot(table, table.closure.slots, slot)) return false
     const tenant = tenantOfSlot(table, slot)
     const quota = quotas.find(one => one.tenant === tenant?.id)

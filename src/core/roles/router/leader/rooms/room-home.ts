@@ -16,7 +16,10 @@ import type { TenantQuota } from '../retention/tenant-quota.ts'
 import type { SharedPorts } from '../shared-ports.ts'
 import { type Audience, Subscriptions } from './subscriptions.ts'
 
-/** A room's input rate limit, separately for all users and all back ends: 200 small messages. */
+/**
+ * A room's input rate limit, equivalent to 200 small messages. All users share one such limit, and
+ * all back ends share another.
+ */
 const roomBytesPerSecond = 100 * 1024
 /** Listener count changes are sent at this interval. */
 const recountMs = 1_000
@@ -36,8 +39,8 @@ interface News {
 }
 
 /**
- * The leader's work for the rooms in its slots. The log orders and deduplicates the messages. The
- * leader that has proposed a message sends it once to each subscribed gateway, and never again.
+ * Serves the rooms in the leader's slots. The log orders and deduplicates the messages. The leader
+ * that has proposed a message sends it once to each subscribed gateway, and never again.
  */
 export class RoomHome {
   hasWork = false
@@ -112,7 +115,7 @@ export class RoomHome {
     const { room, uid, type, body } = payload
     checkUid(uid)
     checkRoomMessage(payload)
-    // A retry is answered as its first attempt was, even if the room is busy now.
+    // A retry gets the same response as its first attempt, even if the room is busy now.
     const earlier = parts.machine.rooms.earlier(parts.rows, { slot, ...payload })
     if (earlier !== undefined) {
       replies.ok(from, request, 'ROOM_PUBLISH_OK', { id: earlier.id, atMs: earlier.atMs })
@@ -163,7 +166,7 @@ export class RoomHome {
       return 'STORAGE_QUOTA_EXCEEDED'
     }
     const rate = this.#rates.of(`${isUser ? 'users' : 'back ends'} in ${room}`)
-    // A large message may overdraw the bucket. Otherwise small ones would always starve it.
+    // A large message may overdraw the bucket, or small messages would always starve it.
     if (rate.waitMsAfter(leastCostBytes) > 0) {
       rate.report('refused')
       return 'ROOM_BUSY'

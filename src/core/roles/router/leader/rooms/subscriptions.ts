@@ -13,7 +13,7 @@ interface Lease {
   untilMs: number
 }
 
-/** The gateways with listeners of one room. */
+/** The gateways that have listeners in one room. */
 export interface Audience {
   readonly room: string
   /** The number of listeners at all gateways. */
@@ -30,7 +30,7 @@ export interface Audience {
  * all its rooms, so a quiet room costs nothing.
  */
 export class Subscriptions {
-  /** Rooms whose number of listeners has changed. The owner empties the set. */
+  /** Rooms whose listener count has changed. The caller is responsible for clearing this set. */
   readonly recounted = new Set<Audience>()
   readonly #env: RoleEnv
   readonly #audiences = new Map<string, Audience>()
@@ -71,7 +71,7 @@ export class Subscriptions {
     for (const [gateway, { untilMs }] of this.#leases) if (untilMs <= nowMs) this.#end(gateway)
   }
 
-  /** Forgets the rooms of slots that have left. The gateways follow the same table. */
+  /** Drops the rooms whose slots have moved away. Gateways learn of the move from the table. */
   retain(isOwn: (room: string) => boolean): void {
     for (const audience of this.#audiences.values()) {
       if (isOwn(audience.room)) continue

@@ -20,9 +20,9 @@ type OpenRequest = PayloadOf<'SEARCH_OPEN'>
 type Query = Request | OpenRequest
 type Answer = PayloadOf<'SEARCH_OK'>
 
-/** If the archive lacks more of the user's messages, its index is not used. */
+/** If more than this many of the user's messages are unarchived, the archive index is not used. */
 const unarchivedMax = 2_000
-/** One page makes at most this many queries of the archive. */
+/** The maximum number of archive queries per page. */
 const queriesMax = 20
 /** Extra candidates fetched per page, because some match only in an old version. */
 const spareCandidates = 5
@@ -47,19 +47,19 @@ export function checkOpenSearch({ words, sessions, after, ...filters }: OpenRequ
   if (!sessions.every(isGroup)) throw new RingsetError('BAD_SESSION')
 }
 
-/** One page of results. It gets the messages in their order, as the user sees them. */
+/** Collects one page of results. Messages must be passed in order, as the user sees them. */
 class Results {
   readonly query: SearchQuery
   /** The number of queries that were sent to the archive. */
   queries = 0
-  /** An archived message could not be examined. */
+  /** Whether an archived message could not be examined. */
   isPartial = false
   readonly #limit: number
   readonly #limitBytes: number
   readonly #results: Answer['results'] = []
   #sizeBytes = 0
   readonly #work: RowWork
-  /** The work of the request before its first message. */
+  /** The work that the request had done before it examined its first message. */
   #startBytes: number | undefined
 
   constructor({ words, limit, ...filters }: Query, limitBytes: number, work: RowWork) {
@@ -100,7 +100,7 @@ class Results {
   }
 }
 
-/** Answers SEARCH in the set of its user, in steps of about one read. */
+/** Serves SEARCH in the user's set, yielding after roughly every read. */
 export function* search(
   parts: RouterParts,
   request: Request,
@@ -118,7 +118,7 @@ export function* search(
   return yield* searchIn(parts, sessions, request, limitBytes)
 }
 
-/** Answers SEARCH_OPEN in the home of some of its groups. */
+/** Serves SEARCH_OPEN in a set that is home to some of the requested groups. */
 export function* searchOpenGroups(
   parts: RouterParts,
   request: OpenRequest,
@@ -210,7 +210,7 @@ function countUnarchived(sessions: readonly SearchedSession[], { archivedTo }: C
 }
 
 /**
- * Examines the candidates of the archive, and the messages that have arrived or were edited since.
+ * Examines the archive's candidates, and the messages that have arrived or were edited since.
  * @returns where the next page begins.
  */
 function* verify(
@@ -258,7 +258,7 @@ function* messageAt(
   return (source.showArchived(place) ?? (yield* results.fetch(source, place.msgid)))[0]
 }
 
-/** The place of a message among the results. An edit takes the position of its target. */
+/** Returns a message's position in the results. An edit takes the position of its target. */
 function* placeFor(
   source: SearchedSession,
   message: Message,
@@ -299,7 +299,7 @@ function* scan(
   after: SearchPosition | undefined,
   results: Results
 ): Generator<undefined, SearchPosition | undefined> {
-  /** The message that was read last, and the entry that was applied then. */
+  /** The last message read, and the applied log index at that time. */
   let last: { readonly head: Head; readonly message: Message; readonly index: number } | undefined
   const headOf = (source: SearchedSession, place: SearchPosition | undefined): Head | undefined => {
     const message = source.following(place)
@@ -320,8 +320,7 @@ function* scan(
   for (let head = heads.pop(); head !== undefined; head = heads.pop()) {
     yield
     const { source } = head
-    // The message that was read last is used again only if no entry was applied since, because an
-    // entry may have recalled it.
+    // Reuse the last message only if no entry has been applied since, as it may have been recalled.
     const isKnown = last?.head === head && last.index === machine.index
     const stored = isKnown ? last!.message : source.read(head.msgid)
     if (stored !== undefined) results.examine(source, source.view.show(stored))

@@ -15,7 +15,7 @@ import {
   readOneArchived
 } from '../retention/archived-messages.ts'
 
-/** A step of a long read may wait for an event. It calls `resume` once, in a later turn. */
+/** Yielded by a long read to wait for an event. Must call `resume` once, in a later turn. */
 export type Wait = (resume: () => void) => void
 
 /** A session as visible to the searching user. It reads from the newest message. */
@@ -28,7 +28,10 @@ export class SearchedSession {
   /** The `first` of the session when the search began. */
   readonly #first: number
 
-  /** Opens a session for a user. @param visitor what the user would be after joining the group. */
+  /**
+   * Opens a session for a user.
+   * @param visitor for a non-member, the roster entry that the user would have after joining.
+   */
   constructor(parts: RouterParts, uid: string, session: string, visitor?: Member) {
     this.#parts = parts
     this.row = sessionRowOf(parts, session)
@@ -88,7 +91,7 @@ export class SearchedSession {
     return shown
   }
 
-  /** The newest stored and readable message that follows a place in the results. */
+  /** The newest stored and readable message that follows `place` in the results. */
   following(place: SearchPosition | undefined): Message | undefined {
     const isOwn = place?.session === this.row.session
     const follows = (message: Message): boolean =>
@@ -102,8 +105,8 @@ export class SearchedSession {
   }
 
   /**
-   * The last msgid in a range whose message passes a test, by a binary search. Times increase with
-   * msgids, and msgids jump at a break.
+   * Binary-searches a range for the last message that passes `test`. Timestamps increase with
+   * msgids, but msgids jump at a break.
    */
   #lastWith(from: number, to: number, test: (message: Message) => boolean): Message | undefined {
     const { slot, session } = this.row

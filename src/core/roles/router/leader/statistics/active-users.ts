@@ -5,8 +5,8 @@ import type { RouterParts } from '../admission.ts'
 
 /**
  * The users who were connected on each of the last few days, in memory. Every replica records
- * connects and disconnects, so that a new leader has what the former one had not saved yet. The
- * leader also records heartbeats, for connections that last all day.
+ * connects and disconnects, so that a new leader knows the activity that its predecessor had not
+ * saved. The leader also records heartbeats, for connections that last all day.
  */
 export class ActiveUsers {
   readonly #env: RouterParts['env']
@@ -19,7 +19,7 @@ export class ActiveUsers {
   /** Nothing to reset: activity is independent of leadership. */
   onLeadership(): void {}
 
-  /** The sketches of the active users of a partition, by day. */
+  /** Returns a partition's active-user sketches, keyed by day. */
   of(partition: string): ReadonlyMap<number, UserSketch> {
     return this.#byPartition.get(partition) ?? new Map()
   }

@@ -6,9 +6,9 @@ import type { RouterParts } from '../admission.ts'
 import type { WarmUp } from '../fence/warm-up.ts'
 import type { Proposals } from '../proposals.ts'
 
-/** Begins a branch of the log in each term of leadership, before that term's requests. */
+/** Starts a new log branch at the beginning of each leader term, before any requests. */
 export class BranchStart {
-  /** The branch of this term is applied, and witnesses may get marks in it. */
+  /** Whether this term's branch has been applied, so that witnesses may be sent marks in it. */
   isWitnessed = false
   /** Called when `isWitnessed` has become true. */
   onBegun = (): void => {}
@@ -56,7 +56,7 @@ export class BranchStart {
     return restMs
   }
 
-  /** Every log starts with the counting rules of the oldest stored logs, until this command. */
+  /** Switches the log to the current counting rules. Every log starts with the oldest rules. */
   #countRealUsers(): void {
     const { machine, rows } = this.#parts
     const writer = machine.dailyCounts.countsRealUsers(rows) ? undefined : this.#proposals.open()
@@ -67,10 +67,10 @@ export class BranchStart {
 }
 
 /**
- * Whether a device has seen a later log position than the set itself, or in a branch that the set
- * lacks, or may have messages of a dropped copy. Call it while the registration of the device is
- * applied.
- * @param position of that registration.
+ * Whether a device has seen data that the set no longer has: a later log position, an unknown
+ * branch, or possibly messages from a dropped copy. Must be called while the device's registration
+ * is being applied.
+ * @param position the log position of that registration.
  */
 export function isRolledBack(
   { env, machine, rows }: RouterParts,
@@ -80,10 +80,10 @@ export function isRolledBack(
 ): boolean {
   if (highWaterMark?.branch === undefined) return false
   const { slotEpoch, branch, index } = highWaterMark
-  // The epoch of a slot only increases, so a device that knows a higher one has seen a history that
+  // A slot's epoch only increases, so a device that knows a higher epoch has seen a history that
   // this set has lost.
   if (slotEpoch > position.slotEpoch) return true
-  // Most clusters have never been recovered, and are spared this read.
+  // Skip this read in clusters that have never been recovered, which is the common case.
   const mayHaveResets = env.table().table?.recovery !== undefined
   if (mayHaveResets && machine.resets.isDue(rows, { slot, uid }, highWaterMark, position))
     return true

@@ -7,7 +7,7 @@ import { RowCatalog } from '../../state/rows/row-kind.ts'
 import type { RouterParts } from '../admission.ts'
 import { ChangeIndex, type UserChanges } from './change-index.ts'
 
-/** A change log on rows in a map, and all its changes in a list. */
+/** An in-memory change log, plus a plain list of all its changes. */
 class Stage {
   readonly all: SessionChange[] = []
   applied = 0

@@ -8,16 +8,14 @@ import {
 } from '../../state/change-log.ts'
 import type { RouterParts } from '../admission.ts'
 
-/** A look-up gives up after this many changes of the user and of others with the same hash. */
+/** The maximum number of changes that a lookup visits, including hash collisions. */
 const stepsMax = 16_384
-/**
- * This prefix has the length of `ownPrefix`, so the first uid begins at the same place after both.
- */
+/** Has the same length as `ownPrefix`, so the first uid starts at the same offset after either. */
 const prefix = 'p2p/'
-/** Number of groups whose newest change is known. */
+/** The maximum number of groups whose newest change is indexed. */
 export const indexedGroupsMax = 131_072
 
-/** The sessions of a user that have changed. */
+/** A user's changed sessions. */
 export interface UserChanges {
   /** All changes up to this index of the Raft log are included. */
   readonly index: number
@@ -26,7 +24,7 @@ export interface UserChanges {
    * known.
    */
   readonly sessions: ReadonlySet<string> | undefined
-  /** The groups of the user that have new messages. The user may have left them. */
+  /** The user's groups that have new messages, possibly including groups that the user has left. */
   readonly groups: readonly string[]
 }
 
@@ -34,14 +32,14 @@ type GroupSet = Pick<ReadonlySet<string>, 'size' | 'has'>
 
 /**
  * Finds the changes of one user in the change log. The index exists only in the leader's memory. It
- * is built by the first look-up that has changes after its position. Each later one adds the
- * changes since.
+ * is built lazily, by the first lookup that has changes to search. Later lookups add new changes
+ * incrementally.
  */
 export class ChangeIndex {
   readonly #parts: RouterParts
   readonly #capacity: number
   #chains: Chains | undefined
-  /** The number of changes at the last look-up, and the log index of the newest one. */
+  /** The change count at the last lookup, and the log index of the newest change. */
   #newest = { count: 0, index: 0 }
 
   /** Starts without an index. @param changesMax the number of changes that the index holds. */
@@ -57,11 +55,10 @@ export class ChangeIndex {
   }
 
   /**
-   * The sessions of a user that entries after the log index `since` have changed. The generator
-   * takes one step for each block that it adds to the index.
-   * @param ofUser the user's groups; read only if any group has changed.
-   * @param asSet the same groups. It is used instead if the set has had fewer changes than its
-   * size.
+   * Returns the user's sessions that changed after log index `since`. Yields once for each block
+   * added to the index.
+   * @param ofUser the user's groups, iterated only if some group has changed.
+   * @param asSet the same groups as a set, used instead if there are fewer changes than groups.
    */
   *changesOf(
     uid: string,
@@ -120,16 +117,16 @@ export class ChangeIndex {
 }
 
 /**
- * A ring of changes with two links each, one per member. The links of the users with one hash form
- * a chain, newest first. Everything is in typed arrays and one string per block, so the garbage
- * collector has little to visit.
+ * A ring buffer of changes. Each change has two links, one per member. Links whose uids have the
+ * same hash form a chain, newest first. The data is held in typed arrays and one string per block,
+ * which keeps garbage collection cheap.
  */
 class Chains {
   /** Number of the next change. */
   next: number
   readonly #capacity: number
   readonly #seed: number
-  /** Changes up to this log index may be from before the first one in the ring. */
+  /** Changes at or below this log index may be missing, because they predate the ring. */
   readonly #floor: number
   // For each change, the index of its entry in the Raft log.
   readonly #indexes: Float64Array
@@ -138,14 +135,14 @@ class Chains {
   /** For each block, its session ids, concatenated. */
   readonly #texts: string[] = []
   // For each link, the next older link of its chain, and its hash bucket. Both are stored plus one,
-  // so that 0 is none.
+  // so that 0 means none.
   readonly #previous: Uint32Array
   readonly #buckets: Uint32Array
   // For each hash bucket, the newest link of its chain.
   readonly #heads: Uint32Array
-  /** For each hash bucket, the log index of its newest change that has left the ring. */
+  /** For each hash bucket, the log index of its newest change that was evicted from the ring. */
   readonly #floors: Float64Array
-  /** Group → log index of its newest change, the oldest first. */
+  /** Maps each group to the log index of its newest change, least recently changed first. */
   readonly #groups = new Map<string, number>()
   /** The newest and the oldest log index that `#groups` covers. */
   #groupsChanged = 0
@@ -164,11 +161,11 @@ class Chains {
     this.#floors = new Float64Array(2 * capacity)
   }
 
-  /** Adds the changes of the block with change `next`, from that one on. */
+  /** Adds the block's changes, starting at change number `next`. */
   add(block: readonly SessionChange[]): void {
     const offset = this.next % changesPerBlock
     const start = (this.next % this.#capacity) - offset
-    // A block leaves the ring as a whole, because its text is replaced.
+    // Evict the whole block at once, because its text is about to be replaced.
     if (offset === 0) for (let i = 0; i < 2 * changesPerBlock; i++) this.#unlink(2 * start + i)
     this.#texts[start / changesPerBlock] = block.map(({ session }) => session).join('')
     for (let i = offset; i < block.length; i++) {
@@ -198,8 +195,8 @@ class Chains {
   }
 
   /**
-   * Which of these groups have changed after `since`, found by a walk through the changes. The
-   * result is undefined if there are more changes than groups.
+   * Returns the groups that changed after `since`, by scanning the changes. Returns undefined if
+   * there are more changes than groups.
    */
   recentGroups(groups: GroupSet, since: number): Set<string> | undefined {
     const found = new Set<string>()
@@ -214,8 +211,8 @@ class Chains {
   }
 
   /**
-   * Which of these groups have changed after `since`, found by a look-up of each. The result is
-   * undefined if there are too many, or if that is no longer known.
+   * Returns the groups that changed after `since`, by looking up each group. Returns undefined if
+   * too many changed, or if the index no longer reaches back that far.
    */
   changedGroups(groups: Iterable<string>, since: number, groupsMax: number): string[] | undefined {
     const changed: string[] = []
@@ -250,7 +247,7 @@ class Chains {
     return sessions
   }
 
-  /** The next older link of the chain; -1 if there is none, or if it has left the ring. */
+  /** Returns the next older link in the chain, or -1 if there is none or it was evicted. */
   #before(link: number, bucket: number): number {
     const previous = this.#previous[link]! - 1
     if (previous < 0 || this.#buckets[previous] !== bucket + 1) return -1

@@ -7,7 +7,7 @@ import type { Packet } from '#protocol/packets/packet.ts'
 import { p2pSession } from '#protocol/session.ts'
 import { Sessions } from '../../state/sessions/sessions.ts'
 
-/** Ann has this many conversations, and a device that is up to date. */
+/** Gives Ann the specified number of conversations, and a device that is up to date. */
 function withDevice(conversations: number) {
   const world = new RouterWorld(oneSetTable(), ['s1'], { transferLeaseMs: 600_000 })
   const leader = (): string => world.leader('s1').endpoint

@@ -56,7 +56,7 @@ interface Found {
   roomBytes: number
 }
 
-/** A part of a SYNC ends after this much work on its sessions. */
+/** The work budget for one part of a SYNC. */
 const partWorkBytes = 128 * 1024
 /** With more changed sessions than this, the device compares all of its sessions. */
 const changedSessionsMax = 1_000
@@ -74,9 +74,10 @@ export class DeviceSync {
   }
 
   /**
-   * Answers one part. Cursors in sessions of other users are ignored, so that one bad cursor does
-   * not prevent the device from syncing. The generator takes one step per session. Messages that
-   * arrive between two steps are pushed as usual, and are after the returned position.
+   * Answers one part of a SYNC. Cursors for other users' sessions are ignored, so that one bad
+   * cursor does not prevent the device from syncing. The generator takes one step per session.
+   * Messages that arrive between two steps are pushed as usual, and are after the returned
+   * position.
    */
   *answer(request: Request): Generator<void, Answer> {
     const { uid, position, skip } = request
@@ -150,8 +151,8 @@ export class DeviceSync {
     const { env, machine, rows } = this.#ports.parts
     const slot = env.table().slotOf(uid)
     const slotEpoch = machine.ownership.slotEpoch(rows, slot)
-    // An index of another epoch belongs to the log of another set, and one of an unknown branch to
-    // a history that this set has lost.
+    // An index from another epoch refers to another set's log. An index from an unknown branch
+    // refers to a history that this set has lost.
     const { branch } = since
     const isOfThisLog =
       since.slotEpoch === slotEpoch &&
@@ -185,8 +186,9 @@ export class DeviceSync {
   }
 
   /**
-   * Yields the reported sessions, then all of the user's, always in the same order: with the cursor
-   * of the device, or undefined if the session was reported already or belongs to another share.
+   * Yields the reported sessions and then all of the user's sessions, in a stable order. Each comes
+   * with the device's cursor, or with undefined if it was already reported or belongs to another
+   * share.
    */
   *#sessions(
     { uid, share, skip }: Request,
@@ -206,10 +208,9 @@ export class DeviceSync {
   }
 
   /**
-   * Adds the messages after the cursor, one page at most. With `fromNewest`, a device without
-   * messages of the session gets an empty page, whose `first` moves its cursor to the latest
-   * message.
-   * It reports that cursor only if the session also has a head.
+   * Adds the messages after the cursor, one page at most. With `fromNewest`, a device that has no
+   * messages from the session gets an empty page, whose `first` moves its cursor to the latest
+   * message. It reports that cursor only if the session also has a head.
    */
   *#compare(
     found: Found,
@@ -235,7 +236,7 @@ export class DeviceSync {
       found.pages.push({ session, first: latest + 1, latest, messages: [], wantedFrom: latest + 1 })
       found.roomBytes -= messageOverheadBytes
     } else {
-      // A page has one period of membership. Its `first` moves the cursor to that period.
+      // A page covers one membership period. Its `first` moves the cursor to that period.
       const { from, to } = participant.received.find(period => period.to > skipped)!
       const next = { from: skipped > cursor ? Math.max(from, skipped + 1) : from, to }
       const read = yield* this.#read(found, request, participant, next, cursor)
@@ -247,7 +248,8 @@ export class DeviceSync {
 
   /**
    * Reads the page that a device lacks. A *passive* device, which names the groups on its screen in
-   * `shown`, gets only summaries of a large group, unless that is shown and little is missing.
+   * `shown`, gets only summaries of a large group, unless the group is on screen and few messages
+   * are missing.
    */
   *#read(
     found: Found,
@@ -280,8 +282,8 @@ export class DeviceSync {
   }
 
   /**
-   * The cursor from which a device continues. One from before a restore is capped at `latest`,
-   * because the device may have messages that the backup lacked.
+   * Returns the cursor from which a device continues. A cursor from before a restore is capped at
+   * `latest`, because the device may have messages that the backup lacked.
    */
   #cursorOf(reported: number, latest: number): number {
     const era = this.#ports.parts.env.table().table?.origin?.era ?? 0

@@ -17,12 +17,12 @@ import type { SessionRoute } from '../session-routes.ts'
 /** Size of a message in a response, without its body. */
 export const messageOverheadBytes = 160
 
-/** Messages that one step of a long page reads. */
+/** The number of messages read per step of a long page. */
 const stepMessages = 32
 
 /**
- * A page of messages. `bytes` is its size, or the work on its rows if that is more. `whole` says
- * that it ends with the latest message.
+ * A page of messages. `bytes` is the greater of its size and the cost of reading its rows. `whole`
+ * is true if the page ends with the latest message.
  */
 export interface ReadPage {
   readonly page: Page
@@ -41,9 +41,10 @@ export class MessagePages {
   }
 
   /**
-   * Messages from `from` on, within the limits; at least one if there is any.
-   * @param ranges the page omits all other messages.
-   * @param view the view of the reader. Default: the messages as they are stored.
+   * Reads messages starting at `from`, within the limits. Returns at least one message if any
+   * exist.
+   * @param ranges restricts the page to these msgid ranges.
+   * @param view the reader's view. By default, messages are returned as stored.
    */
   page(
     { slot }: Pick<SessionRoute, 'slot'>,
@@ -95,7 +96,10 @@ export class MessagePages {
     return excess < 0 ? page : { ...page, messages: page.messages.slice(0, excess) }
   }
 
-  /** Like `page`, with the messages as a user may see them. @param ranges must not be empty. */
+  /**
+   * Like `page`, with the messages as a user may see them.
+   * @param ranges the msgid ranges to read. Must not be empty.
+   */
   ofUser(
     uid: string,
     { row, latest }: Pick<Participant, 'row' | 'latest'>,
@@ -123,7 +127,8 @@ export class MessagePages {
 
   /**
    * Like `ofUser`, but in steps, between which entries may be applied. The page ends with the
-   * latest message of its first step, so it shows at least the amendments up to its `latest`.
+   * message that was latest during the first step, so it shows at least the amendments up to its
+   * `latest`.
    */
   *ofUserInSteps(
     uid: string,
@@ -165,9 +170,9 @@ export class MessagePages {
         Math.min(count - full, stepMessages),
         limitBytes - bytes
       )
-      // Messages that have expired meanwhile would leave a gap.
+      // Stop if messages have expired in the meantime, since continuing would leave a gap.
       if (read.page.first > next) break
-      // Only the first message of the whole page may exceed its size.
+      // Only the page's very first message may exceed the size limit.
       if (read.page.messages.length === 1 && bytes + read.bytes > limitBytes) break
       messages.push(...read.page.messages)
       bytes += read.bytes

@@ -6,7 +6,7 @@ import { firstMessage, readMessage } from '../../state/sessions/timelines.ts'
 import type { RouterParts } from '../admission.ts'
 import type { DeletionClock } from '../retention/deletion-clock.ts'
 
-/** The clocks of two nodes may differ by this much. `ringset doctor` fails above it. */
+/** The maximum clock skew between two nodes. `ringset doctor` fails if it is exceeded. */
 const clockMarginMs = 60_000
 const sampleEveryMs = 5_000
 
@@ -17,7 +17,7 @@ const sampleEveryMs = 5_000
 interface StartTime {
   /** A wall-clock time. All future messages have a later time, by the clock of any set. */
   readonly startMs: number
-  /** An index of the Raft log. The messages up to this entry do not have a time after `startMs`. */
+  /** A Raft log index. No message up to this entry has a timestamp after `startMs`. */
   readonly index: number
 }
 
@@ -51,8 +51,8 @@ export class StartTimes {
   }
 
   /**
-   * The start for a new device in a slot. It is undefined early in a term, shortly after the slot
-   * has arrived, and while most replicas do not confirm the leader's clock.
+   * Returns the start time for a new device in a slot. Returns undefined early in a term, shortly
+   * after the slot has arrived, and while no majority confirms the leader's clock.
    */
   now(slot: number): StartTime | undefined {
     const { env, machine, rows } = this.#parts
@@ -72,7 +72,8 @@ export class StartTimes {
 
 /**
  * Advances a cursor past the messages that predate a device's start time. Clocks differ, so times
- * do not always ascend. But all messages before an old one are old, which suffices for bisection.
+ * do not always ascend. But all messages before an old message are also old, which is enough for a
+ * binary search.
  */
 export function skipBeforeStart(
   rows: RowReader,
@@ -80,14 +81,14 @@ export function skipBeforeStart(
   cursor: number,
   startMs: number
 ): number {
-  // Past its start a device skips nothing, even if a clock is set back.
+  // Once past its start time, a device skips nothing, even if a clock is set back.
   if (cursor >= latest) return cursor
   const last = readMessage(rows, row, cursor)
   if (last && storedAtMs(last) > startMs) return cursor
   let skipped = cursor
   let low = Math.max(cursor + 1, row.first)
   let high = latest
-  // The bisection tries both ends first, because usually none of the messages is old, or all are.
+  // Try both ends first, because usually either all of the messages are old or none are.
   for (let step = 0; low <= high; step++) {
     const msgid = [low, high][step] ?? low + Math.floor((high - low) / 2)
     const found = firstMessage(rows, row.slot, row.session, msgid, high)

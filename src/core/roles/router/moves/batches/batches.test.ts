@@ -34,7 +34,7 @@ class Migration {
     this.world.adopt(compileTable({ ...ended, epoch: view.epoch + 1 }))
   }
 
-  /** Completes each reported batch in an epoch of its own. @returns the batches. */
+  /** Completes each reported batch in a separate epoch, and returns the batches. */
   complete(): number[][] {
     const batches: number[][] = []
     for (let ticks = 0; this.world.view.table!.moves.length > 0; ticks++) {
@@ -52,7 +52,7 @@ class Migration {
     return batches
   }
 
-  /** @returns the msgid of a new message. */
+  /** Sends a message, and returns its msgid. */
   send(setId: string, id: number): unknown {
     const { payload } = this.world.append(`router/${setId}/1`, ...this.users, id)
     return 'msgid' in payload ? payload.msgid : payload

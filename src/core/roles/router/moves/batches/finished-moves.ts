@@ -9,7 +9,7 @@ import { isDone, logSlotStep, proposeStep } from '../step-proposal.ts'
 import { type SlotContents, scanSlots } from './slot-scan.ts'
 
 const retryMs = 100
-/** One command settles or forgets this many slots at most. */
+/** The maximum number of slots that one command settles or forgets. */
 const slotsMax = 4_096
 
 /**
@@ -36,7 +36,10 @@ export class FinishedMoves {
     this.#outboxes = new OutboxScanner(ports.parts)
   }
 
-  /** Tracks the slots whose move has not ended in the log. @param unsettled all of those slots. */
+  /**
+   * Tracks the slots whose move has not ended in the log.
+   * @param unsettled the complete list of such slots.
+   */
   update(unsettled: readonly LoggedSlot[]): void {
     const { machine, rows } = this.#ports.parts
     const { ownership } = machine
@@ -83,7 +86,7 @@ export class FinishedMoves {
 
   /**
    * Scans waiting slots with the same epoch.
-   * @param propose proposes the command for the plain ones, and returns whether it has.
+   * @param propose proposes the command for the plain slots, and returns true if it did so.
    */
   #scan(
     state: 'owned' | 'gone',

@@ -14,22 +14,22 @@ import {
   SlotBatch
 } from './slot-batch.ts'
 
-/** Maximum number of batches that arrive at once; other slots stay in service at the old set. */
+/** The maximum number of concurrent incoming batches. The old set keeps serving the other slots. */
 const batchesMax = 4
-/** Maximum batches sealed at once. With more, each would be sealed longer. */
+/** The maximum number of batches sealed at once. A higher limit would prolong each seal. */
 const sealsMax = 2
-/** The pause after a request for sizes has failed. */
+/** The retry delay after a failed size request. */
 const retryMs = 100
 /** A slot that could not move is measured again after this time. */
 const heldMs = 500
 
-/** Slots without a batch that need the same first step, or have taken it. */
+/** Unbatched slots that all need the same first step, or have already taken it. */
 interface Waiting extends BatchOrigin {
   readonly step: 'import' | 'rescue' | undefined
   slots: number[]
 }
 
-/** A batch and the slots that it began with. It ends when none of them is still arriving. */
+/** A batch and its initial slots. The batch ends when none of these slots is still arriving. */
 interface Running {
   readonly batch: SlotBatch
   readonly slots: readonly number[]
@@ -53,7 +53,7 @@ export class IncomingBatches {
     number,
     MeasuredSlot & { readonly move: number; readonly atMs: number }
   >()
-  /** For each old set, the request for sizes, or the time of the next one. */
+  /** For each old set, the in-flight size request, or the time when the next request is due. */
   readonly #surveys = new Map<string, SetCall | number>()
   #isStopped = false
 
@@ -114,7 +114,7 @@ export class IncomingBatches {
     this.#sealing.delete(batch)
     const taken = slots.filter(slot => stateOf(slot) === 'owned')
     if (batch.sealedAtMs === undefined || taken.length === 0) return
-    // The users of the slots have waited for this long, and for the delay of one packet.
+    // The slots' users have waited this long, plus the latency of one packet.
     const sealedMs = Math.round((env.nowMs() - batch.sealedAtMs) * 10) / 10
     env.log.info('slot_taken', { slot: taken[0]!, count: taken.length, sealedMs })
     env.metrics.observe('router_slot_sealed_ms', sealedMs)

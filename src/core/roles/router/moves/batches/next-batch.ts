@@ -5,9 +5,9 @@ import type { MeasuredSlot } from './slot-batch.ts'
  * Chooses the slots of the next batch. Sealed slots come first, because their users are waiting.
  * Then come empty slots in bulk, a large slot alone, and small slots up to limits that keep their
  * shared seal short.
- * @param measured waiting slots of one move from one set.
- * @param isAll no further slot of that move is waiting to be measured.
- * @returns no slots if more must be measured first.
+ * @param measured the measured waiting slots that belong to one move from one set.
+ * @param isAll whether all waiting slots of that move have been measured.
+ * @returns the chosen slots, or an empty list if more slots must be measured first.
  */
 export function nextBatch(measured: readonly MeasuredSlot[], isAll: boolean): MeasuredSlot[] {
   const sealed = measured.filter(({ isSealed }) => isSealed)

@@ -29,17 +29,17 @@ type Answer = PayloadOf<'SLOT_READ_OK'>
 /** A slot as its old set has measured it: see `SlotContents`. */
 export type MeasuredSlot = NonNullable<Answer['slots']>[number]
 
-/** The slots of one move from one set. */
+/** The move and the source set that a batch's slots have in common. */
 export interface BatchOrigin {
   readonly move: number
   readonly setId: string
-  /** The set is lost: one replica provides its remaining data, which no longer changes. */
+  /** Whether the set is lost. One replica then serves its remaining data, which is frozen. */
   readonly lost: boolean
 }
 
 export interface BatchPorts extends ArrivalPorts {
   /**
-   * Reserves one of the few permits for sealed batches, whose users wait.
+   * Reserves a seal permit. Permits are limited, because a sealed batch blocks its users.
    * @returns false if the batch must not be sealed yet.
    */
   reserveSeal(batch: SlotBatch): boolean
@@ -62,9 +62,9 @@ export function batchRead(
 /** Slots that arrive together, on the leader of their new set. */
 export class SlotBatch {
   readonly origin: BatchOrigin
-  /** The slots that still arrive with this batch. The log must have them as `importing`. */
+  /** The slots still arriving in this batch. Their logged state must be `importing`. */
   readonly slots: Set<number>
-  /** When the old set confirmed the seal; undefined before. */
+  /** When the old set confirmed the seal, or undefined if it has not yet. */
   sealedAtMs: number | undefined
   readonly #ports: BatchPorts
   readonly #arrivals = new Map<number, SlotArrival>()
@@ -73,11 +73,14 @@ export class SlotBatch {
   #phase: 'copying' | 'sealing' | 'finishing' | 'imported'
   #call: SetCall | undefined
   #passes = 0
-  /** The seal was postponed since the last pass, because other batches were sealed. */
+  /** Whether the seal has been postponed since the last pass, because other batches were sealed. */
   #waited = false
   #pausedUntilMs = 0
 
-  /** Begins a batch. @param slots a slot without a size is copied by its own arrival. */
+  /**
+   * Begins a batch.
+   * @param slots the slots to move. A slot of unknown size gets its own `SlotArrival`.
+   */
   constructor(origin: BatchOrigin, slots: readonly BatchedSlot[], ports: BatchPorts) {
     this.origin = origin
     this.slots = new Set(slots.map(({ slot }) => slot))
@@ -157,7 +160,7 @@ export class SlotBatch {
     })
   }
 
-  /** Reads and imports plain slots. One that has gained a session gets its own arrival instead. */
+  /** Reads and imports plain slots. A slot that has gained a session gets a `SlotArrival`. */
   #readPlain(): void {
     this.#ask('plain', [...this.#unread].slice(0, plainSlotsMax), ({ slots = [], rows }) => {
       const read = slots.filter(({ slot }) => this.#unread.has(slot))
@@ -170,7 +173,10 @@ export class SlotBatch {
     })
   }
 
-  /** Proposes the import of the rows of plain slots. @returns false if the log has no room. */
+  /**
+   * Proposes a command that imports the plain slots' rows.
+   * @returns false if the log has no room.
+   */
   #importPlain(slots: readonly number[], rows: Answer['rows']): boolean {
     if (rows.length === 0) return true
     const writer = this.#ports.proposals.open()
@@ -186,7 +192,7 @@ export class SlotBatch {
 
   /**
    * Proposes `imported` without waiting for the imports to commit. This is safe because a command
-   * is logged only together with all earlier ones that have not failed yet, and a failed import
+   * is logged only together with all earlier commands that have not failed yet, and a failed import
    * makes its slot incomplete again.
    */
   #finish(): void {

@@ -15,27 +15,26 @@ export interface SlotContents {
   readonly slot: number
   /** All rows of the slot; undefined if they exceed a page. */
   readonly rows: readonly Row[] | undefined
-  /** The size of the rows; 0 if the slot has only a few rows about itself, such as its era. */
+  /** The total size of the rows, or 0 if the slot has only a few metadata rows, such as its era. */
   readonly sizeBytes: number
   /**
-   * The slot has no session, and refers to none. So `rows` is all that a move copies or deletes.
+   * Whether the slot neither contains nor refers to a session. If so, a move only needs to copy or
+   * delete `rows`.
    */
   readonly isPlain: boolean
 }
 
-/** One scan reads this many pages, and as many again for split slots. */
+/** The maximum pages per scan. Split slots get a second allowance of the same size. */
 const pagesMax = 8
 const emptyBytesMax = 1_024
-/**
- * These kinds of rows refer to copies of sessions, which are stored in the slots of their homes.
- */
+/** The row kinds that refer to session copies, which are stored under their home slots. */
 const referringKinds = [slotGroupRows.name, listingRows, 'user-page', importedCopyRows.name]
 
 /**
  * Reads many slots with shared range reads, so that the cost depends on the number of rows and not
  * of slots. The rows are at least as new as the call.
- * @param pageBytes the limit for the rows of one slot.
- * @param done receives the contents of at least one slot. Call again for those that are missing.
+ * @param pageBytes the maximum size of one slot's rows.
+ * @param done receives the contents of at least one slot. Call again for the remaining slots.
  */
 export function scanSlots(
   parts: ScanParts,
@@ -73,7 +72,7 @@ export function mayHaveRows({ rows }: SlotContents, kinds: readonly string[]): b
   return rows?.some(([key]) => kinds.includes(slotRowName(key).kind)) ?? true
 }
 
-/** The number at the beginning of stored keys → their rows; undefined if they exceed a page. */
+/** Rows grouped by their key's numeric prefix. The value is undefined if they exceed a page. */
 type StoredRows = Map<number, Row[] | undefined>
 
 /** Reads the lowest prefixes. Each page begins at a prefix that is not read yet. */
@@ -130,7 +129,7 @@ function readEach(
   })
 }
 
-/** Those stored rows of a family that belong to one of its slots, with the keys of that slot. */
+/** Selects one slot's rows from its family's stored rows, and rewrites their keys for that slot. */
 function rowsOfSlot({ machine, rows }: ScanParts, slot: number, stored: readonly Row[]): Row[] {
   const space = machine.ownership.newestSpace(rows)
   return stored.flatMap(([key, value]): Row[] => {
@@ -162,9 +161,9 @@ function contentsOf(
 }
 
 /**
- * Scans the slots of this set that follow a slot, for `EmptySlots`. The caller must have confirmed
- * its leadership. The result is empty if a slot has moved meanwhile.
- * @param kinds a slot without rows of these kinds is empty.
+ * Scans this set's slots above `after`, for `EmptySlots`. The caller must have confirmed its
+ * leadership. The result is empty if a slot has moved meanwhile.
+ * @param kinds the row kinds to look for. A slot with none of them counts as empty.
  */
 export function scanAhead(
   parts: ScanParts,

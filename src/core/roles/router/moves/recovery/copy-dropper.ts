@@ -24,7 +24,7 @@ export class CopyDropper {
     this.#steps = undefined
   }
 
-  /** The leader calls this in each tick, whether the set serves or not. */
+  /** Called by the leader on every tick, whether or not the set is serving. */
   advance(): void {
     if (this.#steps !== undefined || this.#dropping() === undefined) return
     const steps = this.#drop(this.#dropping()!.session)
@@ -51,7 +51,7 @@ export class CopyDropper {
     }
   }
 
-  /** @returns false if a proposal has failed. */
+  /** Proposes `resetMembers` for the session's members. Returns false if a proposal fails. */
   *#resetMembers(session: string): Steps<boolean> {
     const { parts, routes } = this.#ports
     const reset = (uids: string[]) => propose(this.#ports, 'resetMembers', { uids })

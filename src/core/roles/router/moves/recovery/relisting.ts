@@ -21,10 +21,10 @@ type Step = Redirection | RestrictionTask
 /** The progress of one pass over all sessions. It restarts with each leader. */
 interface Visit {
   readonly recovery: LastRecovery
-  /** The key prefixes that are not read completely, and the last key of the first one. */
+  /** The key prefixes that remain to be read, and the last key read under the first prefix. */
   readonly prefixes: string[]
   after: string | undefined
-  /** The commands for the last page; undefined stands for a step without one. */
+  /** The commands for the current page. A step that needs no command yields undefined. */
   page: Iterator<Step | undefined, void>
   readonly retries: Step[]
   /** Reads and commands in flight. */
@@ -124,8 +124,8 @@ export class Relisting {
   *#steps(found: readonly SlotRowName[], recovery: LastRecovery) {
     const { parts, routes } = this.#ports
     const { env, machine, rows } = parts
-    // The table has only the epoch of the last recovery, and this set may have missed an earlier
-    // one.
+    // The table records only the latest recovery's epoch, and this set may have missed earlier
+    // recoveries.
     const epoch = recovery.era > machine.history.relistedEra(rows) + 1 ? 0 : recovery.epoch
     const hasMoved = (uid: string): boolean =>
       env.table().owner(env.table().slotOf(uid))!.slotEpoch > epoch
@@ -180,7 +180,7 @@ export class Relisting {
 
   #propose(visit: Visit, redirection: Redirection): void {
     const { parts, proposals } = this.#ports
-    // If the slot has left during the visit, the next message of the session lists it.
+    // If the slot has moved away during the pass, the session's next message will list it.
     if (parts.machine.ownership.state(parts.rows, redirection.slot) !== 'owned') return
     const writer = proposals.open()
     if (writer === undefined) {

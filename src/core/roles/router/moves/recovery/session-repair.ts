@@ -33,13 +33,13 @@ import { type PrefixPage, propose, readPage, type Steps, slotsWithRows } from '.
 type Question = Partial<Pick<PayloadOf<'SLOT_READ'>, 'part' | 'after' | 'ranges'>>
 type Answer = PayloadOf<'SLOT_READ_OK'>
 
-/** The sessions of a slot in another set; without `setId`, in the current owner of the slot. */
+/** Identifies a slot's sessions in another set. `setId` defaults to the slot's current owner. */
 interface Source {
   readonly slot: number
   readonly setId?: string
 }
 
-/** A message of a session. */
+/** Identifies a message within a session. */
 interface Place {
   readonly session: string
   readonly msgid: number
@@ -48,8 +48,8 @@ interface Place {
 const rangesMax = 200
 
 /**
- * The sets between which a slot is moving, and with it the copies of its users. Moves that wait for
- * a set of the resumption with this epoch do not count.
+ * Returns the source and target sets of ongoing slot moves, which also move users' copies. Moves
+ * that are waiting for a set resumed at `epoch` are excluded.
  */
 export function setsMovingCopies(view: TableView, epoch: number): string[] {
   return view.table!.moves.flatMap(({ slot, to }) => {
@@ -146,15 +146,15 @@ export class SessionRepair {
   }
 
   /**
-   * The places at which this set and the source do not have the same message. Two timelines that
-   * agree on a message agree on all earlier ones. A message that has expired counts as equal.
+   * Returns the places where this set's message differs from the source's. Two timelines that agree
+   * on a message agree on all earlier ones. A message that has expired counts as equal.
    */
   *#diverged(source: Source, places: readonly Place[]): Steps<Place[]> {
     const { machine, rows } = this.#ports.parts
     const ownAt = ({ session, msgid }: Place) => readMessage(rows, { ...source, session }, msgid)
     const isKept = ({ session, msgid }: Place): boolean =>
       msgid > 0 && msgid >= machine.sessions.get(rows, source.slot, session).first
-    // A break of this set has skipped these msgids.
+    // These msgids were skipped by a break in this set.
     const diverged = places.filter(place => isKept(place) && ownAt(place) === undefined)
     for (let open = places.filter(ownAt); open.length > 0; ) {
       const ranges = open.slice(0, rangesMax).map(({ session, msgid }) => {
@@ -192,7 +192,7 @@ export class SessionRepair {
     return common + 1
   }
 
-  /** Extends the sessions up to these messages of the source. */
+  /** Imports messages from the source, extending each session up to its place in `newest`. */
   *#importMessages(source: Source, newest: readonly Place[]): Steps {
     const { slot } = source
     const head = { slot, move: this.#move }
@@ -215,13 +215,13 @@ export class SessionRepair {
         return { session, message: encodeMessage(message) }
       })
       yield* this.#commit('importCopies', { ...head, messages })
-      // Without progress, the source has deleted its copy in the meantime.
+      // No progress means that the source has deleted its copy in the meantime.
       const { from, staged } = rangeOf(open[0]!)
       if (from === ranges[0]!.from && staged?.next === ranges[0]!.staged?.next) open.shift()
     }
   }
 
-  /** Drops the copies that their home contradicts. They are pulled again when the set serves. */
+  /** Drops copies that conflict with their home set. They are pulled again once the set serves. */
   *#checkCopies(slot: number, sessions: readonly string[]): Steps {
     const newest = sessions.map(session => ({ session, msgid: this.#latest({ slot, session }) }))
     for (const place of yield* this.#diverged({ slot }, newest)) {
@@ -241,7 +241,7 @@ export class SessionRepair {
     return machine.sessions.get(rows, slot, session).latest
   }
 
-  /** Visits the ids of the rows of one kind in these slots. */
+  /** Pages through the ids of all rows of one kind in these slots. */
   *#eachPage(
     slots: readonly number[],
     kind: string,

@@ -100,12 +100,12 @@ function planAppend(planning: Planning, sent: Append): void {
   planMessage(planning, { slot, session, localMembers, from, senders, isKeyed, header })
 }
 
-/** `keysMax`: how many keys the sender may have in the session. */
+/** The extra fields of `appendKeyed`. `keysMax` limits the sender's keys in the session. */
 const keyedFields = struct({ keysMax: uint(), archived: optional(archivedTarget) })
 
 /**
- * The command for a message whose idempotency key goes into `KeptKeys`. It has `keyedFields`, and
- * then the fields of `append`.
+ * The command for a message whose idempotency key goes into `KeptKeys`. Its layout is
+ * `keyedFields`, followed by the fields of `append`.
  */
 export const appendKeyed: Handler = {
   number: 153,
@@ -124,8 +124,8 @@ export const appendKeyed: Handler = {
 }
 
 /**
- * The command for an amendment of an archived message. It has an `archivedTarget`, and then the
- * fields of `append`.
+ * The command for an amendment of an archived message. Its layout is an `archivedTarget`, followed
+ * by the fields of `append`.
  */
 export const amendArchived: Handler = {
   number: 170,
@@ -141,7 +141,7 @@ const unrestricted: SenderPermissions & {
   readonly blocksPeer: boolean
   readonly isOverQuota?: boolean
   readonly isToDeactivated?: boolean
-  /** A message under a timer gets the `lifetimeMs` field. Old log entries lack this flag. */
+  /** Whether a message with a timer gets the `lifetimeMs` field. Absent in old log entries. */
   readonly statesLifetime?: boolean
   readonly archived?: ArchivedTarget | undefined
   /** Present if the message's key must be kept: see `appendKeyed`. */
@@ -156,7 +156,7 @@ const blocksPeerFlag = 2
 const overQuotaFlag = 4
 const toDeactivatedFlag = 64
 const lifetimeFlag = 128
-/** The `connSeq` in the order of a back end's message. Gateways never send it. */
+/** The `connSeq` value that marks a message as sent by a back end. Gateways never use it. */
 const backEndConnSeq = 0
 
 export function writeAppend(
@@ -231,8 +231,7 @@ function readAppend(reader: ByteReader, data: Buffer): Append {
   const typeEnd = reader.position
   const headerBytes = reader.varint()
   const headerEnd = reader.position + headerBytes
-  // The first field of the header is the ordinal. The home assigns that, so the value in the
-  // request is skipped.
+  // Skip the header's first field, the ordinal, because the home set assigns it.
   if (headerBytes > 0) reader.varint()
   const kindStart = reader.position
   const kind = kindStart === headerEnd ? messageKinds.content : data[kindStart]!
@@ -264,7 +263,7 @@ function readAppend(reader: ByteReader, data: Buffer): Append {
   }
 }
 
-/** The sender's uid. It follows its length, which always takes one byte. */
+/** Returns the sender's uid, which follows a one-byte length prefix. */
 function uidOf({ data, fromStart, uidEnd }: Append): string {
   return data.toString('utf8', fromStart + 1, uidEnd)
 }
@@ -311,8 +310,8 @@ function executeAppend(
   const streams = order && streamOwner !== sender ? state.dedup.get(rows, row, streamOwner) : seen
   const outOfTurn = order && orderRefusal(streams, order, wallMs)
   if (before > 0) {
-    // The message is a duplicate, but another stream may have stored it. This stream advances too,
-    // so that its next message can follow.
+    // The message is a duplicate, possibly stored by another stream. Advance this stream too, so
+    // that its next message is accepted.
     if (order && !outOfTurn) {
       advanceStream(streams, order, wallMs)
       state.dedup.save(streams)
@@ -393,8 +392,8 @@ function isMarkedRecall(sent: Append): boolean {
 }
 
 /**
- * Returns a function that binds the attachments of a message to its msgid. The result is false if
- * the message may not have these files, and undefined if it has none.
+ * Returns a function that binds the attachments of a message to its msgid. Returns false if the
+ * attachments are not allowed, and undefined if there are none.
  */
 function attachment(
   state: RouterState,
@@ -412,7 +411,7 @@ function attachment(
 /**
  * Queues the newest message of a session for the other sets, adds it to the journal, and releases
  * any files that it removes. Only the session's home calls this.
- * @param stored its timeline row.
+ * @param stored the message's timeline row.
  */
 export function announce(
   state: RouterState,
@@ -486,7 +485,7 @@ function withLifetime(
   return timelineRow(encodeMessage(marked(message, { ...message.header, lifetimeMs })))
 }
 
-/** Adds the fields of the header that the home decides. */
+/** Adds the header fields that the home set assigns. */
 function marked(
   message: Message,
   { withheld, late, thread, indexed, lifetimeMs }: Partial<MessageHeader>
@@ -497,10 +496,7 @@ function marked(
   }
 }
 
-/**
- * The result for a message whose id is already stored: that of the first attempt, unless the
- * content differs.
- */
+/** Returns the first attempt's result for a duplicate message, unless the content differs. */
 function duplicateResult(
   rows: Rows,
   slot: number,
@@ -512,11 +508,11 @@ function duplicateResult(
   if (kept === undefined) return { msgid, duplicate: true, atMs: 0 }
   const first = decodeMessage(kept)
   const ordinal = ordinalOf(first)
-  // Damage has destroyed the message, so its content is unknown.
+  // The original content is unknown if the stored message was lost to corruption.
   if (ordinal === undefined) return { msgid, duplicate: true, atMs: 0 }
   const again = messageIn(layTimelineRow(msgid, first.atMs, ordinal, sent))
   // Ignore the fields in which a legitimate retry may differ. The leader sets `notice` on a recall
-  // by what it knows of the target at that time.
+  // based on what it knows about the target at that time.
   const isRecall = again.header?.kind === messageKinds.recall
   const notice = (isRecall ? first : again).header?.notice
   // A client sets `deferred` once a message has waited, which may be after the first attempt.

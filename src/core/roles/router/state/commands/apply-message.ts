@@ -36,8 +36,8 @@ import type { AppliedEntry } from './command.ts'
 
 /**
  * Adds the next message to a session.
- * @param localMembers bit i = member i lives in this set.
- * @param stored the timeline row of the message; see `timelineRow`. It must not change afterwards.
+ * @param localMembers a bitmask in which bit i is set if member i belongs to this set.
+ * @param stored the message's timeline row; see `timelineRow`. Must not be modified afterwards.
  */
 export function applyMessage(
   state: RouterState,
@@ -58,7 +58,7 @@ export function applyMessage(
 /**
  * The first step of applying a message: it writes the rows that depend only on the message. Readers
  * do not see them yet. A slot move runs this step before the seal, and may repeat it.
- * @param isPlain the message is known to be content outside of threads.
+ * @param isPlain whether the message is known to be a content message outside any thread.
  */
 export function storeMessage(
   state: RouterState,
@@ -78,7 +78,7 @@ export function storeMessage(
   changeEarlier(state, entry, row, message)
 }
 
-/** Applies the effect of a message on earlier ones, such as that of an edit or a recall. */
+/** Applies the effect that a message, such as an edit or a recall, has on earlier messages. */
 function changeEarlier(
   state: RouterState,
   entry: AppliedEntry,
@@ -165,8 +165,8 @@ export function publishStored(
   for (;;) {
     const next = firstMessage(entry.rows, row.slot, row.session, row.latest + 1, latest)
     if (next === undefined) return
-    // The effect on earlier messages is applied again: since the import, a channel may have written
-    // the original of a recalled message again.
+    // Reapply the effect on earlier messages, because a channel may have rewritten the original of
+    // a recalled message since the import.
     changeEarlier(state, entry, row, next.row)
     publishMessage(state, entry, row, row.localMembers, next.msgid, decodeMessage(next.row))
   }
@@ -255,8 +255,8 @@ export function introduceMember(
   const isNew = copies.addSlot(rows, row, slot)
   const member = groups.member(rows, row, uid)
   if (member === undefined) return isNew
-  // The join event arrived before this introduction, when the user could not get it. The devices
-  // now get the newest message, and request the others.
+  // The join event arrived before this introduction, so the user missed it. Send the devices the
+  // newest message, which makes them fetch the rest.
   state.changes.addOwn(state.index, uid, row.session)
   state.orders.note(row, uid)
   state.listener.membersChanged?.(row, [uid])
@@ -267,8 +267,8 @@ export function introduceMember(
 }
 
 /**
- * Adds a session with messages to the index of members that do not have it yet. They get the
- * newest message, and request the earlier ones.
+ * Adds a non-empty session to any member's index that is missing it. Those members are sent the
+ * newest message, and fetch the earlier messages themselves.
  */
 export function introduceSession(
   state: RouterState,

@@ -49,7 +49,7 @@ interface Copy {
   /** Home slot of the session. */
   readonly slot: number
   readonly session: string
-  /** Bit i = member i lives in this set. */
+  /** A bitmask in which bit i is set if member i belongs to this set. */
   readonly localMembers: number
 }
 
@@ -59,7 +59,8 @@ export interface ImportItem extends Copy {
 }
 
 /**
- * The command for a batch of a channel. It is as frequent as `append`, so it is read item by item.
+ * The command that imports a channel batch. It is as frequent as `append`, so it is decoded
+ * incrementally.
  */
 const importBatch: Handler = {
   number: 5,
@@ -113,10 +114,7 @@ export const channelCommands = {
     }
   }),
 
-  /**
-   * Sends a message of an outbox once more, to the sets where its members live now. `slot`: the
-   * session's home.
-   */
+  /** Resends an outbox message to its members' current sets. `slot` is the session's home. */
   redirect: command({
     number: 16,
     layout: struct({ slot: u16(), session, msgid: uint(), ...routing }),
@@ -171,7 +169,7 @@ function readItem(reader: ByteReader): ImportItem {
   return { slot, session, localMembers, message }
 }
 
-/** Whether a batch has only cursors and retention notices. If so, it has been read completely. */
+/** Whether a batch has only cursors and retention notices. If so, the reader has consumed it. */
 export function isHousekeepingImport(reader: ByteReader): boolean {
   reader.string(hardLimits.nameBytes)
   reader.varint()
@@ -214,8 +212,9 @@ function importItem(
 }
 
 /**
- * Lists a group for a user. While the introduction was in flight, the home may have sent messages
- * to a set that had the user's slot in the meantime. So the copy is compared with the home.
+ * Adds a group to a user's conversation list. While the introduction was in flight, the home may
+ * have sent messages to a set that had the user's slot in the meantime. So the copy is compared
+ * with the home.
  */
 function takeIntroduction(
   state: RouterState,
@@ -237,8 +236,8 @@ function takeIntroduction(
 }
 
 /**
- * Adds the next message to a copy. A later message leaves a gap. The result `wait` means that the
- * item must be sent again.
+ * Adds the next message to a copy. An out-of-order message opens a gap. The result `wait` means
+ * that the item must be sent again.
  */
 function extendCopy(
   state: RouterState,
@@ -253,7 +252,7 @@ function extendCopy(
   const localMembers = isGroup(session)
     ? Number(state.copies.isNeeded(rows, copy))
     : copy.localMembers
-  // The member has left in the meantime: its new set pulls the message from the home set.
+  // If the member has moved away, the member's new set pulls the message from the home set.
   if (localMembers === 0) {
     gaps.close(rows, session)
     return 'done'
@@ -273,8 +272,8 @@ function extendCopy(
   const next = msgid === row.latest + 1 || isNext(decodeMessage(message), row.latest)
   if (!next) {
     if (!gaps.open(rows, slot, session, msgid, localMembers)) return 'wait'
-    // The session must be in the index of its members if their slot moves, or if the session's
-    // home arrives here, before the gap is filled.
+    // Index the session now, in case a member's slot moves or the session's home arrives here
+    // before the gap is filled.
     members.index(entry, row, localMembers)
     return 'done'
   }
@@ -284,8 +283,8 @@ function extendCopy(
 }
 
 /**
- * Merges the read cursors and receipts that the other member's set has sent. If this set knows
- * newer ones, it queues its own state in reply.
+ * Merges the read cursors and receipts that the other member's set has sent. If this set has newer
+ * values, it queues its own state in reply.
  */
 function mergePositions(
   state: RouterState,

@@ -14,7 +14,7 @@ import type { Planning } from './message-rows.ts'
 export interface AppliedEntry {
   readonly data: Buffer
   readonly rows: Rows
-  /** Wall clock of the leader when it finished the entry. */
+  /** The leader's wall-clock time when it closed the entry. */
   readonly wallMs: number
   readonly space: SlotSpace
 }
@@ -24,13 +24,15 @@ export interface Handler {
   /** The first byte of the command in the log. A number is never used for another command. */
   readonly number: number
   /**
-   * The feature level of a command that version 3.0.0 lacks. A leader does not propose it below
-   * that level.
+   * The feature level required by a command added after version 3.0.0. A leader does not propose
+   * the command at a lower level.
    */
   readonly level?: number
   /** Reads the whole command, even if it has no effect. Returns an object or a `CommandError`. */
   execute(state: RouterState, reader: ByteReader, entry: AppliedEntry): object
-  /** Reads the whole command without any effect, and attempts the reads of `execute`. */
+  /**
+   * Consumes the whole command without applying it, and prefetches the rows that `execute` reads.
+   */
   plan?(planning: Planning, reader: ByteReader, data: Buffer): void
 }
 
@@ -57,11 +59,11 @@ export function command<T>({ apply, ...declared }: Declaration<T>): Command<T> {
 /** The first fields of a command that only the owner of the slot executes. */
 export const owned = { slot: u16(), slotEpoch: uint() }
 
-/** The usual values of `names` of a command. */
+/** Common implementations of a command's `names` function. */
 export const namesIn = {
   uid: ({ uid }: { readonly uid: string }) => [uid],
   session: ({ session }: { readonly session: string }) => [parseSession(session).routingKey],
-  /** The command concerns the slot itself. */
+  /** For a command that applies to the slot itself. */
   none: () => []
 }
 
@@ -73,7 +75,7 @@ export function ownerCommand<T extends { slot: number; slotEpoch: number }>({
   names,
   ...declared
 }: Declaration<T> & {
-  /** The names whose slot the command's `slot` is. */
+  /** Returns the names that must map to the command's `slot`. */
   names(command: NoInfer<T>, space: SlotSpace): readonly string[]
 }): Command<T> {
   return command<T>({
@@ -89,10 +91,10 @@ export function ownerCommand<T extends { slot: number; slotEpoch: number }>({
   })
 }
 
-/** The members of a session in this set, as bits, and the sets of the other members. */
+/** Routing fields: a bitmask of the session's local members, and the other members' sets. */
 export const routing = { localMembers: uint(), targetSets: list(name) }
 
-/** A message in its stored form, after its length: it can be read without decoding. */
+/** A length-prefixed message in its stored form, which can be read without decoding it. */
 export const sizedMessage: Field<Buffer> = {
   ...blob(hardLimits.frameBytes),
   minBytes: 4,

@@ -19,7 +19,7 @@ import { commandError, type Handler, owned, ownerCommand, routing } from './comm
 
 /**
  * The fields of both commands: the last message that a member has received or read. `position` is
- * the place of the member in the session id.
+ * the member's index in the session id.
  */
 const layout = struct({
   ...owned,
@@ -35,12 +35,9 @@ const plan: NonNullable<Handler['plan']> = ({ state, rows, attempt }, reader) =>
   attempt(() => state.sessions.get(rows, homeSlot, session))
 }
 
-/** The commands that move the cursors of a member of a session. */
+/** The commands that advance a session member's cursors. */
 export const cursorCommands = {
-  /**
-   * Moves the read cursor forward, and informs the other member's set. `slot` is that of the
-   * reader.
-   */
+  /** Advances the read cursor, and informs the other member's set. `slot` is the reader's slot. */
   read: ownerCommand({
     number: 20,
     names: ({ session, position }) => [namesOfSession(session)[position]!],
@@ -74,8 +71,8 @@ export const cursorCommands = {
   }),
 
   /**
-   * Stores that a device of the member has all messages up to this one. `slot` is that of any
-   * member in this set.
+   * Records that one of the member's devices has all messages up to `msgid`. `slot` is the slot of
+   * either member in this set.
    */
   receipt: ownerCommand({
     number: 22,

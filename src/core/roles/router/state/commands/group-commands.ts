@@ -42,7 +42,7 @@ import {
   ownerCommand
 } from './command.ts'
 
-/** The sets that own some slots, by the table of `epoch`. This set has the empty name. */
+/** The owners of some slots as of table epoch `epoch`. An empty set id denotes this set. */
 const placement = { epoch: uint(), owners: list(struct({ slot: u16(), setId: name })) }
 export interface SlotPlace {
   readonly slot: number
@@ -71,20 +71,18 @@ const keyedChangeLayout = struct({
   keysMax: uint()
 })
 
-/** One command examines the slots of this many members. */
+/** The number of members whose slots one command examines. */
 const introducedPerEntry = 1_024
-/** One command appends this many parts of a restatement. */
+/** The number of restatement parts that one command appends. */
 const restatedPerEntry = 4
-/**
- * Reading a bucket counts as this many members, because it takes time even if the bucket is empty.
- */
+/** The fixed cost of reading a bucket, in members. Even an empty bucket takes time to read. */
 const bucketCost = 4
 
 /** The commands for groups: see docs/reference/rules.md. */
 export const groupCommands = {
   /**
-   * Changes a group. `owners` has the sets of the users that may join. `targetSets` has those and
-   * the sets of the members.
+   * Changes a group. `owners` lists the sets of the users who may be joining. `targetSets` lists
+   * those sets plus the sets of the existing members.
    */
   groupChange: ownerCommand({
     number: 162,
@@ -185,7 +183,7 @@ export const groupCommands = {
     }
   }),
 
-  /** Moves the read cursor of a member forward. `slot` is that of the member. */
+  /** Advances a member's read cursor. `slot` is the member's slot. */
   groupRead: ownerCommand({
     number: 34,
     names: namesIn.uid,
@@ -194,8 +192,7 @@ export const groupCommands = {
       const { rows } = entry
       const row = state.sessions.get(rows, homeSlot, session)
       const reader = GroupParticipant.of(state, rows, row, { slot, uid })
-      // The user's join may be in flight to this set, so the result is an empty state and not an
-      // error.
+      // The user's join may still be in flight to this set, so return an empty state, not an error.
       if (!reader?.isListed) {
         return { session, latest: 0, unread: 0, readTo: 0, peerReadTo: 0, peerDeliveredTo: 0 }
       }
@@ -208,7 +205,7 @@ export const groupCommands = {
     }
   }),
 
-  /** Executes THREAD_MARK. `slot` is that of the member. */
+  /** Executes THREAD_MARK. `slot` is the member's slot. */
   markThread: ownerCommand({
     number: 45,
     names: namesIn.uid,
@@ -247,7 +244,7 @@ export const groupCommands = {
     }
   }),
 
-  /** The home has answered a pull that began after the gap got this `renewal`. */
+  /** Records the home set's response to a pull that began after the gap reached this `renewal`. */
   gapRenewed: command({
     number: 35,
     layout: struct({ slot: u16(), session, renewal: uint(), latest: uint() }),
@@ -329,7 +326,7 @@ const setsListing = ({ action }: GroupChange, event: GroupEvent | undefined): bo
   event?.owner === '' ||
   event?.settings.status !== undefined
 
-/** Introduces those of these members whose slots are among `owners`. See `introduce`. */
+/** Introduces each member whose slot is listed in `owners`. See `introduce`. */
 function introduceMoved(
   state: RouterState,
   entry: AppliedEntry,
@@ -398,8 +395,8 @@ function replaceInvitation(
 }
 
 /**
- * Makes the sets of these users list the group. False, without any effect, if the slot of a user
- * in this set is leaving.
+ * Tells these users' sets to list the group. Returns false, and does nothing, if a local user's
+ * slot is moving away.
  */
 function introduce(
   state: RouterState,

@@ -28,7 +28,9 @@ import {
 } from './command.ts'
 
 export const importCommands = {
-  /** Executes IMPORT. Each message takes exactly one msgid, so that later ones can refer to it. */
+  /**
+   * Executes IMPORT. Each message takes exactly one msgid, so that later messages can refer to it.
+   */
   appendImported: ownerCommand({
     number: 200,
     names: namesIn.session,
@@ -70,7 +72,7 @@ export const importCommands = {
   })
 }
 
-/** The form in which a message is stored, and the reason if that differs from the given one. */
+/** Returns the message as it will be stored, along with the reason if it had to be altered. */
 function judged(
   state: RouterState,
   { rows, wallMs }: AppliedEntry,
@@ -79,8 +81,8 @@ function judged(
 ): readonly [Message, ErrorCode?] {
   const { from, header } = message
   const at = { groups: state.groups, rows, group: row }
-  // A non-member's message is stored without its sender and content, because the erasure of a user
-  // examines only the conversations of that user.
+  // A non-member's message is stored without its sender and content, because erasing a user only
+  // covers that user's own conversations.
   const isKnown = isGroup(row.session)
     ? state.groups.member(rows, row, from)
     : memberIndexOf(row.session, from) >= 0

@@ -20,13 +20,13 @@ export interface Planning {
 
 /** A message that will be applied. */
 export interface PlannedMessage extends SessionRef {
-  /** Bit i = member i lives in this set. */
+  /** A bitmask in which bit i is set if member i belongs to this set. */
   readonly localMembers: number
-  /** The uid of the sender of the message. */
+  /** Returns the sender's uid. */
   from(): string
-  /** The senders of the message as `Dedup.get` names them. In a copy it has none. */
+  /** Returns the message's sender keys for `Dedup.get`. Absent for a copy. */
   senders?(): readonly string[]
-  /** The message has an idempotency key instead of a counted id. */
+  /** Whether the message has an idempotency key instead of a sequential id. */
   readonly isKeyed?: boolean
   /**
    * The header may name an earlier message, whose rows can be uncached even in a session that is in
@@ -36,9 +36,8 @@ export interface PlannedMessage extends SessionRef {
 }
 
 /**
- * Attempts the reads that applying a message needs. While the session's row is not in memory, it
- * assumes that the session exists, and attempts all other reads with it, so that one round is
- * enough.
+ * Prefetches the rows needed to apply a message. If the session's row is not cached, assumes that
+ * the session exists and requests all other rows too, so that one round of reads is enough.
  */
 export function planMessage(planning: Planning, message: PlannedMessage): void {
   const { state, rows, attempt } = planning
@@ -60,7 +59,7 @@ export function planMessage(planning: Planning, message: PlannedMessage): void {
   else planIndexes(planning, message, row)
 }
 
-/** Attempts the reads for the message that an amendment changes, or for the thread of a reply. */
+/** Prefetches the rows for an amendment's target message, or for a reply's thread. */
 function planTarget(
   { state, rows, attempt }: Planning,
   message: PlannedMessage,
@@ -106,8 +105,8 @@ function planGroup({ state, rows, attempt }: Planning, message: PlannedMessage):
 }
 
 /**
- * Attempts the reads for the indexes of the members: a new session is added to them, and any other
- * one is repositioned.
+ * Prefetches the members' indexes, in which a new session is inserted and an existing session is
+ * repositioned.
  */
 function planIndexes(
   { state, rows, space, attempt }: Planning,
@@ -124,7 +123,7 @@ function planIndexes(
     const user = { slot: slotOfKey(uid, space), uid }
     if ((arriving & (1 << i)) !== 0) {
       users.planAdd(attempt, rows, user.slot, uid)
-      // The statistics ask whether a user with a first conversation is connected.
+      // For a user's first conversation, the statistics need to know if the user is connected.
       const mayBeFirst = !attempt(() => users.counts(rows, user.slot, uid).sessionCount)
       if (mayBeFirst) attempt(() => presence.routes(rows, user.slot, uid))
     }

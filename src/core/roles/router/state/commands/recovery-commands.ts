@@ -27,13 +27,13 @@ export const recoveryCommands = {
           applyMessage(state, entry, row, row.localMembers, decoded.msgid, timelineRow(message))
           state.gaps.filled(entry.rows, session, decoded.msgid)
         }
-        // A resumed set has the records of its files already. In a recovery they arrive later.
+        // A resumed set already has its file records. In a recovery, they arrive later.
         if (state.resumption.ofGroup(entry.rows).isRunning) releaseFiles(state, entry, row, message)
       }
     }
   }),
 
-  /** This set's sessions are listed for the users of the recovery with this era. */
+  /** Records that this set has relisted its sessions for the users recovered in this era. */
   relisted: command({
     number: 226,
     layout: struct({ era: uint() }),

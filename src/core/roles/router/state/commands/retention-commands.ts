@@ -55,9 +55,7 @@ export const retentionCommands = {
     }
   }),
 
-  /**
-   * Stores the policy of the cluster or the tenant in these slots, by the table of `tableEpoch`.
-   */
+  /** Stores the cluster's or tenant's policy in these slots, as of table epoch `tableEpoch`. */
   slotPolicies: command({
     number: 98,
     layout: struct({
@@ -76,7 +74,7 @@ export const retentionCommands = {
     }
   }),
 
-  /** From this entry on, the set counts the stored data of tenants. */
+  /** Enables tenant storage accounting, starting with this entry. */
   countTenantBytes: command({
     number: 251,
     layout: struct({}),
@@ -87,8 +85,8 @@ export const retentionCommands = {
   }),
 
   /**
-   * Schedules some sessions again, after a change of the policy or a move of the slot. With
-   * `isLast`, the slot has no further ones.
+   * Reschedules sessions after a policy change or a slot move. `isLast` marks the slot's final
+   * batch.
    */
   scheduleSessions: ownerCommand({
     number: 99,
@@ -105,9 +103,9 @@ export const retentionCommands = {
   }),
 
   /**
-   * The leader has examined a session that was due at `dueMs`, with the policy of `version`.
-   * `first`: the oldest message that stays; 0 if none has expired, and the session then waits for
-   * `pauseMs`.
+   * Expires messages in a session that was due at `dueMs`, under policy version `version`. `first`
+   * is the oldest message to keep. It is 0 if nothing has expired, and the session is then
+   * postponed by `pauseMs`.
    */
   expire: command({
     number: 100,
@@ -177,8 +175,8 @@ export const retentionCommands = {
   }),
 
   /**
-   * Sets a policy for the later messages of a conversation. The earlier ones keep theirs. `uid` is
-   * empty for a back end.
+   * Sets the policy for a conversation's future messages. Existing messages keep their policy.
+   * `uid` is empty for a back end.
    */
   sessionTimer: ownerCommand({
     number: 160,
@@ -223,7 +221,7 @@ export const retentionCommands = {
     }
   }),
 
-  /** One step of a timer, for the messages that have expired at `atMs`. */
+  /** Advances a conversation's timer by one step, for messages that have expired by `atMs`. */
   disappear: ownerCommand({
     number: 161,
     names: namesIn.session,

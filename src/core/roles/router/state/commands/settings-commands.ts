@@ -16,8 +16,8 @@ import { type AppliedEntry, commandError, namesIn, owned, ownerCommand } from '.
 const done = { done: true }
 
 /**
- * The fields of a change of settings. `slot` is that of the user. The leader has lowered
- * `clearedTo` to a message that exists.
+ * The fields of a settings change. `slot` is the user's slot. The leader has already clamped
+ * `clearedTo` to an existing message.
  */
 const changeFields = {
   ...owned,
@@ -73,7 +73,7 @@ function settingsCommand(number: number, hasTask: boolean) {
   })
 }
 
-/** The commands for the settings of users: see docs/reference/rules.md. */
+/** The commands for user settings: see docs/reference/rules.md. */
 export const settingsCommands = {
   settings: settingsCommand(56, false),
 
@@ -92,7 +92,7 @@ export const settingsCommands = {
       changeSettings(state, entry, { ...change, patch: { ...change.patch, notify } }, hasTask)
   }),
 
-  /** Ends a task, because the other slot has the settings of this version. */
+  /** Completes a task once the other slot has received this version of the settings. */
   endRestrictionTask: ownerCommand({
     number: 144,
     names: namesIn.uid,
@@ -144,10 +144,7 @@ export const settingsCommands = {
     }
   }),
 
-  /**
-   * Stores the restriction of a user in another slot: that of the other member, or the home of the
-   * group.
-   */
+  /** Stores a user's restriction in the other member's slot, or in the group's home slot. */
   restrict: ownerCommand({
     number: 58,
     names: ({ session, uid }) => [restrictionOwner(session, uid)],

@@ -18,7 +18,7 @@ import { RouterMachine } from '../router-machine.ts'
 import { newState } from '../sessions/sessions.ts'
 import { timelineKey } from '../sessions/timelines.ts'
 
-/** Rows that record which of them are read. */
+/** A row store that records which keys are read. */
 class NotedRows extends MapRows {
   readonly looked: string[] = []
 
@@ -79,7 +79,7 @@ function group() {
   return { rows, appended, machine, apply }
 }
 
-/** A group with the arriving slot of ann and bob. */
+/** Creates a Raft group that is importing the slot of ann and bob. */
 function arriving() {
   const { rows, appended, machine, apply } = group()
   apply(writer => writeCommand(writer, 'slotStep', { step: 'import', slot, move: 5, epoch: 0 }))
@@ -109,7 +109,7 @@ describe('a session that arrives with its slot', () => {
     const ann = { sent: 6, newest: 8, readTo: 5, seen: 2, deliveredTo: 7 }
     const bob = { sent: 2, newest: 3, readTo: 8, seen: 6, deliveredTo: 8 }
     apply(messages(1, 8), sessions(8, { preview: 8, atMs: 9, ordinal: 7, members: [ann, bob] }))
-    // Only the set of a user knows how many messages the user has seen.
+    // Only the user's own set knows how many messages the user has seen.
     expect(state()).toEqual({
       preview: 8,
       atMs: 9,

@@ -39,7 +39,7 @@ const movedSession = struct({
   state: sessionState,
   senders: blob(hardLimits.sendersBytes)
 })
-/** A session as known to the set that a slot leaves. */
+/** A session's state in the source set of a slot move. */
 export type MovedSession = ValueOf<typeof movedSession>
 
 /**
@@ -61,7 +61,7 @@ export const slotCommands = {
     apply: (state, { slot, ...step }, entry) => ({ done: takeStep(state, entry, slot, step) })
   }),
 
-  /** Each slot takes the step only if its own state allows it. `done`: all have taken it. */
+  /** Applies the step to each slot whose state allows it. `done` is true if all slots took it. */
   slotSteps: command({
     number: 240,
     layout: struct({ step: oneOf(slotSteps), slots: list(u16()), move: uint(), epoch: uint() }),
@@ -93,8 +93,8 @@ export const slotCommands = {
         else if (msgid > row.latest) {
           noteImportedCopy(entry.rows, arrival, row)
           storeMessage(state, entry, row, msgid, timelineRow(message))
-          // A session with a base is published at once, message by message. Its base follows from
-          // each message, so it cannot take the counts later.
+          // Publish each message immediately if the session has a base. The base is derived from
+          // every message, so the counts cannot be copied later.
           const expires = kindOf(message) === messageKinds.expiry
           if (!expires && !state.retention.hasBase(entry.rows, row)) continue
           publishStored(state, entry, row, msgid)
@@ -105,8 +105,8 @@ export const slotCommands = {
   }),
 
   /**
-   * Imports the bases of sessions whose older messages the old set has deleted. It precedes their
-   * messages.
+   * Imports the bases of sessions whose older messages the old set has deleted. Must precede the
+   * import of their messages.
    */
   importBases: arrivalCommand({
     number: 104,
@@ -158,8 +158,9 @@ export const slotCommands = {
   }),
 
   /**
-   * The sessions of a slot that comes from a lost set continue in a new era. `era`: how often the
-   * slot was recovered, including this time. `targetSets`: the other sets of the members.
+   * Starts a new era in the sessions of a slot recovered from a lost set. `era` is the number of
+   * times the slot has been recovered, including this time. `targetSets` lists the members' other
+   * sets.
    */
   breakSessions: arrivalCommand({
     number: 17,
@@ -178,7 +179,7 @@ export const slotCommands = {
     }
   }),
 
-  /** Deletes rows of a slot that left, except those that another member here still needs. */
+  /** Deletes the rows of a slot that has moved away, except those a local member still needs. */
   dropRows: command({
     number: 15,
     layout: struct({ slot: u16(), epoch: uint(), keys: list(rowKey) }),
@@ -209,7 +210,7 @@ export const slotCommands = {
 
 /**
  * Applies one step of a move to a slot.
- * @returns false if the slot is not in the state where the step begins.
+ * @returns false if the slot is not in the state that the step requires.
  */
 function takeStep(
   state: RouterState,
@@ -223,8 +224,7 @@ function takeStep(
   if (isDropping && (step === 'seal' || step === 'import' || step === 'rescue')) return false
   if (!ownership.step(rows, space.slotCount, slot, step, move, epoch)) return false
   if (step === 'leave' || step === 'drop') divisions.forget(rows, slot)
-  // The gaps of the slot's sessions are closed: a lost set may have announced messages that were
-  // lost with it.
+  // Close the gaps in the slot's sessions, since messages that a lost set announced may be gone.
   if (step === 'take') gaps.closeHome(rows, slot)
   if (step === 'seal') {
     const slotEpoch = ownership.slotEpoch(rows, slot)
@@ -245,7 +245,9 @@ function isImporting(
   return ownership.state(rows, slot) === 'importing' && ownership.move(rows, slot) === move
 }
 
-/** Whether a slot has left in this epoch, and no slot arrives that could lose rows. */
+/**
+ * Whether the slot moved away in this epoch, and no arriving slot could lose rows to a deletion.
+ */
 function mayDelete(
   { ownership }: RouterState,
   { rows }: AppliedEntry,
@@ -256,7 +258,7 @@ function mayDelete(
   return ownership.state(rows, slot) === 'gone' && ownership.slotEpoch(rows, slot) === epoch
 }
 
-/** Declares a command that has an effect only while its slot arrives with its move. */
+/** Declares a command that takes effect only while its slot is arriving in the specified move. */
 export function arrivalCommand<T extends ArrivingSlot>(
   declared: Omit<Command<T>, 'execute'> & {
     apply(state: RouterState, command: T, entry: AppliedEntry): void
@@ -273,7 +275,7 @@ export function arrivalCommand<T extends ArrivingSlot>(
 }
 
 /**
- * Applies a message of a group at once. The copy derives its roster from each message, which would
+ * Applies a group message immediately. The copy derives its roster from each message, which would
  * be too slow after the seal.
  */
 export function importGroupMessage(
@@ -294,7 +296,7 @@ export function importGroupMessage(
   state.gaps.filled(entry.rows, row.session, message.msgid)
 }
 
-/** An existing copy is extended. A session whose home is here only gets the new member. */
+/** Imports a session, extending any existing copy. A session homed here only gains the member. */
 function importSession(
   state: RouterState,
   entry: AppliedEntry,
@@ -312,7 +314,7 @@ function importSession(
     state.sessions.touch(row)
     return
   }
-  // A new copy was noted already, by the import of its messages.
+  // A new copy was already recorded when its messages were imported.
   if (row.latest > 0) noteImportedCopy(rows, arrival, row)
   if (home !== 'owned' && home !== 'sealed') publishImported(state, entry, row, moved)
   const arrivingMembers = membersIn(row.session, slot, space)
@@ -368,7 +370,7 @@ function replaceRow(
 
 /**
  * Deletes one row, unless it is still needed.
- * @param slot the slot that has left. The row may be a copy that one of its users needed.
+ * @param slot the slot that has moved away. The row may be a copy that one of its users needed.
  */
 function dropRow(state: RouterState, entry: AppliedEntry, slot: number, name: SlotRowName): void {
   const { move, of } = state.catalog.slotRows(name.kind).kind

@@ -37,7 +37,7 @@ export const userCommands = {
     apply: (state, fields, entry) => register(state, entry, fields)
   }),
 
-  /** From this entry on, the daily counts leave out probes, and names that never connect. */
+  /** Makes the daily counts exclude probes and names that never connect, from this entry on. */
   countRealUsers: command({
     number: 122,
     layout: struct({}),
@@ -85,7 +85,7 @@ export const userCommands = {
     })
   }),
 
-  /** The first command of a leader. The positions of devices name its branch. */
+  /** A leader's first command. Starts the branch that devices' log positions refer to. */
   beginBranch: command({
     number: 220,
     layout: struct({ id: id48() }),
@@ -104,8 +104,8 @@ export const userCommands = {
   }),
 
   /**
-   * Signs a user out, or bans the user. It also revokes connected tokens whose issuer's clock was
-   * ahead.
+   * Signs a user out, or bans the user. Also revokes the tokens of open connections, even if their
+   * issuer's clock was ahead.
    */
   revokeUser: ownerCommand({
     number: 180,

@@ -24,7 +24,7 @@ interface Tables {
 export interface SenderPermissions {
   /** A back end has no edit window, and may recall and pin any message. */
   readonly isBackEnd: boolean
-  /** The time within which a message may be edited or recalled; 0 = no limit. */
+  /** The time within which a message may be edited or recalled. 0 means no limit. */
   readonly editWindowMs: number
 }
 
@@ -41,8 +41,7 @@ export interface Verdict {
 }
 
 /**
- * What the leader has found out about an amendment of an archived message.
- *
+ * The facts that the leader has looked up for an amendment to an archived message.
  * - `asOf`: the newest message of the session at that time.
  * - `target`: the amended message without its body. For a reply it is the root, or an earlier reply
  *   in its place.
@@ -56,7 +55,7 @@ export const archivedTarget = struct({
 })
 export type ArchivedTarget = ValueOf<typeof archivedTarget>
 
-/** Decides at the home of a session whether a member may amend a message. */
+/** Decides whether a member may amend a message. Runs in the session's home set. */
 export function judgeAmendment(
   { amendments, groups }: Tables,
   rows: RowReader,
@@ -107,8 +106,8 @@ export function judgeAmendment(
 }
 
 /**
- * The effect of an amendment of an archived message. The request is retried if an amendment since
- * the leader's read may change the result.
+ * Returns the effect of an amendment to an archived message. The request is retried if an amendment
+ * since the leader's read may change the result.
  */
 function lateEffectOf(
   amendments: Amendments,
@@ -140,7 +139,8 @@ function isLate(ageMs: number, { isBackEnd, editWindowMs }: SenderPermissions): 
 }
 
 /**
- * Whether an edit, a reaction or a pin changes what its sender sees, or the limit that it exceeds.
+ * Returns whether an edit, reaction or pin changes what its sender sees, or an error code if it
+ * exceeds a limit.
  */
 export function effectOf(
   amendments: Amendments,

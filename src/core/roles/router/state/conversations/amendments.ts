@@ -24,8 +24,9 @@ import { kindOf, readMessage, replaceMessage, type SessionRef } from '../session
 import { LateAmendments } from './late-amendments.ts'
 
 /**
- * `viewers`, here and below: bit i = member i of a direct session sees it. The members of a group
- * share bit 0. The bits differ only after an amendment by a blocked user.
+ * A message and who can see it. Throughout this file, bit i of `viewers` is set if member i of a
+ * direct session can see the item. The members of a group share bit 0. The bits differ only after
+ * an amendment by a blocked user.
  */
 const shownMessage = struct({ msgid: uint(), viewers: u8() })
 type ShownMessage = ValueOf<typeof shownMessage>
@@ -33,7 +34,7 @@ const allViewers = 0b11
 
 /** The amendments of one message. */
 export interface TargetRow extends Row {
-  /** The newest amendment that is included; 0 = there is none. */
+  /** The msgid of the newest amendment included, or 0 if there is none. */
   asOf: number
   edits: ShownMessage[]
   /** Emoji → uid → viewers. */
@@ -44,7 +45,7 @@ export interface TargetRow extends Row {
 /** The amendments of a session. */
 export interface AmendedRow extends Row {
   asOf: number
-  /** No older message has amendments; 0 = no message has. */
+  /** A lower bound for the msgids that have amendments, or 0 if no message has any. */
   oldestTarget: number
   /** The pinned messages, ascending. */
   pins: ShownMessage[]
@@ -78,8 +79,8 @@ export function viewerBit(session: string, uid: string): number {
 
 /**
  * The aggregated state of edits, reactions and pins, which each copy derives from its timeline. A
- * slot move may apply a message twice, or before it is visible. So each row has the msgid of the
- * newest amendment that it includes, and ignores older ones.
+ * slot move may apply a message twice, or before it is visible. So each row records the msgid of
+ * the newest amendment that it includes, and ignores older amendments.
  */
 export class Amendments {
   readonly late: LateAmendments
@@ -146,7 +147,10 @@ export class Amendments {
     return this.#targets.peek(rows, slot, `${session}/${msgid}`)
   }
 
-  /** Applies a stored message if it is an amendment. @param stored in its encoded form. */
+  /**
+   * Applies a stored message if it is an amendment.
+   * @param stored the encoded message.
+   */
   apply(rows: Rows, at: SessionRef & { readonly first: number }, stored: Buffer): void {
     if (!isAmendment(kindOf(stored))) return
     const message = decodeMessage(stored)
@@ -208,7 +212,7 @@ export class Amendments {
     this.#sessions.touch(amended)
   }
 
-  /** Deletes the row with the amendments of a message. @returns false if it has none. */
+  /** Deletes a message's amendment row. Returns false if there is no such row. */
   #dropTarget(rows: RowReader, { slot, session }: SessionRef, msgid: number): boolean {
     const id = `${session}/${msgid}`
     if (this.#targets.peek(rows, slot, id).asOf === 0) return false
@@ -252,8 +256,8 @@ function applyToPins(amended: AmendedRow, { msgid, header }: Message, viewers: n
 }
 
 /**
- * Adds a message of an erased user to the runs that the unread counts omit. An erasure also recalls
- * messages that were never unread: edits, and withheld ones.
+ * Adds an erased user's message to the runs that unread counts exclude. Edits and withheld messages
+ * are skipped: an erasure recalls them too, but they never counted as unread.
  */
 function addErased(amended: AmendedRow, session: string, target: Message | undefined): void {
   if (target === undefined || !isRecalled(target) || target.header!.withheld === true) return
@@ -267,9 +271,9 @@ export function recipientsOf(session: string, { from, header }: Message): number
 }
 
 /**
- * The remainder of a recalled message or of one of its edits. The mentions remain, because the
- * copies of a group count them. Undefined for any other message: damage may have replaced it by a
- * break.
+ * Returns what remains of a recalled message or one of its edits. Mentions are kept, because group
+ * copies count them. Returns undefined for any other message, such as a break that replaced a
+ * corrupted message.
  */
 export function erasedBy(recall: Message, stored: Message): Message | undefined {
   if (stored.header?.kind === messageKinds.edit) return voided(stored)
@@ -278,14 +282,14 @@ export function erasedBy(recall: Message, stored: Message): Message | undefined 
   return withoutContent(stored, { ...blankStatus, ...recalled })
 }
 
-/** A content message without its body and its files. */
+/** Strips the body and the attachments from a content message. */
 export function withoutContent(stored: Message, status: MessageStatus): Message {
   const { files: _, ...kept } = stored.header ?? plainHeader
   const header = { ...kept, status }
   return { ...stored, type: messageTypes.text, header, body: noBody }
 }
 
-/** An amendment without its content and effect. Its sender can still recognise it. */
+/** Strips an amendment of its content and effect. Its sender can still recognize it. */
 export function voided(message: Message): Message {
   const { ordinalOffset, withheld } = message.header!
   const header = { ...plainHeader, ordinalOffset, kind: messageKinds.hidden, withheld }

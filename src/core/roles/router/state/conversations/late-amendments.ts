@@ -47,12 +47,14 @@ export class LateAmendments {
     return this.#sessions.peek(rows, slot, session).newest
   }
 
-  /** The msgids of the late amendments of a target, ascending. A recall supersedes all others. */
+  /**
+   * Returns the msgids of a target's late amendments, ascending. A recall supersedes the others.
+   */
   msgids(rows: RowReader, { slot, session }: SessionRef, target: number): readonly number[] {
     return this.#targets.peek(rows, slot, `${session}/${target}`).msgids
   }
 
-  /** The amendments of a target that follow a msgid. */
+  /** Yields a target's amendments with msgids above `after`. */
   *after(rows: RowReader, at: SessionRef, target: number, after: number): Generator<Message> {
     for (const msgid of this.msgids(rows, at, target)) {
       const message = msgid > after ? readMessage(rows, at, msgid) : undefined
@@ -69,7 +71,7 @@ export class LateAmendments {
     this.#sessions.touch(Object.assign(own, { newest: Math.max(own.newest, msgid) }))
   }
 
-  /** Removes a message from the index, because it is deleted or erased. It may be of any kind. */
+  /** Removes a deleted or erased message from the index. Accepts messages of any kind. */
   remove(rows: RowReader, { slot, session }: SessionRef, { msgid, header }: Message): void {
     if (header?.late === undefined) return
     const row = this.#targets.ofSlot(rows, slot, `${session}/${header.target}`)

@@ -29,7 +29,7 @@ export interface Reader {
    * member.
    */
   readonly member: Member | undefined
-  /** The user has cleared the messages up to this one. */
+  /** The user has cleared the messages up to this msgid. */
   readonly clearedTo: number
 }
 
@@ -37,8 +37,8 @@ export interface Reader {
 type RepliesTo = (root: number) => readonly Reply[]
 
 /**
- * A withheld message as a member of a direct session gets it: unmarked for its sender, and as a
- * placeholder for the member who has blocked the sender. A stub is a placeholder for both.
+ * Returns a direct message as `uid` sees it. A withheld message looks normal to its sender, and is
+ * a placeholder for the member who blocked the sender. A stub is a placeholder for both.
  */
 export function unlessWithheld(message: Message, uid: string): Message {
   const { header } = message
@@ -49,7 +49,7 @@ export function unlessWithheld(message: Message, uid: string): Message {
   return { ...message, header: shown }
 }
 
-/** Shows the stored messages of one session to one reader, with the result of their amendments. */
+/** Presents a session's stored messages to one reader, with their amendments applied. */
 export class MessageView {
   readonly reader: Reader
   readonly #amendments: Amendments
@@ -57,7 +57,7 @@ export class MessageView {
   readonly #row: SessionRow
   readonly #amended: Readonly<AmendedRow>
   readonly #viewer: number
-  /** The last message of the membership, if the reader is a former member. */
+  /** For a former member, the last msgid of the membership. */
   readonly #horizon: number | undefined
   readonly #repliesTo: RepliesTo | undefined
 
@@ -80,8 +80,9 @@ export class MessageView {
   }
 
   /**
-   * A message as the reader sees it.
-   * @param stored must be in the reader's intervals of membership.
+   * Returns a message as the reader sees it.
+   * @param stored the stored message, which must fall within one of the reader's membership
+   *   periods.
    */
   show(stored: Message): Message {
     const message = this.#amendedMessage(stored)

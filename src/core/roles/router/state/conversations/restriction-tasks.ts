@@ -22,8 +22,9 @@ export const taskRows = {
 } as const
 
 /**
- * The blocks and clears of a slot's users that may not have been copied yet to the other member's
- * slot, or to a group's home. A conversation's home needs them, and may be in either slot.
+ * Tracks the block and clear operations by a slot's users that may not have been copied yet to the
+ * other member's slot, or to a group's home. A conversation's home needs them, and may be in either
+ * slot.
  */
 export class RestrictionTasks {
   /** Slots with new tasks. Drained by the leader; not part of the replicated state. */

@@ -21,20 +21,20 @@ import { rowOwners } from '../rows/row-owners.ts'
 import { type RowReader, SlotTable } from '../rows/row-table.ts'
 import { RestrictionTasks } from './restriction-tasks.ts'
 
-/** A user, and the slot of that user. */
+/** A uid together with its slot. */
 export interface UserRef {
   readonly slot: number
   readonly uid: string
 }
 
-/** One row per user. Its counts spare most users the look-ups of the other rows. */
+/** One row per user. For most users, its counts make lookups of the other rows unnecessary. */
 export interface PrivacyRow extends Row, Omit<Privacy, 'version'> {
   version: number
   /** When `firstMessage` became `request`. */
   requestsSinceMs: number
-  /** Conversations for which the user has settings. */
+  /** The number of conversations for which the user has settings. */
   settingsCount: number
-  /** Users who have blocked this user. */
+  /** The number of users who have blocked this user. */
   blockerCount: number
 }
 
@@ -42,7 +42,7 @@ interface SettingsRow extends Row {
   settings: ConversationSettings
 }
 
-/** The settings of a user that the other member's slot, or the home of a group, needs. */
+/** The part of a user's settings that the other member's slot, or a group's home, needs. */
 export type Restriction = Pick<ConversationSettings, 'version' | 'blocked' | 'clearedTo'>
 interface RestrictionRow extends Row, Restriction {}
 
@@ -58,7 +58,10 @@ const privacyFields = struct({
 const storedSettings = record(storedSettingsFields)
 const noUsers: string[] = []
 
-/** Devices and restrictions may have versions of settings that were lost with an earlier era. */
+/**
+ * Returns the next settings version. It skips ahead in a new era, because devices and restrictions
+ * may hold versions that were lost with an earlier era.
+ */
 export function nextVersion(version: number, era: number): number {
   return Math.max(version, era * eraMessages) + 1
 }
@@ -129,7 +132,7 @@ export class UserSettings {
     return this.#privacy.ofSlot(rows, slot, uid)
   }
 
-  /** The settings of a user for a conversation; undefined while the user has changed none. */
+  /** Returns a user's settings for a conversation, or undefined if they were never changed. */
   of(rows: RowReader, user: UserRef, session: string): ConversationSettings | undefined {
     if (this.privacy(rows, user).settingsCount === 0) return undefined
     const { settings } = this.#settings.peek(rows, user.slot, `${session}/${user.uid}`)
@@ -137,8 +140,8 @@ export class UserSettings {
   }
 
   /**
-   * The restriction of a user as another slot has it.
-   * @param slot the slot of the other member, or the home of the group.
+   * Returns the copy of a user's restriction that is stored in another slot.
+   * @param slot the other member's slot, or the group's home slot.
    */
   restriction(rows: RowReader, slot: number, session: string, by: string): Restriction {
     return this.#restrictions.peek(rows, slot, `${session}/${by}`)
@@ -155,10 +158,7 @@ export class UserSettings {
     return this.#restrictions.ofSlot(rows, user.slot, `${session}/${peer}`).blocked
   }
 
-  /**
-   * Changes the privacy settings of a user. A late request has no effect, because it names an
-   * earlier version.
-   */
+  /** Changes a user's privacy settings. A delayed request is ignored, as its version is stale. */
   changePrivacy(rows: RowReader, slot: number, change: PayloadOf<'PRIVACY'>, wallMs: number): void {
     const row = this.#privacy.ofSlot(rows, slot, change.uid)
     if (change.version !== row.version) return
@@ -174,9 +174,9 @@ export class UserSettings {
   }
 
   /**
-   * Changes the settings of a user for a conversation. Even a change to the current values raises
-   * the version, because an earlier request may still arrive.
-   * @returns `stale` if `version` is not the current one, and `full` at a limit.
+   * Changes a user's settings for a conversation. Even a no-op change increments the version,
+   * because an earlier request may still arrive.
+   * @returns `stale` if `version` is out of date, or `full` if a limit is reached.
    */
   change(
     rows: RowReader,
@@ -213,7 +213,10 @@ export class UserSettings {
     return 'changed'
   }
 
-  /** Keeps the restriction with the highest version. @param slot as for `restriction`. */
+  /**
+   * Keeps the restriction with the highest version.
+   * @param slot the other member's slot, or the group's home slot.
+   */
   restrict(rows: RowReader, slot: number, change: PayloadOf<'RESTRICT'>): void {
     const { uid, session, version, blocked, clearedTo } = change
     const row = this.#restrictions.ofSlot(rows, slot, `${session}/${uid}`)

@@ -4,14 +4,17 @@ import { list, struct, u8, uint, type ValueOf } from '#base/fields.ts'
 const erasedRunsMax = 256
 
 /**
- * Consecutive content messages of erased users. The counters of unread messages include them.
- * `viewers`: the members for which they were unread; see `viewerBit`.
+ * A run of consecutive content messages from erased users, which the stored unread counters still
+ * include. `viewers` are the members for whom they were unread; see `viewerBit`.
  */
 const erasedRun = struct({ first: uint(), last: uint(), viewers: u8() })
 export type ErasedRun = ValueOf<typeof erasedRun>
 export const erasedRuns = list(erasedRun)
 
-/** Adds a message to the runs. @param runs in ascending order, like the result. */
+/**
+ * Adds a message to the runs.
+ * @param runs the existing runs, in ascending order. The result keeps that order.
+ */
 export function withErased(runs: ErasedRun[], msgid: number, viewers: number): ErasedRun[] {
   const at = runs.findLastIndex(({ first }) => first <= msgid)
   const run = runs[at]

@@ -22,12 +22,12 @@ import type { SessionRow } from '../sessions/sessions.ts'
 import { firstMessage } from '../sessions/timelines.ts'
 import { erasuresPerSlot } from './erasures.ts'
 
-/** One command examines the messages of a session up to one of these limits. */
+/** Limits on how many of a session's messages one command examines. */
 const stepMessages = 256
 const stepBytes = 1024 * 1024
 
 /**
- * An erasure waits for the user's messages that are still in flight: longer if the user was
+ * How long an erasure waits for the user's in-flight messages. The wait is longer if the user was
  * connected, because a gateway retries a message for 5 s.
  */
 const delayMs = { connected: 7_000, offline: 1_000 } as const
@@ -37,7 +37,7 @@ const ofErasure = { ...owned, uid, beginsAtMs: uint() }
 
 /** The commands that erase a user: see docs/operate/user-data.md. */
 export const erasureCommands = {
-  /** Bans the user. Restarts any erasure in progress. `after`: as in `userChange`. */
+  /** Bans the user, and starts or restarts the erasure. See `userChange` for `after`. */
   beginErasure: ownerCommand({
     number: 111,
     names: namesIn.uid,
@@ -65,7 +65,9 @@ export const erasureCommands = {
     }
   }),
 
-  /** Withdraws some messages of the user at the home of a session, from a msgid on. See ERASE. */
+  /**
+   * Withdraws a batch of the user's messages in a session's home, starting at `from`. See ERASE.
+   */
   eraseMessages: ownerCommand({
     number: 112,
     names: namesIn.session,
@@ -117,8 +119,7 @@ export const erasureCommands = {
     apply({ rooms, eras }, { slot, rooms: names, uid }, { rows, wallMs }) {
       for (const room of names) {
         rooms.erase(rows, slot, room, uid)
-        // The settings get a new id, because gateways read the kept messages again when that
-        // changes.
+        // Give the settings a new id, which makes gateways reload the room's retained messages.
         const request = { slot, room, uid: '', nonce: 0 }
         const { id } = rooms.accept(rows, request, wallMs, eras.get(rows, slot))
         rooms.configure(rows, slot, room, { ...rooms.settings(rows, slot, room), id })
@@ -127,7 +128,7 @@ export const erasureCommands = {
     }
   }),
 
-  /** Stores the slots whose rooms are left. `beginsAtMs` is 0 once the erasure has finished. */
+  /** Stores the slots whose rooms remain to be erased. `beginsAtMs` is 0 for a finished erasure. */
   postponeRooms: ownerCommand({
     number: 191,
     names: namesIn.uid,
@@ -167,7 +168,7 @@ export const erasureCommands = {
   })
 }
 
-/** The amendment that undoes a message, if anything of it is left. */
+/** Returns the amendment that withdraws a message, unless it is already fully withdrawn. */
 function withdrawalOf(
   { amendments }: RouterState,
   { rows }: AppliedEntry,
@@ -177,8 +178,8 @@ function withdrawalOf(
   | { readonly kind: number; readonly target: number; readonly body: Buffer; readonly late?: [] }
   | undefined {
   const { msgid, from, header, body } = message
-  // The recall of a message erases its edits. So an edit that is left belongs to a message that has
-  // expired, and is recalled separately.
+  // Recalling a message erases its edits, so a remaining edit must belong to an expired message.
+  // Recall it separately.
   const isEdit = header?.kind === messageKinds.edit
   if (isEdit || (isContent(message) && !isRecalled(message))) {
     return { kind: messageKinds.recall, target: msgid, body: noBody }

@@ -8,7 +8,7 @@ import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
 import { rowOwners } from '../rows/row-owners.ts'
 import { type RowReader, SlotTable } from '../rows/row-table.ts'
 
-/** One slot has at most this many unfinished erasures. */
+/** The maximum number of unfinished erasures per slot. */
 export const erasuresPerSlot = 100
 
 /**
@@ -29,7 +29,9 @@ const postponedList = list(postponed)
 const running = { name: 'erasures', version: 1, codec: erasureList } as const
 const finished = { name: 'erased-user', version: 1, codec: struct({ atMs: uint() }) } as const
 
-/** The users whom a stored row of any kind records as erased, each with the end of the erasure. */
+/**
+ * Returns the erased users recorded in a stored row of any kind, each with the erasure's end time.
+ */
 export function erasuresIn({ kind, id }: SlotRowName, row: Buffer) {
   if (kind === finished.name) return [{ uid: id, untilMs: decodeRow(finished, row).atMs }]
   const unfinished = kind === running.name ? decodeRow(running, row) : []
@@ -122,7 +124,7 @@ export class Erasures {
     this.#running.touch(row)
   }
 
-  /** After a split, both slots have the whole list, and each uses the entries of its users. */
+  /** Filters a list to the slot's own users. After a split, both slots store the whole list. */
   #own<T extends { uid: string }>(rows: RowReader, slot: number, all: readonly T[]): T[] {
     return all.filter(({ uid }) => this.#ownership.holds(rows, slot, uid))
   }

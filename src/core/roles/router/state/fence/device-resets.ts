@@ -11,8 +11,8 @@ const isUpTo = (a: Place, b: Place): boolean =>
   (a.slotEpoch - b.slotEpoch || a.index - b.index) <= 0
 
 /**
- * uid → the log entry at which a conflicting copy of one of the user's sessions was last dropped.
- * A device that has not connected since then may have messages of the abandoned history.
+ * For each user, the log entry at which a conflicting copy of one of the user's sessions was last
+ * dropped. A device that has not connected since then may have messages of the abandoned history.
  */
 export class DeviceResets extends SlotTable<Row & Place> {
   constructor(catalog: RowCatalog) {
@@ -30,7 +30,7 @@ export class DeviceResets extends SlotTable<Row & Place> {
     this.touch(Object.assign(this.ofSlot(rows, slot, uid), at))
   }
 
-  /** Whether a copy was dropped between the last position of a device and the current one. */
+  /** Whether a copy was dropped between the device's last log position and the current position. */
   isDue(rows: RowReader, { slot, uid }: UserRef, last: Place, present: Place): boolean {
     const reset = this.peek(rows, slot, uid)
     return isUpTo(last, reset) && isUpTo(reset, present)

@@ -22,7 +22,7 @@ import { rewoundCursor } from '../sessions/read-cursors.ts'
 import { messagesOf } from '../sessions/timelines.ts'
 import { storeDiverged } from './legacy-merge.ts'
 
-/** `forkMsgid`: the first msgid at which the copy differs from its home. */
+/** A conflicting copy. `forkMsgid` is the first msgid at which it differs from its home. */
 const conflict = { slot: u16(), session, forkMsgid: uint() }
 const conflictLayout = struct(conflict)
 
@@ -44,7 +44,7 @@ export const dropCommands = {
     }
   }),
 
-  /** Resets the devices of users of the emptied copy, and rewinds their cursors in a group. */
+  /** Resets the devices that used the emptied copy, and rewinds their users' group cursors. */
   resetMembers: command({
     number: 245,
     level: featureLevels.chosenHistory,
@@ -71,14 +71,14 @@ export const dropCommands = {
     }
   }),
 
-  /** Deletes up to `limit` messages of the emptied copy. After the last one, the drop has ended. */
+  /** Deletes up to `limit` messages of the emptied copy. The drop finishes when none remain. */
   dropMessages: command({
     number: 234,
     layout: struct({ limit: uint() }),
     apply: (state, { limit }, entry) => dropSome(state, entry, limit)
   }),
 
-  /** Only logs of version 3.0.0 contain this command. It could also empty a home. */
+  /** Appears only in logs from version 3.0.0. It could empty a home session as well as a copy. */
   dropDiverged: command({
     number: 233,
     layout: struct({ ...conflict, limit: uint() }),

@@ -42,8 +42,8 @@ export const fenceCommands = {
   }),
 
   /**
-   * The set begins to serve without the responses of all witnesses, or has received the last of
-   * them.
+   * Records that the set has started serving before all witnesses responded, or that the last
+   * witness has now responded.
    */
   setUnchecked: command({
     number: 227,

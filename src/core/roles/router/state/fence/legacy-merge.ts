@@ -44,7 +44,7 @@ const forkLayout = struct({
 })
 
 export const legacyMergeCommands = {
-  /** Like `appendFork`, before its feature level: it stores only content, and adjusts nothing. */
+  /** The legacy form of `appendFork`. It stores only content messages, and adjusts nothing. */
   appendDiverged: arrivalCommand({
     number: 225,
     layout: forkLayout,
@@ -64,7 +64,7 @@ export const legacyMergeCommands = {
     }
   }),
 
-  /** Appends messages that diverged to their sessions, unless these have them again. */
+  /** Appends diverged messages to their sessions, skipping any that are already present. */
   appendSetAside: command({
     number: 235,
     layout: struct({
@@ -96,7 +96,7 @@ export const legacyMergeCommands = {
   })
 }
 
-/** Keeps a message that is dropped from its home for `appendSetAside`, if it is in the fork. */
+/** Saves a message dropped from its home for `appendSetAside`, if it belongs to the fork. */
 export function storeDiverged(
   state: RouterState,
   entry: AppliedEntry,
@@ -160,7 +160,7 @@ function repeatDeparture(
   appendOwnMessage(state, entry, row, message, targetSets)
 }
 
-/** Appends a message of another history to its session, with a new msgid and the current time. */
+/** Appends a message from another history to its session, with a new msgid and the current time. */
 function storeAgain(
   state: RouterState,
   entry: AppliedEntry,

@@ -9,7 +9,8 @@ import { command } from '../commands/command.ts'
 export const resumeCommands = {
   /**
    * Closes the set for the repair, begins a new era of msgids and lifts the fence. It is the first
-   * command of the refounded Raft group. `slots`: those that the routing table gives this set.
+   * command of the refounded Raft group. `slots` lists the slots that the routing table assigns to
+   * this set.
    */
   resume: command({
     number: 232,
@@ -49,7 +50,7 @@ export const resumeCommands = {
     }
   }),
 
-  /** The channel from a set continues after `acked`, because one of the two sets was resumed. */
+  /** Restarts the channel from a set after `acked`, because one of the two sets was resumed. */
   restartInbox: command({
     number: 237,
     layout: struct({ sourceSet: name, epoch: uint(), acked: uint() }),

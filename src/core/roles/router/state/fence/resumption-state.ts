@@ -9,7 +9,8 @@ import { SetWideTable } from '../rows/row-table.ts'
  * - `index`, `epoch`: see `Resumption`.
  * - `isRunning`: the set is still comparing its sessions with those of the other sets.
  * - `dropping`: the copy whose messages from `next` to `last` are being deleted, because it
- *   conflicts with its home from `forkMsgid` on. A set that was never resumed may have one too.
+ *   conflicts with its home from `forkMsgid` on. A set that was never resumed can also be dropping
+ *   a copy.
  */
 const fields = struct({
   index: uint(),
@@ -20,7 +21,7 @@ const fields = struct({
   )
 })
 
-/** A message whose msgid another history has used too. Only legacy-merge.ts has such rows. */
+/** Stores messages whose msgids were also used by another history. Only legacy-merge.ts uses it. */
 export const divergedRows = {
   name: 'diverged',
   version: 1,

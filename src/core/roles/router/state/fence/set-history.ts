@@ -32,7 +32,7 @@ import { type RowReader, SetWideTable } from '../rows/row-table.ts'
  * - `witness`: the set that has the proof; empty for the arbiters.
  * - `index`: the set had committed this entry, and lacks it now. 0 if the entry is unknown.
  * - `messages`: the set had accepted at least this many messages that it lacks now.
- * - `uncopied`: those of them that no other set has received.
+ * - `uncopied`: how many of those messages no other set has received.
  * - `accepted`: the set has accepted at most this many messages since it rolled back.
  */
 const fenceFacts = struct({
@@ -45,20 +45,21 @@ const fenceFacts = struct({
 export type FenceFacts = ValueOf<typeof fenceFacts>
 
 /**
- * The earliest start of the whole set at which it may have been rolled back. That is the last
- * start, unless the set has served since an earlier one without the responses of all witnesses.
- * - `index`: the first entry of its branch.
- * - `messages`: the count of the set at that entry.
- * - `hasAssigned`: the set has assigned a msgid since, to a message of any kind.
+ * The earliest startup at which the whole set may have been rolled back. This is the latest
+ * startup, unless the set has been serving since an earlier startup without hearing from all
+ * witnesses.
+ * - `index`: the first entry of that startup's branch.
+ * - `messages`: the set's message count at that entry.
+ * - `hasAssigned`: whether the set has since assigned a msgid to a message of any kind.
  */
 const suspectStart = struct({ index: uint(), messages: uint(), hasAssigned: bool() })
 
 /**
  * The history of this set.
- * - `branch`: the newest witnessed branch; 0 before the first one.
+ * - `branch`: the newest witnessed branch, or 0 if there is none yet.
  * - `messages`, `uncopied`: see `SetMark`.
  * - `startMessages`, `startUncopied`: their values at the last start of the whole set.
- * - `isUnchecked`: the set has served after a start, and not all witnesses have answered since.
+ * - `isUnchecked`: whether the set has served since a startup without hearing from all witnesses.
  * - `relistedEra`: the era of the last recovery after which this set has announced its sessions
  *   again, to repair the members' conversation lists (`Relisting`).
  */
@@ -119,7 +120,8 @@ export class SetHistory {
 
   /**
    * Records that a branch begins.
-   * @param isStart the replicas have started since the last branch, possibly from older disks.
+   * @param isStart whether the replicas have restarted since the last branch, possibly from older
+   *   disks.
    */
   begin(rows: RowReader, branch: number, index: number, isStart: boolean): void {
     const row = this.#own.ofGroup(rows)
@@ -138,7 +140,7 @@ export class SetHistory {
     this.#counts.touch(row)
   }
 
-  /** From these counts, an operator learns how many messages follow the fork of two histories. */
+  /** Returns the counts that tell an operator how many messages follow a fork in the history. */
   branchCounts(rows: RowReader): CountsRow['counts'] {
     return this.#counts.ofGroup(rows).counts
   }
@@ -163,7 +165,7 @@ export class SetHistory {
     )
   }
 
-  /** Whether the set has served after a start, and not all witnesses have answered since. */
+  /** Whether the set has been serving since a startup without hearing from all witnesses. */
   isUnchecked(rows: RowReader): boolean {
     return this.#own.ofGroup(rows).isUnchecked
   }
@@ -180,7 +182,7 @@ export class SetHistory {
     this.#own.touch(row)
   }
 
-  /** The branch that marks and events name; undefined before the first witnessed one. */
+  /** Returns the branch that marks and events refer to. Undefined until a branch is witnessed. */
   branch(rows: RowReader): number | undefined {
     return this.#own.ofGroup(rows).branch || undefined
   }
@@ -196,7 +198,7 @@ export class SetHistory {
 
   /**
    * The current mark of this set.
-   * @param index of the entry that was applied last. It must belong to the newest branch.
+   * @param index the index of the last applied entry, which must belong to the newest branch.
    */
   mark(rows: RowReader, index: number): SetMark {
     const { branch, messages, uncopied } = this.#own.ofGroup(rows)
@@ -231,7 +233,7 @@ export class SetHistory {
     this.#own.touch(Object.assign(this.#own.ofGroup(rows), { relistedEra }))
   }
 
-  /** The marks that this set has of another one. */
+  /** Returns the marks that this set holds as a witness of another set. */
   marksOf(rows: RowReader, setId: string, clusterId: string): readonly SetMark[] {
     return marksIn(this.#others.ofGroup(rows, setId), clusterId)
   }

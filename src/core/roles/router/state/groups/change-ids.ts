@@ -10,8 +10,8 @@ type Tables = Pick<RouterState, 'dedup' | 'keptKeys'>
 type Change = Pick<PayloadOf<'GROUP_CHANGE'>, 'uid' | 'id' | 'digest'>
 
 /**
- * Added to an id in `KeptKeys`. All ids then have the same number of digits, and none collides with
- * a message id.
+ * The offset added to change ids in `KeptKeys`. It gives all ids the same number of digits, and
+ * prevents collisions with message ids.
  */
 const keptIdBase = 2 ** 48
 
@@ -44,7 +44,7 @@ export class ChangeIds {
     return dedup.find(recent, this.#recentId()) || dedup.find(recent, firstKeyId + id)
   }
 
-  /** Whether the change has a key, and its sender has no room for another. */
+  /** Whether the change has an idempotency key, and its sender has reached the key limit. */
   isFull(keysMax = 0): boolean {
     const { uid, digest } = this.#change
     return (
@@ -64,7 +64,9 @@ export class ChangeIds {
     keptKeys.add(rows, this.#group, uid, { id: keptIdBase + id, msgid, atMs, digest })
   }
 
-  /** It includes the digest, so that a different change under an expired key is not skipped. */
+  /**
+   * The id includes the digest, so that a different change reusing an expired key is not skipped.
+   */
   #recentId(): number {
     return firstKeyId + this.#change.id + (this.#change.digest ?? 0)
   }

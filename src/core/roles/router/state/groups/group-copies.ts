@@ -17,9 +17,9 @@ interface CopyRow extends Row {
   slots: number[]
 }
 
-/** A group of one user. It belongs to the user's slot. */
+/** One user's entry for one group, stored in the user's slot. */
 export interface ListingRow extends Row {
-  /** The group is in the user's index. */
+  /** Whether the group is in the user's index. */
   listed: boolean
   readTo: number
 }
@@ -45,7 +45,7 @@ interface State {
 
 const slotList = list(u16())
 
-/** Which groups the slots and the users of this set need. */
+/** Tracks which groups this set's slots and users need copies of. */
 export class GroupCopies {
   readonly listings: SlotTable<ListingRow>
   readonly #copies: SlotTable<CopyRow>
@@ -97,7 +97,10 @@ export class GroupCopies {
     return [...new Set(slots)].filter(slot => this.#isHere(rows, slot))
   }
 
-  /** Records that a slot needs the copy. @returns false if that was known. */
+  /**
+   * Records that a slot needs the copy.
+   * @returns false if that was already recorded.
+   */
   addSlot(rows: Rows, row: SessionRow, slot: number): boolean {
     const { divisions, sessions, index } = this.#state
     // A division in progress may have found that the slot does not need the group.
@@ -121,7 +124,7 @@ export class GroupCopies {
     rows.delete(slotRowKey(slot, slotGroupRows.name, row.session))
   }
 
-  /** Forgets the slots that have left. */
+  /** Removes the slots that have moved away from the copy's slot list. */
   dropSlots(rows: RowReader, row: SessionRow): void {
     const copy = this.#copy(rows, row)
     copy.slots = copy.slots.filter(slot => this.#isHere(rows, slot))
@@ -139,7 +142,7 @@ export class GroupCopies {
   }
 }
 
-/** An item of a channel that makes the set of a user list a group for the user. */
+/** A channel item that tells a user's set to add a group to the user's conversation list. */
 export interface Introduction {
   readonly uid: string
   readonly session: string
@@ -147,12 +150,12 @@ export interface Introduction {
 
 const introductionPrefix = 'member/'
 
-/** What an introduction has in place of a session id. Clients cannot name it. */
+/** Returns the id that an introduction uses in place of a session id. Clients cannot use it. */
 export function introductionId({ uid, session }: Introduction): string {
   return `${introductionPrefix}${escapeUid(uid)}/${session}`
 }
 
-/** Decodes a result of `introductionId`; undefined for a session's id. */
+/** Parses an id from `introductionId`. Returns undefined for an ordinary session id. */
 export function introductionOf(id: string): Introduction | undefined {
   if (!id.startsWith(introductionPrefix)) return undefined
   const slash = id.indexOf('/', introductionPrefix.length)

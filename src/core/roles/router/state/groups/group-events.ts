@@ -31,9 +31,7 @@ export interface GroupRows {
   readonly group: GroupRef
 }
 
-/**
- * One shard has at most this many former members. Above that, the one who left first is evicted.
- */
+/** The maximum former members per shard. Beyond it, the member who left first is evicted. */
 export const formerMembersPerShard = 256
 export const formerMembersPerBucket = 32
 
@@ -44,14 +42,14 @@ export const formerMembersPerBucket = 32
 export const deferredMax = 1_000
 
 /**
- * In a page or a batch, the size of an event counts this many times, because a copy writes rows for
- * each of its users.
+ * The multiplier applied to an event's size in a page or batch. Events are expensive, because a
+ * copy writes rows for every user that they name.
  */
 export const eventWorkFactor = 8
 
 /**
- * A part of the roster of a small group, in a restatement or a base. It replaces the shards
- * `fromShard` to `toShard`. The last part has the other data of the group.
+ * Part of a small group's roster, in a restatement or a base. It replaces the shards from
+ * `fromShard` to `toShard`. The last part also carries the group's other data.
  */
 const rosterPart = struct({
   fromShard: u8(),
@@ -61,8 +59,8 @@ const rosterPart = struct({
 })
 
 /**
- * A part of the roster of a large group. It replaces the buckets from `from` on, and follows
- * `packedMark`.
+ * Part of a large group's roster, prefixed with `packedMark`. It replaces the buckets starting at
+ * `from`.
  */
 const packedPart = struct({
   from: u16(),
@@ -107,7 +105,7 @@ function countContent({ groups, rows, group }: GroupRows, message: Message): voi
       const earlier = sender.deferred.filter(id => id < msgid)
       sender.deferred = [...earlier, msgid].slice(-deferredMax)
     } else {
-      // A piece of a base may already have brought the msgid of a later message of this sender.
+      // A base piece may already have set `sentTo` to a later message from this sender.
       Object.assign(sender, { sentTo: Math.max(msgid, sender.sentTo), mentions: [], deferred: [] })
     }
     groups.activities.touch(sender)
@@ -228,8 +226,9 @@ function changeMember(
 }
 
 /**
- * The bodies of the messages that restate a group after a break. Copies may have applied events
- * that the home has lost. For a large group it is only the first one: see `restatedPart`.
+ * Returns the message bodies that restate a group after a break, since copies may have applied
+ * events that the home has lost. For a large group, returns only the first body; see
+ * `restatedPart`.
  */
 export function rosterParts({ groups, rows, group }: GroupRows): Buffer[] {
   const info = groups.info(rows, group)
@@ -250,7 +249,7 @@ export function rosterParts({ groups, rows, group }: GroupRows): Buffer[] {
   return parts
 }
 
-/** The body of the message that restates a large group from this bucket on. */
+/** Returns the message body that restates a large group's roster, starting at bucket `from`. */
 export function restatedPart({ groups, rows, group }: GroupRows, from: number): Buffer {
   const buckets: Buffer[] = []
   const end = Math.min(from + packedPartBuckets, bucketCount)
@@ -270,16 +269,14 @@ export function encodePackedPart(at: GroupRows, from: number, buckets: Buffer[])
   return writer.finish()
 }
 
-/**
- * Decodes a part of the roster of a large group; undefined for a part of a group that is not large.
- */
+/** Decodes a large group's roster part. Returns undefined for a small group's part. */
 export function decodePackedPart(body: Buffer | undefined): PackedPart | undefined {
   return body?.[0] === packedMark ? packedPart.read(new ByteReader(body, 1)) : undefined
 }
 
 /**
- * Replaces some shards or buckets by a part.
- * @returns false if it is known that no member has changed.
+ * Replaces shards or buckets with the contents of a roster part.
+ * @returns false if no member can have changed.
  */
 export function applyRosterPart({ groups, rows, group }: GroupRows, body: Buffer): boolean {
   const part = decodePackedPart(body)

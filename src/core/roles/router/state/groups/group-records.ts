@@ -9,7 +9,7 @@ import type { GroupRef } from './groups.ts'
 
 export const groupNameKey = keyIn(teamRecords.groupName)
 /**
- * The directory stores this many characters of a description. JSON may need six bytes for a
+ * The number of description characters that the directory stores. JSON may need six bytes for a
  * character, and a record is limited to 4 KiB.
  */
 const descriptionLength = 512

@@ -23,26 +23,24 @@ import { type GroupRows, patched } from './group-events.ts'
 import { bucketOf, type InfoRow, type OutsiderRow, shardOf } from './groups.ts'
 import { endless, isPresent, lastInterval, type Member, stateOf } from './member.ts'
 
-/** The event of a change, why it is refused, or undefined if it would change nothing. */
+/** The outcome of a change: its event, an error code, or undefined if it would have no effect. */
 type Decision = GroupEvent | ErrorCode | undefined
 type Draft = Partial<GroupEvent> | ErrorCode | undefined
 
 /**
- * Maximum members per shard. Uids can be chosen to share a shard, and its row must stay below a
- * message's size.
+ * The maximum members per shard. Uids can be chosen to collide in one shard, and a shard's row must
+ * fit in a message.
  */
 export const membersPerShard = 1_024
 export const bucketBytesMax = 64 * 1024
 
-/** Each join request is an event for all members, so a user must wait between requests. */
+/** The minimum interval between a user's join requests, since each is an event for all members. */
 export const requestPauseMs = 60_000
 
 /** An error code that makes callers retry without throttling this set, unlike OVERLOADED. */
 export const retryLater = 'SLOT_SEALED'
 
-/**
- * A group's creation event includes these settings. It must have the same bytes in all versions.
- */
+/** The settings in a group's creation event, which must encode identically in all versions. */
 const statedDefaults: SettingsPatch = Object.fromEntries(
   Object.entries(defaultGroupSettings).filter(([name]) => isPositional(name))
 )
@@ -68,7 +66,7 @@ interface Context extends GroupRows, ChangeRequest {
   member(uid: string): Member | undefined
 }
 
-/** Why a user cannot act as a member of a group; undefined if the user can. */
+/** Returns an error code if the user cannot act as a member of the group. */
 export function memberRefusal(at: GroupRows, uid: string): ErrorCode | undefined {
   const { groups, rows, group } = at
   const { version, dissolved } = groups.info(rows, group)
@@ -85,7 +83,7 @@ export function isBeingRestated({ groups, rows, group }: GroupRows): boolean {
   return groups.restatements.next(rows, group) !== undefined
 }
 
-/** Why a user cannot send a message of this kind. A muted member may still recall. */
+/** Returns an error code if the user cannot send this kind of message. Muted members can recall. */
 export function postRefusal(
   at: GroupRows,
   uid: string,
@@ -128,7 +126,7 @@ export function isInvitation(at: GroupRows, code: string, wallMs: number): boole
   return code !== '' && code === invite && (inviteUntilMs === 0 || wallMs < inviteUntilMs)
 }
 
-/** Why only an admin can make this user a member again; undefined if there is no such reason. */
+/** Returns the reason, if any, why only an admin can add this user back to the group. */
 export function exclusionOf(
   { groups, rows, group }: GroupRows,
   uid: string,
@@ -141,7 +139,7 @@ export function exclusionOf(
   return excludedUntilMs > wallMs ? 'MEMBER_MUTED' : undefined
 }
 
-/** Updates the rows of users who are not members, before the event of a change is applied. */
+/** Updates the rows of users who are not members, before a change's event is applied. */
 export function updateOutsiders(
   { groups, rows, group }: GroupRows,
   { uid, change, wallMs }: ChangeRequest,
@@ -170,7 +168,7 @@ export function updateOutsiders(
   }
 }
 
-/** Evaluates a change. `invite` is only checked: it has no event. */
+/** Evaluates a change. An `invite` is only validated, and produces no event. */
 export function decide(at: GroupRows, request: ChangeRequest): Decision {
   const { groups, rows, group } = at
   const info = groups.info(rows, group)
@@ -243,7 +241,7 @@ function update(context: Context): Draft {
   return Object.keys(settings).length === 0 ? undefined : { settings }
 }
 
-/** Why a member who is not an admin cannot add these users. */
+/** Returns an error code if a non-admin member is not allowed to add these users. */
 function addRefusal(context: Context): ErrorCode | undefined {
   const { uid, uids, wallMs, member } = context
   if (member(uid)!.mutedUntilMs > wallMs) return 'MEMBER_MUTED'
@@ -253,7 +251,7 @@ function addRefusal(context: Context): ErrorCode | undefined {
 function add(context: Context, wanted: readonly string[]): Draft {
   const { groups, rows, group, info, member, membersMax = groupLimits.listedMembers } = context
   const uids = wanted.filter(uid => !isPresent(member(uid)))
-  // The next owner may have to be added first.
+  // A back end may add users to an ownerless archived group, so that it can appoint an owner.
   const isArchived =
     info.settings.status === 'archived' && !(context.uid === '' && lacksOwner(context))
   if (uids.length > 0 && isArchived) return 'GROUP_ARCHIVED'
@@ -291,14 +289,11 @@ function leave(context: Context): Draft {
   const [owner = ''] = context.uids
   const isCurrent =
     owner === '' ? context.change.untilMs === info.version : isPresent(context.member(owner))
-  // The group has changed since the choice. The retry chooses again.
+  // If the group has changed since the successor was chosen, the retry chooses again.
   return isCurrent ? { uids: [uid], owner } : retryLater
 }
 
-/**
- * The order in which members become the owner: the admins and then the other members, each in the
- * order in which they joined.
- */
+/** Orders members for owner succession: admins first, then other members, each by join order. */
 export function bySuccession(a: Member, b: Member): number {
   const order = rankOf(b.role) - rankOf(a.role) || lastInterval(a).from - lastInterval(b).from
   return order || Number(a.uid > b.uid) - Number(a.uid < b.uid)

@@ -30,14 +30,14 @@ export const bucketCount = shardCount * bucketsPerShard
 export const groupInfoRows = 'group-info'
 
 export const infoFields = struct({
-  /** The msgid of the newest event; 0 = the group does not exist. */
+  /** The msgid of the newest event; 0 if the group does not exist. */
   version: uint(),
   settings: groupSettings,
   owner: uid,
   memberCount: uint(),
   createdAtMs: uint(),
   dissolved: bool(),
-  /** Users who wait for approval. */
+  /** The users whose join requests are awaiting approval. */
   requests: list(uid),
   /** Slots that have ever had a member. */
   slots: list(u16())
@@ -58,21 +58,21 @@ export const blankInfo = (): InfoFields => ({
 export interface InfoRow extends Row, InfoFields {
   /** The shards of the roster that may have members, ascending. */
   shards: number[]
-  /** The roster is in buckets instead of shards. Their keys have the number `area`. */
+  /** Whether the roster is stored in buckets instead of shards. Bucket keys include `area`. */
   isLarge: boolean
   area: number
 }
 
 /**
- * The buckets that have arrived so far with the pieces of a base. They are in an area of their own,
- * and replace the current roster when the last piece has arrived.
+ * The buckets received so far from a base's pieces. They are kept in a separate area, and replace
+ * the current roster when the last piece arrives.
  */
 interface StagedRow extends Row {
   /** The `first` of the base that the buckets belong to; 0 if nothing is staged. */
   first: number
   next: number
   area: number
-  /** When the last piece arrived, by the wall clock. */
+  /** The wall-clock time at which the latest piece arrived. */
   atMs: number
 }
 
@@ -83,7 +83,7 @@ interface BucketRow extends Row {
 /** The current and former members in one row of a roster. */
 export interface RosterPage {
   readonly members: Member[]
-  /** The bucket at which the next page begins; undefined after the last one. */
+  /** The bucket at which the next page begins; undefined after the last page. */
   readonly next: number | undefined
 }
 
@@ -99,7 +99,7 @@ export interface ActivityRow extends Row {
   mentions: number[]
   /** The member's newest deferred messages after `sentTo`, ascending. They are not unread. */
   deferred: number[]
-  /** The time of the member's newest content message in slow mode; 0 = none. */
+  /** The time of the member's newest content message in slow mode, or 0 if there is none. */
   pacedAtMs: number
 }
 
@@ -107,7 +107,7 @@ export interface ActivityRow extends Row {
 export interface HomeRow extends Row {
   invite: string
   inviteUntilMs: number
-  /** The members of all slots that have not moved since this table epoch were introduced. */
+  /** The table epoch of the last introduction. It covers all slots that have not moved since. */
   introducedEpoch: number
 }
 
@@ -118,7 +118,7 @@ export interface OutsiderRow extends Row {
    * removal.
    */
   excludedUntilMs: number
-  /** The time of the user's last request to join, by the wall clock. */
+  /** The wall-clock time of the user's last join request. */
   requestedAtMs: number
 }
 
@@ -144,9 +144,9 @@ export function bucketOf(uid: string): number {
 }
 
 /**
- * The settings and the roster of groups. Each copy derives them from its timeline, so they always
- * match its newest message. The roster is divided by a hash of the uid, so that a change writes a
- * small row and a command can compute its key: into shards, or for a large group into buckets,
+ * Stores group settings and rosters. Each copy derives them from its timeline, so they always match
+ * its newest message. The roster is divided by a hash of the uid, so that a change writes a small
+ * row and a command can compute its key. A small group uses shards. A large group uses buckets,
  * which stay encoded in memory. See docs/internals/large-groups.md.
  */
 export class Groups {
@@ -258,7 +258,7 @@ export class Groups {
   }
 
   /**
-   * The entry of a user in the roster; undefined for a user who has never been a member, or whose
+   * Returns a user's roster entry, or undefined for a user who has never been a member, or whose
    * entry was evicted.
    */
   member(rows: RowReader, group: GroupRef, uid: string): Member | undefined {
@@ -280,8 +280,8 @@ export class Groups {
   }
 
   /**
-   * The first row of the roster from a bucket on. Entries may be applied between two pages.
-   * @param hint the page may lack members who do not match it.
+   * Returns the first roster row at or after bucket `from`. Entries may be applied between pages.
+   * @param hint an optional filter. Members who do not match it may be omitted.
    */
   page(rows: RowReader, group: GroupRef, from: number, hint?: MemberFilter): RosterPage {
     const { isLarge, shards } = this.info(rows, group)
@@ -294,7 +294,7 @@ export class Groups {
     return { members, next: following && following * bucketsPerShard }
   }
 
-  /** All current and former members. For a large group, that is too much for one turn. */
+  /** Yields all current and former members. For a large group, this is too slow for one turn. */
   *members(rows: RowReader, group: GroupRef): Generator<Member, void> {
     for (let next: number | undefined = 0; next !== undefined; ) {
       const page = this.page(rows, group, next)
@@ -349,7 +349,9 @@ export class Groups {
     return this.#stagedRow(rows, group)
   }
 
-  /** Stores the buckets of the next piece of a base in the staged area. No reader sees them yet. */
+  /**
+   * Stores the next base piece's buckets in the staging area, where readers cannot see them yet.
+   */
   stage(
     rows: RowReader,
     group: GroupRef,
@@ -397,7 +399,7 @@ export class Groups {
   }
 
   /**
-   * Replaces one bucket. The other rows of its members follow later: see `replaced`.
+   * Replaces one bucket. Its members' other rows are updated later; see `replaced`.
    * @returns false if the bucket is unchanged.
    */
   replaceBucket(rows: RowReader, group: GroupRef, bucket: number, packed: Buffer): boolean {
@@ -405,8 +407,7 @@ export class Groups {
     const before = this.bucket(rows, group, bucket)
     if (before.equals(packed)) return false
     this.#setBucket(rows, group, this.info(rows, group).area, bucket, Buffer.from(packed))
-    // The members of a base are in no index, so a bucket of a base that was empty leaves nothing to
-    // correct.
+    // A base's members are not indexed, so its previously empty buckets need no correction.
     if (before.length > 0 || isGroup(session))
       this.replaced.add(rows, { slot, session, bucket, before })
     return true
@@ -423,11 +424,11 @@ export class Groups {
     this.forgetActivity(rows, group, uid)
   }
 
-  /** Deletes the data about a user that is not in the roster. */
+  /** Deletes a user's data, except for the roster entry. */
   forgetActivity(rows: RowReader, group: GroupRef, uid: string): void {
     const { area } = this.#stagedRow(rows, group)
-    // If a staged bucket has the user, the same piece of the base has brought the user's activity
-    // and threads. These rows belong to the new roster, so they must stay.
+    // If the user is in a staged bucket, the same base piece also delivered the user's activity and
+    // threads. Keep these rows, because they belong to the new roster.
     if (area > 0 && findPacked(this.#bucketRow(rows, group, area, bucketOf(uid)).packed, uid))
       return
     this.threads.forget(rows, group, uid)
@@ -435,7 +436,7 @@ export class Groups {
     this.activities.touch(Object.assign(activity, noActivity()))
   }
 
-  /** Deletes all derived rows. Those of a large roster follow later: see `replaced`. */
+  /** Deletes all derived rows. A large roster's rows are deleted later; see `replaced`. */
   clear(rows: RowReader, group: GroupRef): void {
     const { isLarge, area } = this.info(rows, group)
     if (isLarge) this.#retire(rows, group, area)

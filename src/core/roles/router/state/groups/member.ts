@@ -22,12 +22,9 @@ export interface Member {
   readonly removed: boolean
   /** The time of the member's last join or leave. */
   readonly changedAtMs: number
-  /** The member may also read all messages up to this one. */
+  /** The member may also read all messages up to this msgid. */
   readonly historyTo: number
-  /**
-   * The periods of membership, each from the event of a join to that of the leave, ascending. There
-   * is at least one.
-   */
+  /** The membership periods, ascending, each from a join event to a leave event. Never empty. */
   readonly intervals: MsgidRange[]
 }
 
@@ -42,7 +39,7 @@ export const memberFields = struct({
 })
 export const memberList = list(memberFields)
 
-/** A member who has joined at the message `latest`, and may read all earlier ones. */
+/** Creates a member who joined at msgid `latest`, and who may read all earlier messages. */
 export function newcomer(uid: string, latest: number): Member {
   return {
     uid,
@@ -69,7 +66,7 @@ export function stateOf(member: Member | undefined): MemberState {
   return member.removed ? 'removed' : 'left'
 }
 
-/** The newest of the messages up to `latest` that the member may know of. */
+/** Returns the newest msgid, up to `latest`, that the member is allowed to know about. */
 export function latestFor(member: Member, latest: number): number {
   return Math.min(latest, lastInterval(member).to)
 }
@@ -85,7 +82,7 @@ export function mayRead(member: Member, msgid: number): boolean {
 /** The messages that the member may read, ascending. */
 export function readableRanges({ intervals, historyTo }: Member): readonly MsgidRange[] {
   if (historyTo === 0) return intervals
-  // The history ends at a join. The interval of that join may be forgotten.
+  // `historyTo` is the msgid of a join, but that join's interval may have been evicted.
   const joined = intervals.find(({ from }) => from === historyTo)
   const later = intervals.filter(({ from }) => from > historyTo)
   return [{ from: 1, to: joined?.to ?? historyTo }, ...later]
@@ -101,7 +98,7 @@ export function shownTo(member: Member, message: Message): Message {
     (header.kind !== messageKinds.content && header.target !== 0 && !mayRead(member, header.target))
   if (isHidden) return placeholderFor(message)
   if (!header.thread?.author) return message
-  // Only routers need the author of the root, and the member may have joined after the root.
+  // Hide the root's author. Only routers need it, and the member may have joined after the root.
   return { ...message, header: { ...header, thread: { ...header.thread, author: '' } } }
 }
 

@@ -20,10 +20,7 @@ const endOf = (packed: Buffer, at: number): number => at + 1 + packed[at]!
 const decodeAt = (packed: Buffer, at: number): Member =>
   memberFields.read(new ByteReader(packed, at + 1, endOf(packed, at)))
 
-/**
- * Whether these bytes are at an offset. It compares from the end, because uids often share a
- * prefix.
- */
+/** Whether `bytes` occurs at `start`. Compares backwards, because uids often share a prefix. */
 function hasAt(packed: Buffer, start: number, bytes: Buffer): boolean {
   for (let i = bytes.length - 1; i >= 0; i--) if (packed[start + i] !== bytes[i]) return false
   return true
@@ -60,7 +57,7 @@ export function findPacked(packed: Buffer, uid: string): Member | undefined {
 
 /**
  * A copy of the packed members with a new entry for a user.
- * @param member undefined: the user is deleted.
+ * @param member the new entry, or undefined to delete the user.
  */
 export function replacePacked(packed: Buffer, uid: string, member: Member | undefined): Buffer {
   const at = offsetOf(packed, uid)
@@ -83,14 +80,14 @@ function lowerCaseOf(unit: number): number {
 }
 
 /**
- * False if the UTF-8 text between two offsets certainly does not begin with `beginning` in lower
- * case. It allocates nothing, because a search calls it for each member of a group.
+ * Returns false if the lowercased UTF-8 text from `start` to `end` cannot begin with `beginning`.
+ * Does not allocate, because a search calls it for every group member.
  */
 function mayBeginWith(packed: Buffer, start: number, end: number, beginning: string): boolean {
   for (let at = start, i = 0; i < beginning.length; i++) {
     if (at >= end) return false
     const first = packed[at++]!
-    // A four-byte character is a surrogate pair, in either case.
+    // A four-byte character is a surrogate pair, whether it is uppercase or lowercase.
     if (first >= 0xf0) return (beginning.charCodeAt(i) & 0xfc00) === 0xd800
     let unit = first
     if (first >= 0xc0) unit = ((first & 0x1f) << 6) | (packed[at++]! & 0x3f)
@@ -103,7 +100,8 @@ function mayBeginWith(packed: Buffer, start: number, end: number, beginning: str
 
 /**
  * Decodes the packed members.
- * @param filter most members who do not match it are skipped without being decoded.
+ * @param filter a best-effort filter. Most members who do not match it are skipped without being
+ *   decoded.
  */
 export function unpack(
   packed: Buffer,

@@ -4,9 +4,9 @@ import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
 import { type RowReader, SetWideTable } from '../rows/row-table.ts'
 
 /**
- * An item of the queue: a bucket whose members were replaced. `session` may name a base. `before`
- * has the packed members that the bucket had. With `area`, the item stands for all buckets up to
- * this one, and their former members are still in that area.
+ * A queue item for a bucket whose members were replaced. `session` may refer to a base. `before`
+ * contains the bucket's previous packed members. If `area` is set, the item covers all buckets up
+ * to `bucket`, and their previous members are still stored in that area.
  */
 const replacement = struct({
   slot: u16(),
@@ -29,8 +29,8 @@ interface ItemRow extends Row {
 }
 
 /**
- * A queue of the buckets of large rosters that were replaced as a whole. The other rows of their
- * members are corrected later, a few buckets in each entry.
+ * A queue of large-roster buckets that were replaced wholesale. Their members' other rows are
+ * corrected later, a few buckets per entry.
  */
 export class ReplacedBuckets {
   readonly #ends: SetWideTable<EndsRow>
@@ -61,8 +61,8 @@ export class ReplacedBuckets {
   }
 
   /**
-   * Assigns an area, which is the number in the keys of a roster's buckets. It is new, because
-   * earlier rosters of the same group may still have rows.
+   * Assigns an area, which is the number in the keys of a roster's buckets. Areas are never reused,
+   * because earlier rosters of the same group may still have rows.
    */
   newArea(rows: RowReader): number {
     const ends = this.#ends.ofGroup(rows)

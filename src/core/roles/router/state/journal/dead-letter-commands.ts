@@ -23,7 +23,7 @@ export const deadLetterCommands = {
       outcomes: list(eventOutcome)
     }),
     apply({ journal, ownership }, { sink, delivered, outcomes }, { rows }) {
-      // Retention relies on an archive that skips nothing.
+      // Never skip events for an archive, because retention relies on it being complete.
       if (journal.isArchive(rows, sink)) return done
       const bySlot = new Map(delivered.map(({ slot }) => [slot, [] as EventOutcome[]]))
       for (const outcome of outcomes.sort((a, b) => a.position - b.position))
@@ -39,8 +39,8 @@ export const deadLetterCommands = {
   }),
 
   /**
-   * Updates dead-lettered events. Position 0 means all events in a slot. The result has the slots
-   * that are not here.
+   * Updates dead-lettered events. Position 0 means all events in a slot. Returns the slots that
+   * this set does not own.
    */
   changeSetAside: command({
     number: 172,
@@ -87,7 +87,7 @@ export const deadLetterCommands = {
 
 /**
  * Applies the outcomes of a batch. A retry has no effect. The cursor stops before a refused event
- * for which the list has no room.
+ * if the dead-letter list is full.
  */
 function settle(
   journal: Journal,
@@ -108,7 +108,7 @@ function settle(
       known ??
       journal.itemsAfter(rows, slot, position - 1).find(item => item.position === position) ??
       {}
-    // The event was deleted meanwhile, which has already counted it as missed.
+    // If the event has been deleted in the meantime, it was already counted as missed.
     if (item === undefined) continue
     events.delete(position)
     if (outcome === 'missed') cursor.missed++

@@ -14,7 +14,7 @@ export const journalCommands = {
     apply({ journal, ownership }, settings, { rows, space }) {
       journal.settings.touch(Object.assign(journal.settings.ofGroup(rows), settings))
       if (settings.enabled) return { done: true }
-      // The journal will lack events, so an archive that returns must scan the slots again.
+      // The journal will miss events, so an archive that is re-enabled must rescan the slots.
       for (let slot = 0; slot < slotTotal(space); slot++) {
         if (ownership.state(rows, slot) !== 'owned') continue
         const head = journal.head(rows, slot)
@@ -25,8 +25,8 @@ export const journalCommands = {
   }),
 
   /**
-   * Moves the cursors of a sink that has confirmed a batch. Slots that have moved away are skipped:
-   * their new set redelivers the batch.
+   * Advances a sink's cursors after it acknowledges a batch. Slots that have moved away are
+   * skipped: their new set redelivers the batch.
    */
   advanceSink: command({
     number: 91,
@@ -65,7 +65,7 @@ export const journalCommands = {
   }),
 
   /**
-   * Deletes the events up to `expiredTo` that all sinks have, and those up to `forcedTo`
+   * Deletes the events up to `expiredTo` that all sinks have received, and those up to `forcedTo`
    * unconditionally.
    */
   trimJournal: ownerCommand({
@@ -108,7 +108,7 @@ export const journalCommands = {
     }
   }),
 
-  /** Adds the events of connections that have ended with their gateway, or with a slot move. */
+  /** Adds disconnect events for connections that were lost with their gateway or in a slot move. */
   reportLostConnections: ownerCommand({
     number: 94,
     names: ({ uids }) => uids,

@@ -6,7 +6,7 @@ import { slotRowKey, sortable } from '../rows/row-keys.ts'
 import { type CachedRowKind, type Row, type SlotRowKind, storedAs } from '../rows/row-kind.ts'
 import { rowOwners } from '../rows/row-owners.ts'
 
-/** Block n has the positions n × 32 + 1 to n × 32 + 32, without those that were deleted. */
+/** Block n holds positions n × 32 + 1 through n × 32 + 32, except for deleted items. */
 export const blockItems = 32
 export const blockOf = (position: number): number => Math.floor((position - 1) / blockItems)
 
@@ -34,11 +34,12 @@ export function encodeItems(items: readonly JournalItem[]): ByteWriter {
 
 /**
  * A sink's progress in a slot.
- *
- * - `position`: the sink has all events up to it.
+ * - `position`: the sink has received all events up to this position.
  * - `scanAfter`, `scanEra`: an archive first gets all stored messages of the slot, and again in
- *   each era. The key is that of the last message that it has; none when the scan is complete.
- * - `missed`: the events that were deleted, or whose messages were, before the sink got them.
+ *   each era. `scanAfter` is the key of the last message delivered, and is absent once the scan is
+ *   complete.
+ * - `missed`: the number of events lost because they or their messages were deleted before
+ *   delivery.
  */
 const cursor = struct({
   sink: name,
@@ -52,10 +53,9 @@ export type SinkCursor = ValueOf<typeof cursor>
 
 /**
  * The state of a slot's journal.
- *
- * - `deleted`, `latest`: the journal has the positions above the first, up to the second.
+ * - `deleted`, `latest`: the journal holds the positions after `deleted`, up to `latest`.
  * - `newestMs`: the time of the newest item.
- * - `skewMs`: how far the clock of a leader was behind `newestMs`, last at `skewPosition`.
+ * - `skewMs`: how far a leader's clock lagged behind `newestMs`, most recently at `skewPosition`.
  */
 const headFields = struct({
   deleted: uint(),
@@ -66,7 +66,7 @@ const headFields = struct({
   cursors: list(cursor)
 })
 
-/** The journal of a slot, without its full blocks. `tail`: the items of the last block. */
+/** A slot's journal, excluding its full blocks. `tail` holds the items of the last block. */
 export type HeadRow = Row & ValueOf<typeof headFields> & { tail: ByteWriter }
 
 export const headRows: CachedRowKind<HeadRow> & SlotRowKind = {
@@ -97,8 +97,8 @@ export const headRows: CachedRowKind<HeadRow> & SlotRowKind = {
 }
 
 /**
- * The settings of the journal in the log. A sink with `isArchive` keeps the messages, so it also
- * gets those from before the journal.
+ * The journal settings, as recorded in the log. A sink with `isArchive` stores messages, so it also
+ * receives the messages that predate the journal.
  */
 export const journalSettings = struct({
   enabled: bool(),
@@ -136,8 +136,8 @@ const connections = list(struct({ device, transferBootId: id48(), connId: uint()
 export type ReportedRow = Row & { connections: ValueOf<typeof connections> }
 
 /**
- * uid → the connections with a connect event but no disconnect event in the journal. Presence
- * itself is dropped without visiting its users when a gateway fails or a slot moves.
+ * For each user, the connections with a connect event but no disconnect event in the journal.
+ * Presence itself is dropped without visiting its users when a gateway fails or a slot moves.
  */
 export const reportedRows: CachedRowKind<ReportedRow> & SlotRowKind = {
   name: 'journal-presence',

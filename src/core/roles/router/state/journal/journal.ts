@@ -95,8 +95,8 @@ export class Journal {
   }
 
   /**
-   * Adds an event for each connection of a user that has begun or ended since the last call.
-   * @param routes the connections now.
+   * Adds an event for each of the user's connections that opened or closed since the last call.
+   * @param routes the user's current connections.
    */
   addPresence(
     moment: Moment,
@@ -121,7 +121,7 @@ export class Journal {
     this.#reported.touch(row)
   }
 
-  /** Whether a connection of the user has ended without an event. */
+  /** Whether any of the user's connections has closed without a disconnect event. */
   hasUnreportedEnd(rows: RowReader, slot: number, uid: string, routes: readonly Route[]): boolean {
     const now = routes.map(connectionOf)
     return this.#reported
@@ -130,8 +130,8 @@ export class Journal {
   }
 
   /**
-   * The next items after a position, up to the end of their block; none at the end of the journal.
-   * They begin later if items were deleted, or destroyed with a lost set.
+   * Returns the items after a position, up to the end of their block, or an empty list at the end
+   * of the journal. Skips items that were deleted or were destroyed with a lost set.
    */
   itemsAfter(rows: RowReader, slot: number, after: number): PlacedItem[] {
     const { deleted, latest, tail } = this.head(rows, slot)
@@ -199,7 +199,7 @@ export class Journal {
     return stored.scanEra === scanEra ? stored : { ...stored, scanAfter, scanEra }
   }
 
-  /** Whether the confirmation of a batch may move the cursor of its sink. */
+  /** Whether a batch acknowledgement may advance the sink's cursor. */
   accepts(
     rows: RowReader,
     slot: number,
@@ -244,7 +244,7 @@ export class Journal {
     return this.settings.ofGroup(rows).sinks.some(({ isArchive }) => isArchive)
   }
 
-  /** The position up to which all sinks have the events of a slot. */
+  /** Returns the position up to which all sinks have received a slot's events. */
   exportedTo(rows: RowReader, slot: number): number {
     const { sinks } = this.settings.ofGroup(rows)
     const positions = sinks.map(({ id }) => this.cursor(rows, slot, id).position)
@@ -252,8 +252,8 @@ export class Journal {
   }
 
   /**
-   * The archive has each message whose home is the slot and whose `atMs` is below the result.
-   * Infinity if it lacks none, and without an archive.
+   * Returns the time before which every message homed in the slot has been archived. Returns
+   * Infinity if the archive is fully caught up, or if there is no archive.
    */
   archivedBeforeMs(rows: RowReader, slot: number): number {
     const archive = this.settings.ofGroup(rows).sinks.find(({ isArchive }) => isArchive)
@@ -262,7 +262,7 @@ export class Journal {
     return scanAfter === undefined ? this.#timeAfter(rows, slot, position) : 0
   }
 
-  /** Like `archivedBeforeMs`, for the events of messages and for all sinks. */
+  /** Like `archivedBeforeMs`, but for the delivery of message events to all sinks. */
   exportedBeforeMs(rows: RowReader, slot: number): number {
     const parents = this.#divisions.lineOf(rows, slot).map(({ parent }) => parent)
     return Math.min(
@@ -270,9 +270,7 @@ export class Journal {
     )
   }
 
-  /**
-   * Whether a sink lacks events from before the split of a slot, which precede those of the slot.
-   */
+  /** Whether a sink still needs pre-split events from the slot's parent, which must come first. */
   awaitsParent(rows: RowReader, slot: number, sink: string): boolean {
     return this.#divisions
       .lineOf(rows, slot)

@@ -76,15 +76,13 @@ export class GroupParticipant implements Participant {
     return latestFor(this.member, this.row.latest)
   }
 
-  /**
-   * The read cursor. Joining and sending move it without a change of its row; `deferred` does not.
-   */
+  /** The read cursor. Joining and sending advance it implicitly, but deferred messages do not. */
   get readTo(): number {
     return Math.max(this.#listing.readTo, this.sentTo, lastInterval(this.member).from)
   }
 
   get sentTo(): number {
-    // A piece of a base may have brought a msgid that the copy does not have yet.
+    // A base piece may have set a msgid that the copy has not received yet.
     return Math.min(this.#activity.sentTo, this.row.latest)
   }
 
@@ -132,8 +130,8 @@ export class GroupParticipant implements Participant {
   }
 
   /**
-   * What the conversation list shows of the group. A former member sees the title that the preview
-   * has.
+   * Returns the group's summary for the conversation list. A former member sees the title from the
+   * preview message.
    */
   summary(preview: Message): GroupSummary {
     const own = { state: stateOf(this.member), role: this.member.role }

@@ -10,7 +10,7 @@ type Member = SessionRow['state']['members'][number]
 
 export const allMessages: readonly MsgidRange[] = [{ from: 1, to: endless }]
 
-/** A member of a direct conversation. The session's row has the state of both. */
+/** A member of a direct conversation. The session's row stores both members' state. */
 export class PairParticipant implements Participant {
   readonly row: SessionRow
   readonly isPresent = true
@@ -23,7 +23,10 @@ export class PairParticipant implements Participant {
   readonly #own: Member
   readonly #other: Member
 
-  /** Opens the view of one member. @param position the place of the user in the session id. */
+  /**
+   * Opens the view of one member.
+   * @param position the user's index in the session id.
+   */
   constructor(row: SessionRow, position: number) {
     this.row = row
     this.latest = row.latest

@@ -13,11 +13,15 @@ export interface ReadProgress {
   readonly latest: number
   /** The read cursor. */
   readonly readTo: number
-  /** The user's own newest content message; 0 for none. In a group it is not a deferred one. */
+  /**
+   * The user's newest content message, or 0 if none. In a group, deferred messages do not count.
+   */
   readonly sentTo: number
   /** The number of content messages from other users above the cursor. */
   unread(): number
-  /** The unread messages that mention the user, ascending. Undefined: they are not counted. */
+  /**
+   * The unread msgids that mention the user, ascending, or undefined if mentions are not tracked.
+   */
   mentions(): readonly number[] | undefined
 }
 
@@ -48,11 +52,11 @@ export interface Participant extends ReadProgress {
   readonly readable: readonly MsgidRange[]
   /** Whether changes of the read state are reported to the user: see `isContact`. */
   readonly isInformed: boolean
-  /** The cursors of the other side, if the user may see any. */
+  /** The other member's cursors, if the user is allowed to see them. */
   readonly peer: { readonly readTo: number; readonly deliveredTo: number } | undefined
   /** The message for the conversation list; undefined if there is nothing to show. */
   preview(rows: RowReader): Preview | undefined
-  /** What the conversation list adds to the preview. */
+  /** The group details that the conversation list shows next to the preview. */
   summary(preview: Message): GroupSummary | undefined
 }
 

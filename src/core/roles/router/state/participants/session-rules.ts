@@ -17,7 +17,7 @@ interface SessionRows extends GroupRows {
 }
 
 /**
- * How the kinds of conversations differ for their members. The refusals assume that `mayInclude`
+ * The membership rules for one kind of conversation. The refusal methods assume that `mayInclude`
  * holds for the user. `uid` is empty for a back end.
  */
 interface SessionRules {
@@ -34,11 +34,11 @@ interface SessionRules {
   /** The user's entry in the roster, if there is one. */
   member(at: SessionRows, uid: string): Member | undefined
   title(at: SessionRows): string
-  /** Why the user cannot act as a member. */
+  /** Returns an error code if the user cannot act as a member. */
   memberRefusal(at: SessionRows, uid: string): ErrorCode | undefined
-  /** Why the user cannot send a message of this kind. */
+  /** Returns an error code if the user cannot send a message of this kind. */
   postRefusal(at: SessionRows, uid: string, kind: number, wallMs: number): ErrorCode | undefined
-  /** Why the user cannot set a retention policy. */
+  /** Returns an error code if the user cannot set a retention policy. */
   policyRefusal(at: SessionRows, uid: string): ErrorCode | undefined
 }
 
@@ -53,7 +53,7 @@ const pairRules: SessionRules = {
   title: () => '',
   memberRefusal: () => undefined,
   postRefusal: () => undefined,
-  // A policy must not begin a conversation.
+  // Setting a policy must not create a conversation.
   policyRefusal: ({ group: row }) => (row.latest === 0 ? 'CONVERSATION_EMPTY' : undefined)
 }
 

@@ -16,7 +16,7 @@ import type { RouterState } from '../router-state.ts'
 import { kindOf, type SessionRef } from '../sessions/timelines.ts'
 import type { RecordOwner } from './records.ts'
 
-/** The record of a file leaves this much room for the fields that are added here. */
+/** The space that a file record reserves for the fields added here. */
 const addedBytes = 64
 
 /**
@@ -37,8 +37,7 @@ export class MessageAttachments {
   }
 
   /**
-   * Whether all these files are complete uploads of the user to this session and are not attached
-   * yet.
+   * Whether all these files were fully uploaded to this session by the user, and are unattached.
    */
   areAttachable(ids: readonly string[], uid: string): boolean {
     return ids.every(id => {
@@ -87,8 +86,8 @@ export class MessageAttachments {
   }
 
   /**
-   * Schedules the deletion of the files of all messages before a msgid, including those in the
-   * archive. A command cannot list records, so a task does that.
+   * Schedules attachment deletion for all messages before `msgid`, including archived messages. A
+   * command cannot list records, so a task does that.
    */
   releaseBefore(msgid: number): void {
     const { latest } = this.#read(fileRecords.session, this.#session) ?? {}
@@ -115,7 +114,7 @@ export class MessageAttachments {
   }
 }
 
-/** The home has appended a message. Schedules the deletion of the files that it makes obsolete. */
+/** Schedules the deletion of any files made obsolete by a message that the home just appended. */
 export function releaseFiles(
   state: RouterState,
   entry: AppliedEntry,

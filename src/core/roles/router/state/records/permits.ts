@@ -6,9 +6,9 @@ import type { SessionRef } from '../sessions/timelines.ts'
 import type { Records } from './records.ts'
 
 /**
- * A permit is a record at the home of a session that allows one message. It gets the msgid in the
- * same entry as the timeline. So a message with a permit is stored at most once, however late a
- * retry arrives, and never after a service has deleted the unused permit.
+ * A permit is a record at the home of a session that allows one message. The log entry that appends
+ * the message also stores its msgid in the permit. So a message with a permit is stored at most
+ * once, however late a retry arrives, and never after a service has deleted the unused permit.
  */
 export class Permits {
   readonly #records: Records

@@ -32,7 +32,7 @@ export const recordCommands = {
     apply: (state, write, entry) => applyWrite(state, write, entry)
   }),
 
-  /** Like `writeRecords`, for a write that stores a record of a collection with a quota. */
+  /** Like `writeRecords`, but for writes to a collection that has a quota. */
   writeCountedRecords: ownerCommand({
     number: 250,
     names: ({ owner }) => [owner],
@@ -49,7 +49,7 @@ export const recordCommands = {
     apply: applyCountedWrite
   }),
 
-  /** From this entry on, commands log their revocations, including those of these secrets. */
+  /** Enables revocation logging from this entry on, including for the listed kinds of secrets. */
   startRevocationLog: command({
     number: 125,
     level: featureLevels.revocationLog,
@@ -84,8 +84,8 @@ function applyWrite(state: RouterState, write: Write, entry: AppliedEntry): { is
 const fileUsageKey = keyIn(fileRecords.usage)
 
 /**
- * Copies the file usage of a user to the record that `FileBytes` adds up. The usage itself cannot
- * be added up, because it does not say whether it was written before the counting began.
+ * Copies a user's file usage to the record that `FileBytes` sums. The usage record itself cannot be
+ * summed, because it does not show whether it was written before counting began.
  */
 function followFileUsage(state: RouterState, entry: AppliedEntry, write: Write): void {
   if (!write.changes.some(({ key }) => key === fileUsageKey)) return

@@ -10,7 +10,9 @@ interface Owner {
   readonly owner: string
 }
 
-/** The scope and the name of a collection, with which the keys of its records begin. */
+/**
+ * Returns a record key's collection prefix, which consists of the scope and the collection name.
+ */
 export const collectionPrefixOf = (key: string): string => key.slice(0, key.indexOf('/', 2) + 1)
 
 /**
@@ -33,8 +35,8 @@ export class RecordCounts {
   }
 
   /**
-   * The count of an owner in a collection.
-   * @param key the key of a record of the collection, or the common prefix of all.
+   * Returns the number of records that an owner has in a collection.
+   * @param key any record key in the collection, or the collection's prefix.
    */
   of(rows: RowReader, { slot, owner }: Owner, key: string): number {
     return this.#table.peek(rows, slot, collectionPrefixOf(key) + owner).count

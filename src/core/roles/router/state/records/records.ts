@@ -23,7 +23,9 @@ import { collectionPrefixOf, RecordCounts } from './record-counts.ts'
 /** How many recent writes a slot remembers for deduplication, and for how long. */
 export const recentWrites = { count: 256, ageMs: 60_000 } as const
 
-/** Terminates the owner and the key in the id of a row. It sorts before all characters of both. */
+/**
+ * Terminates the owner and the key in a row id. Sorts before any character that they can contain.
+ */
 export const recordSeparator = '\x01'
 
 export const recordOwner = {
@@ -39,7 +41,7 @@ export const recordRows = {
   codec: struct({ version: id48(), content: recordContent })
 } as const
 
-/** One empty row for each record with a time, ordered by that time. */
+/** An index with one empty row per record that has a due time, ordered by that time. */
 const dueRows = { name: 'record-due', version: 1 } as const
 export const duePrefix = `${groupPrefix}/${dueRows.name}/`
 
@@ -63,9 +65,9 @@ export function decodeRecord(rowKey: string, row: Buffer): StoredRecord {
 }
 
 export interface RecordListener {
-  /** A record due at this wall-clock time was written, or has arrived with its slot. */
+  /** Called when a record with a wall-clock due time is written, or arrives with its slot. */
   recordDue?(dueAtMs: number): void
-  /** A command has written or deleted a record. */
+  /** Called when a command writes or deletes a record. */
   recordChanged?(at: RecordOwner, key: string, exists: boolean): void
 }
 
@@ -80,7 +82,7 @@ interface WritesRow extends Row {
   writes: { id: number; atMs: number }[]
 }
 
-/** The records of the services (docs/internals/records.md). Their rows are not cached. */
+/** Stores service records (docs/internals/records.md). Their rows are not cached. */
 export class Records {
   readonly deactivated: Deactivated
   readonly fileBytes: FileBytes
@@ -120,7 +122,10 @@ export class Records {
     })
   }
 
-  /** Reads one record. @param key a result of `recordKey`. */
+  /**
+   * Reads one record.
+   * @param key the full key, as built by `recordKey`.
+   */
   get(rows: RowReader, at: RecordOwner, key: string): StoredRecord | undefined {
     const rowKey = recordRowPrefix(at, key) + recordSeparator
     const row = rows.get(rowKey)
@@ -129,7 +134,7 @@ export class Records {
 
   /**
    * Writes or deletes a record on behalf of another command. The set must own the slot.
-   * @param content its value is JSON; none deletes the record.
+   * @param content the new content, with a JSON value, or undefined to delete the record.
    */
   put(
     { rows, wallMs }: { readonly rows: Rows; readonly wallMs: number },
@@ -194,7 +199,7 @@ export class Records {
     const rowKey = recordRowPrefix(at, key) + recordSeparator
     const row = content && encodeRow(recordRows, { version, content })
     this.#reindex(rows, rowKey, row)
-    // A deletion adds to the revocation log, but must bring its tenant below the quota.
+    // Revocation log records do not count, so that deleting data brings a tenant below its quota.
     if (this.#tenantBytes.isCounting(rows) && !key.startsWith(keyIn(revocationRecords.log))) {
       const sizeOf = (stored?: Buffer) => (stored === undefined ? 0 : rowKey.length + stored.length)
       this.#tenantBytes.change(rows, at.slot, sizeOf(row) - sizeOf(rows.get(rowKey)))
@@ -205,7 +210,7 @@ export class Records {
     this.#listener.recordChanged?.(at, key, row !== undefined)
   }
 
-  /** Keeps the indexes correct. It is called before the row of a record is replaced. */
+  /** Updates the indexes. Must be called before a record's row is replaced. */
   #reindex(rows: Rows, rowKey: string, row: Buffer | undefined): void {
     const [owner, key = ''] = slotRowName(rowKey).id.split(recordSeparator)
     if (isLocalKey(key)) {
@@ -217,7 +222,7 @@ export class Records {
     const oldMs = dueOf(rows.get(rowKey))
     const newMs = dueOf(row)
     if (oldMs === newMs) return
-    // The index has the stored key, which a split of the slot does not change.
+    // The index uses the stored key, which does not change when the slot is split.
     const storedKey = this.#keys.of(rowKey)
     if (oldMs > 0) rows.delete(`${duePrefix}${sortable(oldMs)}/${storedKey}`)
     if (newMs === 0) return

@@ -10,7 +10,7 @@ import { command, namesIn, owned, ownerCommand } from '../commands/command.ts'
 import { getMessage } from '../sessions/timelines.ts'
 import { erasesReactions, senderTombstone, tombstoneKey, tombstoneRows } from './tombstones.ts'
 
-/** An archived message to recall; with an emoji, one from which reactions are removed. */
+/** An archived message to recall or, if `emoji` is set, to remove reactions from. */
 const withdrawal = struct({ target: uint(), withheld: bool(), emoji })
 export type Withdrawal = ValueOf<typeof withdrawal>
 
@@ -19,8 +19,8 @@ const done = { done: true }
 /** The commands that keep routers and archive consistent: see docs/operate/archive.md. */
 export const archiveCommands = {
   /**
-   * Starts a refill of these slots: the archive is new to them, or lacks what their cursors of
-   * `generation` have passed.
+   * Starts refilling the archive from these slots, because it is new or is missing data that their
+   * cursors in `generation` have already passed.
    */
   refillArchive: command({
     number: 140,
@@ -45,7 +45,7 @@ export const archiveCommands = {
     }
   }),
 
-  /** Stores the tombstones of these messages. It precedes their expiry. */
+  /** Stores tombstones for these messages. Must be logged before they expire. */
   keepTombstones: ownerCommand({
     number: 141,
     names: namesIn.session,

@@ -43,17 +43,17 @@ const sentBase = struct({
 /** No more buckets are added once a piece has this many members. Each member costs two look-ups. */
 export const pieceMembers = 2_048
 const involvementBytes = 16
-/** After this time without a piece, an older base may replace the staged one. */
+/** After this time without a piece, an older base may replace the staged base. */
 const abandonedMs = 10_000
 
-/** The rows of a group before its first stored message. No session has such an id. */
+/** Returns the group's state before its first stored message, under an id that no session uses. */
 function baseGroup({ groups }: RouterState, rows: RowReader, row: SessionRow): GroupRows {
   return { groups, rows, group: { slot: row.slot, session: `base/${row.session}` } }
 }
 
 /**
  * Applies an `expiry` message.
- * @param isReplaced the caller replaces the roster of the base.
+ * @param isReplaced whether the caller is going to replace the base's roster.
  */
 export function deleteExpired(
   state: RouterState,
@@ -67,8 +67,7 @@ export function deleteExpired(
   const base = state.retention.base(rows, row)
   if (first <= base.first) return
   const group = isGroup(session) && !isReplaced ? baseGroup(state, rows, row) : undefined
-  // The copy has received the expired messages after all, so the pieces of a base that it has
-  // staged are of no use.
+  // Discard any staged base pieces, since the copy has received the expired messages after all.
   if (group && state.groups.staged(rows, row).first <= first) discardPieces(state, rows, row)
   const last = Math.min(first - 1, row.latest)
   for (let found = firstMessage(rows, slot, session, row.first, last); found !== undefined; ) {
@@ -90,7 +89,7 @@ export function deleteExpired(
   countAsSeen(state, rows, row)
 }
 
-/** A deleted message is not unread. The read cursor stays, because the sender can see it. */
+/** Counts deleted messages as seen, without moving the read cursor, which the sender can see. */
 export function countAsSeen(state: RouterState, rows: RowReader, row: SessionRow): void {
   if (!state.retention.hasBase(rows, row)) return
   const { members } = state.retention.base(rows, row).state
@@ -105,8 +104,9 @@ export function hasLargeBase(state: RouterState, rows: RowReader, row: SessionRo
 }
 
 /**
- * The base for a copy that needs the messages from `from` on; undefined if they are stored. For a
- * large group it is the piece at the cursor, or the first one if the base has changed.
+ * Encodes the base for a copy that needs messages starting at `from`. Returns undefined if those
+ * messages are still stored. For a large group, returns the piece at the cursor, or the first piece
+ * if the base has changed.
  */
 export function encodeBase(
   state: RouterState,
@@ -140,8 +140,8 @@ function wholeOf(state: RouterState, rows: RowReader, row: SessionRow) {
   const { groups } = state
   const at = baseGroup(state, rows, row)
   const members = [...groups.members(rows, at.group)]
-  // For a large group, only the members of the base are examined. Those who have joined since are
-  // involved in threads only by messages that the copy gets.
+  // For a large group, only examine the base's members. The copy derives the threads of later
+  // members from the messages that it receives.
   const present = groups.info(rows, row).isLarge
     ? members
     : [...groups.members(rows, row)].filter(isPresent)
@@ -190,7 +190,7 @@ function pieceOf(
   return { roster: [encodePackedPart(at, from, buckets)], senders, involved }
 }
 
-/** Whether an encoded base is only a piece. The messages after it may not follow yet. */
+/** Whether an encoded base is just one piece, so that later messages may not be applicable yet. */
 export function isPiece(base: Buffer): boolean {
   return decodePackedPart(sentBase.read(new ByteReader(base)).roster[0]) !== undefined
 }
@@ -199,8 +199,8 @@ export function isPiece(base: Buffer): boolean {
 export const firstAfter = (base: Buffer): number => new ByteReader(base).varint()
 
 /**
- * Replaces all messages of a copy by a base that is ahead of them. A piece is only staged, and the
- * last piece installs all of them.
+ * Replaces all of a copy's messages with a newer base. Pieces are staged until the last piece
+ * installs them all.
  * @returns false if the copy is unchanged.
  */
 export function installBase(
@@ -242,7 +242,7 @@ export function installBase(
   return true
 }
 
-/** Whether the piece is the next one. The first piece of another base discards the staged ones. */
+/** Whether this is the expected piece. The first piece of a new base discards the staged pieces. */
 function acceptsPiece(
   state: RouterState,
   { rows, wallMs }: AppliedEntry,
@@ -264,7 +264,7 @@ function discardPieces(state: RouterState, rows: RowReader, row: SessionRow): vo
   state.groups.discardStaged(rows, baseGroup(state, rows, row).group)
 }
 
-/** Deletes all messages of a copy, and takes the counts of the base. */
+/** Deletes all of a copy's messages, and adopts the base's counts. */
 function skipTo(
   state: RouterState,
   entry: AppliedEntry,

@@ -16,9 +16,9 @@ import type { SessionRow } from '../sessions/sessions.ts'
 import { messagesOf, readMessage, replaceMessage } from '../sessions/timelines.ts'
 
 /**
- * The stub that a `disappearance` leaves in place of a content message in its range, or of an edit
- * to one, which may come after the range. Undefined if the message stays as it is. A stub keeps
- * what the copies count, and readers get a placeholder for it.
+ * Returns the stub that a `disappearance` leaves in place of a message, or undefined if the message
+ * is unaffected. It affects content messages in its range, and their edits, which may lie beyond
+ * the range. A stub keeps the fields that copies count, and readers see it as a placeholder.
  */
 export function stubOf(
   { first, last }: Pick<Disappearance, 'first' | 'last'>,
@@ -61,7 +61,7 @@ export function applyDisappearance(
     amendments.expire(rows, row, msgid)
     groups.threads.remove(rows, row, message)
     if (header?.deferred && isGroup(row.session)) {
-      // The runs below omit the message for all members, so its sender must not omit it again.
+      // The runs below exclude the message for all members, so avoid excluding it twice here.
       const sender = groups.activity(rows, row, from)
       sender.deferred = sender.deferred.filter(id => id !== msgid)
       groups.activities.touch(sender)

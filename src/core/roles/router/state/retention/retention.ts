@@ -15,34 +15,32 @@ import { tombstoneRows } from './tombstones.ts'
 
 type Policy = { -readonly [K in keyof RetentionPolicy]: RetentionPolicy[K] }
 
-/** The policy of the cluster or the tenant for a slot's sessions. */
+/** The cluster or tenant policy that applies to a slot's sessions. */
 export interface SlotPolicyRow extends Row, Policy {
-  /**
-   * The epoch of the table with these settings. A leader with an older table does not change them.
-   */
+  /** The table epoch of these settings. A leader with an older table does not overwrite them. */
   tableEpoch: number
-  /** A session of the slot has had a policy of its own. */
+  /** Whether any session in the slot has ever had a custom policy. */
   hasOwnPolicies: boolean
-  /** One more than the epoch of the slot in which all its sessions were scheduled. */
+  /** The slot epoch in which all of the slot's sessions were scheduled, plus one. */
   scheduledIn: number
 }
 
-/** The retention of a session in its home. Its limits are in `Timers`: those here are always 0. */
+/** A session's retention state in its home. The limits here are always 0; see `Timers` instead. */
 export interface SessionPolicyRow extends Row, Policy {
   version: number
-  /** The time of the session in the schedule; 0 = it is not there. */
+  /** The session's due time in the schedule, or 0 if it is not scheduled. */
   dueMs: number
-  /** When the deduplication rows are examined, and the session's range when that was decided. */
+  /** When to check the deduplication rows, and the session's msgid range at scheduling time. */
   sendersDueMs: number
   sendersFirst: number
   sendersLatest: number
 }
 
-/** What a copy knows about its deleted messages. A new copy begins with it. */
+/** A copy's summary of its deleted messages. A new copy starts from this state. */
 export interface BaseRow extends Row {
-  /** The oldest msgid that is not deleted; 0 = none is deleted. */
+  /** The oldest msgid that is still stored, or 0 if nothing has been deleted. */
   first: number
-  /** The archive has the messages from this one up to `first`. */
+  /** The archive has the messages from this msgid up to `first`. */
   readableFrom: number
   /** The counts of the session before `first`. */
   state: OwnState
@@ -52,13 +50,13 @@ export const baseRows = { name: 'base', version: 1 } as const
 
 /** What a slot remembers about the archive. */
 interface ArchiveUseRow extends Row {
-  /** The slot has used an archive. This stays true if the sink is removed. */
+  /** Whether the slot has ever used an archive. Stays true even if the sink is removed. */
   isUsed: boolean
-  /** When the archive was last found to have lost rows; 0 = never. */
+  /** When the archive was last found to have lost rows, or 0 if never. */
   behindAtMs: number
 }
 
-/** One empty row for each session with work, in the order of the times. It stays in the set. */
+/** The schedule has one empty row per session, ordered by due time. It does not move with slots. */
 const scheduleRows = { name: 'expiry', version: 1 } as const
 export const schedulePrefix = `${groupPrefix}/${scheduleRows.name}/`
 
@@ -73,7 +71,7 @@ export function readScheduleKey(key: string): { dueMs: number; session: string }
 export const isLimited = ({ maxAgeMs, maxCount }: RetentionPolicy): boolean =>
   maxAgeMs > 0 || maxCount > 0
 
-/** The smaller of two limits, where 0 is none. */
+/** Returns the stricter of two limits, where 0 means unlimited. */
 export const lowerLimit = (a: number, b: number): number => Math.min(a || b, b || a)
 
 const policyFields = { maxAgeMs: uint(), maxCount: uint() }
@@ -95,15 +93,15 @@ const sessionFields = struct({
 })
 export const baseFields = struct({ first: uint(), readableFrom: uint(), state: sessionState })
 
-/** The policies, the schedule and the bases of sessions: see docs/operate/retention.md. */
+/** Stores retention policies, the expiry schedule and bases; see docs/operate/retention.md. */
 export class Retention {
   readonly slots: SlotTable<SlotPolicyRow>
   readonly sessions: SlotTable<SessionPolicyRow>
   readonly bases: SlotTable<BaseRow>
   readonly timers: Timers
-  /** A recent time that a leader has trusted; 0 = none yet. */
+  /** A recent wall-clock time that a leader trusted, or 0 if none has been logged. */
   readonly clock: SetWideTable<Row & { wallMs: number }>
-  /** The limits by which the journal is trimmed. The settings may be shorter for a while. */
+  /** The journal limits in effect. The configured limits may temporarily be shorter. */
   readonly journalLimits: SetWideTable<Row & { keepMs: number; backlogMs: number }>
   readonly archiveUses: SlotTable<ArchiveUseRow>
 
@@ -200,7 +198,7 @@ export class Retention {
     return readableFrom < first ? { from: readableFrom, to: first - 1 } : undefined
   }
 
-  /** Whether messages of this copy have expired. `first` is also above 1 after a lost set. */
+  /** Whether this copy has expired messages. `first` can also exceed 1 after the loss of a set. */
   hasBase(rows: RowReader, row: SessionRow): boolean {
     return row.first > 1 && this.base(rows, row).first > 0
   }
@@ -218,7 +216,10 @@ export class Retention {
     return this.timers.of(rows, row).filter(timer => hasMessages(timer, row))
   }
 
-  /** Moves a session in the schedule. @param dueMs 0 removes it. */
+  /**
+   * Reschedules a session.
+   * @param dueMs the new due time, or 0 to remove the session from the schedule.
+   */
   schedule(rows: Rows, at: SessionRef, dueMs: number): void {
     const row = this.ofSession(rows, at)
     if (row.dueMs === 0 && dueMs === 0) return

@@ -14,7 +14,7 @@ import type { Timer } from './timers.ts'
  * stay a little longer than the policy says, so that one step deletes many of them.
  */
 
-/** A message is kept a tenth longer than its maximum age, but by no more than this. */
+/** Messages are kept for an extra 10% of their maximum age. This is the cap on that extra time. */
 export const expirySlackMaxMs = 3_600_000
 
 /**
@@ -28,7 +28,7 @@ export function keptFrom(state: RouterState, rows: RowReader, row: SessionRow): 
   return Math.min(kept, state.retention.runningTimers(rows, row)[0]?.next ?? kept)
 }
 
-/** When the leader should examine a session whose oldest message has this time; 0 = never. */
+/** Returns a session's due time, given the time of its oldest message. 0 means never. */
 function dueOf(
   state: RouterState,
   { rows, wallMs }: AppliedEntry,

@@ -14,7 +14,7 @@ export const storedOverheadBytes = 64
 
 interface UsageRow extends Row {
   usedBytes: number
-  /** The time of the oldest message that was counted; 0 = none was. */
+  /** The time of the oldest counted message, or 0 if none has been counted. */
   sinceMs: number
 }
 
@@ -28,7 +28,7 @@ interface Applying {
 }
 
 /**
- * The size of the stored messages of each user. The user's set has a copy of all of them, and
+ * Tracks the size of each user's stored messages. The user's set has a copy of all of them, and
  * counts them as they arrive and expire. It misses those that arrive while the user's slot is
  * sealed. Each change is also reported to `TenantBytes`.
  */
@@ -78,7 +78,7 @@ export class StoredBytes {
     return this.#usage.ofSlot(rows, slot, uid).usedBytes
   }
 
-  /** Adds a message to the usage of its sender, and to that of the tenant of its home slot. */
+  /** Charges a message to its sender, and to the tenant that owns its home slot. */
   add(at: Applying, homeSlot: number, message: Message): void {
     if (hasDisappeared(message)) return
     const sizeBytes = message.body.length + storedOverheadBytes
@@ -92,7 +92,7 @@ export class StoredBytes {
 
   /**
    * Undoes `add`.
-   * @param sizeBytes default: the whole message.
+   * @param sizeBytes the number of bytes to free. Defaults to the whole message.
    */
   free(
     at: Applying,

@@ -5,14 +5,14 @@ import { type RowReader, SetWideTable, SlotTable } from '../rows/row-table.ts'
 
 interface UsageRow extends Row {
   usedBytes: number
-  /** The time of the oldest message that was counted; 0 = none was. */
+  /** The time of the oldest counted message, or 0 if none has been counted. */
   sinceMs: number
 }
 
 /**
- * The size of the data in each slot of a tenant: the messages of the conversations and rooms whose
- * home it is, and its records. Only the owner of a slot counts, so copies in other sets are not
- * counted again, and the count moves with the slot.
+ * Tracks how much data each tenant slot holds: its records, and the messages of the conversations
+ * and rooms homed in it. Only the owner of a slot counts, so copies in other sets are not counted
+ * again, and the count moves with the slot.
  */
 export class TenantBytes {
   readonly #usage: SlotTable<UsageRow>
@@ -53,8 +53,8 @@ export class TenantBytes {
 
   /**
    * Adds data to the usage of a slot, or subtracts it if the size is negative.
-   * @param storedAtMs the time of a message. A message from before counting began is not
-   *   subtracted.
+   * @param storedAtMs the timestamp, if the data is a message. A message stored before counting
+   *   began is not subtracted.
    */
   change(rows: RowReader, slot: number, sizeBytes: number, storedAtMs?: number): void {
     const row = sizeBytes === 0 ? undefined : this.#rowOf(rows, slot)
@@ -69,8 +69,7 @@ export class TenantBytes {
 
   #rowOf(rows: RowReader, slot: number): UsageRow | undefined {
     const { slotCount, tenants } = this.#ownership.space(rows)
-    // Declared tenants have the last of the original slots, and added ones have all additional
-    // slots.
+    // Declared tenants own the highest original slots, and added tenants own all slots above those.
     const isOfTenant = slot >= slotCount || tenants.some(({ first }) => first <= slot)
     if (!isOfTenant || !this.isCounting(rows)) return undefined
     const isHere = this.#ownership.state(rows, slot) === 'owned'

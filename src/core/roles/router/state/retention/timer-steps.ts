@@ -8,10 +8,10 @@ import type { SessionRow } from '../sessions/sessions.ts'
 import { messagesOf } from '../sessions/timelines.ts'
 import type { Timer } from './timers.ts'
 
-/** One step deletes at most this much of a session. Each copy does it in one entry. */
+/** The most that one step deletes from a session. Each copy applies a step in a single entry. */
 export const expiryStep = { messages: 1_000, sizeBytes: 1024 * 1024 } as const
 
-/** Stubs at the beginning of a timeline are deleted when they take this many rows. */
+/** The number of stub rows at the start of a timeline that triggers their deletion. */
 const spentRowsMin = 256
 
 /** Whether a message has expired under a policy. */
@@ -30,7 +30,7 @@ export interface TimerStep {
   readonly after: Timer
   /** The content messages that disappear. */
   readonly expired: readonly Message[]
-  /** The work of the step. */
+  /** The cost of the step, in messages and bytes. */
   readonly messages: number
   readonly sizeBytes: number
 }
@@ -60,8 +60,8 @@ function stepOf(rows: RowReader, row: SessionRow, before: Timer, wallMs: number)
       header?.kind === messageKinds.membership || header?.kind === messageKinds.retention
     if (isEvent || isBreak(message)) after.emptyFrom = msgid + 1
     else if (isContent(message)) {
-      // The count is taken from the message, because the inherited policy may have deleted the
-      // previous ones.
+      // Take the ordinal from the message, because the inherited policy may have deleted earlier
+      // messages.
       after.ordinal = ordinalOf(message)! - 1
       if (!hasExpired(before, row, message, wallMs)) return step
       step.expired.push(message)
@@ -76,8 +76,8 @@ function stepOf(rows: RowReader, row: SessionRow, before: Timer, wallMs: number)
 }
 
 /**
- * The stubs that precede all readable content, and the messages among them, if they are many.
- * Such rows can be deleted like expired ones.
+ * Returns the stubs and other messages that precede all readable content, if there are enough of
+ * them. These rows can be deleted like expired messages.
  */
 export function spentMessages(
   { retention }: RouterState,

@@ -10,7 +10,7 @@ import type { SessionRef } from '../sessions/timelines.ts'
 /** Maximum timers with pending messages per session. */
 export const timersMax = 64
 
-/** The messages that were sent under one policy of their conversation. */
+/** A timer covers the messages that were sent under one conversation policy. */
 const timer = struct({
   maxAgeMs: uint(),
   maxCount: uint(),
@@ -30,7 +30,10 @@ const timer = struct({
 export type Timer = ValueOf<typeof timer>
 const timerList = list(timer)
 
-/** A timer for the messages from `first` on. @param ordinal the content messages before it. */
+/**
+ * Creates a timer for the messages starting at `first`.
+ * @param ordinal the number of content messages before `first`.
+ */
 export function newTimer(
   { maxAgeMs, maxCount }: RetentionPolicy,
   first: number,
@@ -48,12 +51,12 @@ export function newTimer(
   }
 }
 
-/** Whether content messages wait for this timer. */
+/** Whether this timer still has content messages to expire. */
 export function hasMessages({ last, lastOrdinal, ordinal }: Timer, { state }: SessionRow): boolean {
   return ordinal < (last === 0 ? state.ordinal : lastOrdinal)
 }
 
-/** The timers of sessions in their home, and what has disappeared from each copy. */
+/** Stores each session's timers in its home, and tracks the disappeared messages in each copy. */
 export class Timers {
   readonly #timers: SlotTable<Row & { timers: Timer[] }>
   readonly #stubs: SlotTable<Row & { runs: ErasedRun[] }>
@@ -86,13 +89,13 @@ export class Timers {
     return this.#timers.ofSlot(rows, slot, session).timers
   }
 
-  /** Drops the timers that have ended and have no messages. */
+  /** Stores a session's timers, dropping those that have ended and have no messages left. */
   put(rows: RowReader, row: SessionRow, all: readonly Timer[]): void {
     const timers = all.filter(timer => timer.last === 0 || hasMessages(timer, row))
     this.#timers.touch(Object.assign(this.#timers.ofSlot(rows, row.slot, row.session), { timers }))
   }
 
-  /** The ordinals of the stubs that the counters of unread messages include. */
+  /** Returns the ordinals of the stubs that the stored unread counters still include. */
   stubs(rows: RowReader, { slot, session }: SessionRef): ErasedRun[] {
     return this.#stubs.peek(rows, slot, session).runs
   }

@@ -24,8 +24,8 @@ export function erasesReactions({ header, deviceId, clientMsgId }: Message): boo
 }
 
 /**
- * The key of the tombstone of a message; undefined if it needs none. A tombstone that supersedes
- * another has the same key.
+ * Returns a message's tombstone key, or undefined if it needs no tombstone. A tombstone supersedes
+ * any earlier tombstone with the same key.
  */
 export function tombstoneKey({ slot, session }: SessionRef, message: Message): string | undefined {
   const key = (id: string): string => slotRowKey(slot, tombstoneRows.name, `${session}/${id}`)
@@ -40,8 +40,9 @@ export function tombstoneKey({ slot, session }: SessionRef, message: Message): s
 }
 
 /**
- * A tombstone that erases all that a user has sent up to a time. It is not part of any timeline. An
- * erasure leaves it if the archive has gaps, whose messages may return with a copy of the database.
+ * Creates a tombstone that erases everything a user sent up to `atMs`. It belongs to no timeline.
+ * An erasure writes it if the archive has gaps, because the missing messages could reappear when a
+ * copy of the database is restored.
  */
 export function senderTombstone(from: string, atMs: number): Message {
   return { msgid: 0, from, deviceId: '', clientMsgId: 0, type: 0, atMs, body: Buffer.alloc(0) }

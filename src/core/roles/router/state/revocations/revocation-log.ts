@@ -58,7 +58,7 @@ export class RevocationLog {
     })
   }
 
-  /** The fields of records whose replacement is logged. Empty until the log has started. */
+  /** Returns the record fields whose replacement is logged. Empty until the log has started. */
   secrets(rows: RowReader): readonly SecretField[] {
     return this.#rules.ofGroup(rows).secrets
   }
@@ -79,7 +79,7 @@ export class RevocationLog {
     const stored = records.get(rows, at, key)
     const previous = stored && (recordFields(log, stored.value) as RevocationRecord | undefined)
     if (previous === undefined && change.to > change.from) return
-    // Each renewal of a token covers the earlier ones, and they are too frequent to keep.
+    // Keep only the latest token renewal. Renewals are frequent, and each supersedes the last.
     if (previous !== undefined && change.kind !== 'renewal') {
       records.put(entry, at, keyIn(log, ownKeyOf(previous)), stored)
     }
@@ -89,12 +89,12 @@ export class RevocationLog {
       sequence: Math.max(atMs, (previous?.sequence ?? 0) + 1),
       branch: branches.current(rows) ?? 0
     } satisfies RevocationRecord)
-    // Only a malformed record of a service can cause such a value, which could not be decoded.
+    // Skip a value that is too large to decode. Only a malformed service record can cause this.
     if (value.length > recordLimits.valueBytes) return
     records.put(entry, at, key, { value, dueAtMs: atMs + revocationKeepMs, isTask: false })
   }
 
-  /** Runs `write`, which may apply these changes of records, and logs what it has revoked. */
+  /** Runs `write`, which may apply these record changes, and logs any resulting revocations. */
   watch<T>(entry: Entry, at: RecordOwner, changes: readonly RecordChange[], write: () => T): T {
     const secrets = this.secrets(entry.rows)
     const keys = [...new Set(changes.map(({ key }) => key))].filter(key =>
@@ -102,7 +102,7 @@ export class RevocationLog {
     )
     const read = (key: string) => {
       const stored = this.#tables.records.get(entry.rows, at, key)
-      // A record expires in every history, so its deletion after that is not a revocation.
+      // An expired record has expired in every history, so deleting it is not a revocation.
       const isLive = stored && (stored.dueAtMs === 0 || stored.dueAtMs > entry.wallMs)
       return isLive ? recordFields(log, stored.value) : undefined
     }

@@ -10,7 +10,10 @@ import type { GroupRef } from '../groups/groups.ts'
 import { isPresent } from '../groups/member.ts'
 import type { RouterState } from '../router-state.ts'
 
-/** @param erasureOf the user whose erasure recalls the message, if that is the cause. */
+/**
+ * Logs a recall as a revocation.
+ * @param erasureOf the erased user, if the recall is part of an erasure.
+ */
 export function logRecall(
   { revocations }: RouterState,
   entry: AppliedEntry,
@@ -27,9 +30,9 @@ export function logRecall(
 }
 
 /**
- * Call this before an accepted change of a group is applied, and the returned function afterwards.
- * A group that is dissolved because its last member leaves logs only that departure: in another
- * history, it may have more members.
+ * Logs a group change's revocations. Call this before applying the change, and call the returned
+ * function afterwards. A group that is dissolved because its last member leaves logs only that
+ * departure: in another history, it may have more members.
  */
 export function watchGroupChange(
   { groups, revocations }: RouterState,
@@ -57,7 +60,7 @@ export function watchGroupChange(
       ? [groups.home(rows, group).invite].filter(Boolean).map(digestOf)
       : []
   const owners = event === undefined || event.owner === owner ? [] : [owner, event.owner]
-  // The removal of a former member has no event.
+  // Removing a former member produces no event.
   const uids = change.action === 'remove' ? change.uids : [...(event?.uids ?? []), ...owners]
   const [levels, invited] = [new Map(uids.map(uid => [uid, levelOf(uid)])), invitations()]
   return () => {

@@ -8,7 +8,7 @@ import type { AppliedEntry } from '../commands/command.ts'
 import type { UserRef } from '../conversations/user-settings.ts'
 import type { RouterState } from '../router-state.ts'
 
-/** Runs a change of a user's `Access` row, and logs its ban, unban and sign-outs. */
+/** Runs a change to a user's `Access` row, and logs any resulting ban, unban or sign-out. */
 export function withRevocationLog<T>(
   { access, records, revocations }: RouterState,
   entry: AppliedEntry,
@@ -26,7 +26,7 @@ export function withRevocationLog<T>(
   const revokedEarlier = new Set(before.endedSignIns)
   for (const id of endedSignIns) if (!revokedEarlier.has(id)) log('signIn', `${id}`)
   if (bannedSinceMs === before.bannedSinceMs && isTenantBan === before.isTenantBan) return result
-  // The ban that enforces a deactivation must not be replayed as one that outlasts it.
+  // A ban that enforces a deactivation must not outlast the deactivation when it is replayed.
   const deactivation = records.get(
     rows,
     { slot, owner: name },

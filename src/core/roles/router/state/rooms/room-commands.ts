@@ -13,11 +13,11 @@ import { commandError, owned, ownerCommand } from '../commands/command.ts'
 export interface Published {
   readonly id: number
   readonly atMs: number
-  /** Whether this attempt has stored the message. Otherwise an earlier one has succeeded. */
+  /** Whether this attempt stored the message. False if an earlier attempt already had. */
   readonly isNew: boolean
 }
 
-/** Why a user may not send to a room. Back ends may always send. */
+/** Returns an error code if a user may not send to a room. Back ends may always send. */
 export function senderRefusal(settings: RoomSettings, uid: string): ErrorCode | undefined {
   if (settings.banned.includes(uid)) return 'ROOM_BANNED'
   return settings.readOnly ? 'ROOM_READ_ONLY' : undefined
@@ -55,7 +55,7 @@ export const roomCommands = {
       for (const uid of change.unban) banned.delete(uid)
       if (banned.size > roomLimits.bannedUsers) return commandError('TOO_MANY_ROOM_BANS')
       const { id } = rooms.accept(rows, request, wallMs, eras.get(rows, slot))
-      // This list names those without the permission, so its states are passed in reverse.
+      // A ban list denies access instead of granting it, so swap its old and new states.
       for (const one of listChanges({ kind: 'roomBan', name: room }, [...banned], before.banned)) {
         revocations.add(entry, slot, one)
       }

@@ -15,7 +15,7 @@ import { rowOwners } from '../rows/row-owners.ts'
 import { type RowReader, SlotTable } from '../rows/row-table.ts'
 import type { Divisions } from '../splits/divisions.ts'
 
-/** The ids of each era begin at a multiple of this number, which is more than a slot can use. */
+/** The number of ids reserved for each era, which is more than a slot can use. */
 const eraIds = 2 ** 40
 /** The requests of a slot are spread over this many rows, so that each row is small. */
 const requestRows = 64
@@ -27,7 +27,7 @@ const defaultSettings: RoomSettings = { id: 0, keep: 0, readOnly: false, banned:
 export interface RoomRequest {
   readonly slot: number
   readonly room: string
-  /** The sender of a message; empty for a change of the settings. */
+  /** The message's sender, or an empty string for a settings change. */
   readonly uid: string
   readonly nonce: number
 }
@@ -51,7 +51,7 @@ interface SettingsRow extends Row {
   settings: RoomSettings
 }
 
-/** The kept messages have the numbers `first` … `end` − 1. */
+/** The retained messages are numbered from `first` (inclusive) to `end` (exclusive). */
 interface RangeRow extends Row {
   first: number
   end: number
@@ -67,9 +67,9 @@ export const keepingRoomRows = 'room-range'
 const common = { version: 1, move: 'copied' } as const
 
 /**
- * The stored part of rooms. A room with the default settings has no row: ids and the deduplication
- * of requests belong to its slot, in a fixed number of rows. So users cannot fill the disk with
- * rooms.
+ * The persistent state of rooms. A room with the default settings has no row: ids and the
+ * deduplication of requests belong to its slot, in a fixed number of rows. So users cannot fill the
+ * disk with rooms.
  */
 export class Rooms {
   readonly #counters: SlotTable<CounterRow>
@@ -138,8 +138,9 @@ export class Rooms {
   }
 
   /**
-   * Assigns the next id of the slot to a request.
-   * @param era how often the slot was recovered from a lost set, whose last ids are unknown.
+   * Assigns the slot's next id to a request.
+   * @param era the number of times the slot was recovered from a lost set. Each era has a new id
+   *   range, because the lost set's last ids are unknown.
    */
   accept(rows: RowReader, request: RoomRequest, atMs: number, era: number): Accepted {
     const { slot } = request
@@ -260,7 +261,7 @@ function hashOf({ room, uid, nonce }: RoomRequest): number {
   return nonce - (nonce % 2 ** 32) + ((nonce ^ salt) >>> 0)
 }
 
-/** The approximate size of the row with these settings; the default ones have no row. */
+/** Estimates the size of a settings row. Default settings take no space. */
 function sizeOfSettings({ id, banned }: RoomSettings): number {
   return id === 0 ? 0 : banned.reduce((sum, uid) => sum + uid.length, storedOverheadBytes)
 }

@@ -1,11 +1,11 @@
-/** Prefix of rows that belong to the whole group and never leave with a slot. */
+/** The key prefix of rows that belong to the whole Raft group and never move with a slot. */
 export const groupPrefix = 'group'
 
 const slotPrefixes: string[] = []
 
 /**
- * The four hex digits with which all rows of a slot begin, so that one key range contains
- * everything that leaves with the slot.
+ * Returns the four hex digits that prefix all of a slot's row keys, so that one key range contains
+ * everything that moves with the slot.
  */
 export function slotPrefix(slot: number): string {
   const known = slotPrefixes[slot]
@@ -15,7 +15,10 @@ export function slotPrefix(slot: number): string {
   return prefix
 }
 
-/** The key of a slot's row. @param kind the name of its kind. */
+/**
+ * The key of a slot's row.
+ * @param kind the name of the row kind.
+ */
 export const slotRowKey = (slot: number, kind: string, id: string): string =>
   `${slotPrefix(slot)}/${kind}/${id}`
 

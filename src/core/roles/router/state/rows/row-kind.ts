@@ -7,7 +7,7 @@ import type { LiveRow, Rows } from '#raft/replica/state-machine.ts'
 import type { RowOwner } from './row-owners.ts'
 import { RowWork } from './row-work.ts'
 
-/** What a table keeps about a row in its cache. */
+/** A table's bookkeeping for a cached row. */
 export interface CachedRow extends LiveRow {
   /** Estimated memory of the row, as of its last change. */
   sizeBytes: number
@@ -16,9 +16,9 @@ export interface CachedRow extends LiveRow {
 /** A decoded row. It is mutable: code that changes it calls `touch` in the same entry. */
 export interface Row {
   readonly key: string
-  /** The entry that is being applied has changed the row. */
+  /** Whether the entry being applied has changed the row. */
   dirty: boolean
-  /** What the table keeps about the row. Only the table sets it. */
+  /** The table's bookkeeping for the row. Only the table sets it. */
   live?: CachedRow
 }
 
@@ -35,7 +35,7 @@ export interface Row {
  */
 type Move =
   | { readonly move: 'copied' | 'appended' | 'discarded' | 'derived' }
-  // Slot moves merge only these two kinds. They would not copy another kind with these rules.
+  // These two move rules only work for the row kinds named here, which slot moves merge.
   | { readonly move: 'session'; readonly name: 'session' }
   | { readonly move: 'message'; readonly name: 'timeline' }
 export type MoveRule = Move['move']
@@ -44,34 +44,26 @@ export type MoveRule = Move['move']
 export type SlotRowKind = RowFormat &
   Move & {
     /**
-     * Who owns the row. The row of a name follows that name into a split slot. A row of the `slot`
-     * itself stays.
+     * The row's owner. A row owned by a name follows that name when the slot is split. A row owned
+     * by the `slot` itself stays behind.
      */
     readonly of: RowOwner | 'slot'
-    /**
-     * The id of the row that a split slot inherits as a copy. Only rows of the slot itself have
-     * one.
-     */
+    /** Returns the id of the row that a split slot inherits as a copy. Only for slot-owned rows. */
     inheritedId?(slot: number): string
     /** Name of the counter that tracks how many rows of this kind exist. Slot moves update it. */
     readonly counter?: 'users'
-    /**
-     * Keeps an index of the group correct. It is called before a slot move writes or deletes a row.
-     */
+    /** Updates a set-wide index. Called before a slot move writes or deletes a row. */
     onReplace?(rows: Rows, key: string, row: Buffer | undefined): void
   }
 
-/** A kind of row that is used in decoded form. Its `name` is its part of the keys. */
+/** A row kind that is cached in decoded form. Its `name` is a component of its row keys. */
 export type CachedRowKind<T extends Row> = RowFormat & {
   /**
-   * Estimated memory of the objects, lists and strings that the row refers to. A kind whose rows
-   * have only a few numbers needs none.
+   * Estimates the memory of the objects, lists and strings that the row references. May be omitted
+   * if the rows contain only a few numbers.
    */
   extraBytes?(row: T): number
-  /**
-   * Code that uses such a row goes through all of it, so each use costs as much work as its
-   * decoding.
-   */
+  /** Whether every use scans the whole row, and so is charged as much as decoding it. */
   readonly isScanned?: boolean
   /** The value of a row that is not stored. */
   blank(key: string): T
@@ -80,7 +72,7 @@ export type CachedRowKind<T extends Row> = RowFormat & {
   write(row: T, writer: ByteWriter): void
 }
 
-/** The `read` and `write` of rows that are stored as these fields. */
+/** Derives a row kind's `read` and `write` methods from a codec. */
 export function storedAs<T extends object>(
   fields: Codec<T>
 ): Pick<CachedRowKind<Row & T>, 'read' | 'write'> {
@@ -90,11 +82,11 @@ export function storedAs<T extends object>(
   }
 }
 
-/** Holds rows in memory, and their changes until the end of an entry. */
+/** Caches rows in memory, and buffers their changes until the end of an entry. */
 export interface RowCache {
   /** If set, `flush` is called only after `RowCatalog.changed`. */
   readonly reportsChanges?: boolean
-  /** Puts the rows that the entry has changed. */
+  /** Writes the rows that the entry changed. */
   flush(rows: Rows): void
   /**
    * Drops the rows that were not used since the previous call. It is called only between entries.
@@ -104,7 +96,7 @@ export interface RowCache {
   reset(): void
 }
 
-/** A declared kind of a slot's rows. */
+/** A registered kind of slot-owned row. */
 export interface DeclaredSlotRows {
   readonly kind: SlotRowKind
   /** Drops a row from the cache, because a slot move has replaced or deleted its stored form. */
@@ -114,11 +106,11 @@ export interface DeclaredSlotRows {
 const defaultCacheBytes = 64 * 1024 * 1024
 
 /**
- * All kinds of rows of a router. A table adds itself when it is constructed. Flushes, resets and
- * slot moves use this catalog, so they cannot miss a kind.
+ * The registry of a router's row kinds. A table adds itself when it is constructed. Flushes, resets
+ * and slot moves use this catalog, so they cannot miss a kind.
  *
  * All tables share one memory budget. Each has two generations of rows. When the younger
- * generations together reach half of the budget, all tables drop their older one.
+ * generations together reach half of the budget, all tables drop their older generation.
  */
 export class RowCatalog {
   readonly work: RowWork
@@ -131,13 +123,16 @@ export class RowCatalog {
   readonly #slotRows = new Map<string, DeclaredSlotRows>()
   #slotKinds: readonly SlotRowKind[] | undefined
 
-  /** Creates an empty catalog. @param cacheBytes the memory for the decoded rows of all kinds. */
+  /**
+   * Creates an empty catalog.
+   * @param cacheBytes the total size of the decoded-row caches.
+   */
   constructor(cacheBytes = defaultCacheBytes, work = new RowWork()) {
     this.work = work
     this.#cacheBytes = cacheBytes
   }
 
-  /** The younger generation of a table has grown, or shrunk if the number is negative. */
+  /** Accounts for growth in a table's young generation. A negative size means that it shrank. */
   charge(sizeBytes: number): void {
     this.#youngBytes += sizeBytes
   }
@@ -155,12 +150,15 @@ export class RowCatalog {
     if (!cache.reportsChanges) this.#alwaysFlushed.push(cache)
   }
 
-  /** The current entry has changed a row of this cache for the first time. */
+  /** Called the first time that the current entry changes a row in this cache. */
   changed(cache: RowCache): void {
     this.#changed.push(cache)
   }
 
-  /** Declares rows that belong to a slot. @param cache none for rows that are never decoded. */
+  /**
+   * Declares rows that belong to a slot.
+   * @param cache the rows' cache. Omit it for rows that are never decoded.
+   */
   addSlotRows(kind: SlotRowKind, cache?: RowCache & Pick<DeclaredSlotRows, 'evict'>): void {
     const { name } = kind
     assert(!this.#slotRows.has(name), 'a kind of row is declared once', { name })
@@ -180,7 +178,7 @@ export class RowCatalog {
     return [...this.#groupNames, ...this.#slotRows.keys()]
   }
 
-  /** The kinds of the rows of slots, in the order of their keys. */
+  /** Returns the slot-owned row kinds, in key order. */
   slotKinds(): readonly SlotRowKind[] {
     this.#slotKinds ??= [...this.#slotRows.values()]
       .map(({ kind }) => kind)
@@ -188,7 +186,7 @@ export class RowCatalog {
     return this.#slotKinds
   }
 
-  /** The names of the kinds with this rule, in the order of their keys. */
+  /** Returns the names of the row kinds with this move rule, in key order. */
   namesOf(move: MoveRule): string[] {
     return this.slotKinds().flatMap(kind => (kind.move === move ? kind.name : []))
   }

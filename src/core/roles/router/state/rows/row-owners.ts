@@ -1,16 +1,16 @@
 import { parseSession, peerOf, unescapeUid } from '#protocol/session.ts'
 
-/** Finds, in the id of a row, the uid or other name in whose slot the row is. */
+/** Extracts from a row id the uid or other name that determines the row's slot. */
 export interface RowOwner {
   nameOf(id: string): string
   /**
-   * Returns a key that sorts after the following ids of the same name, so that a scan can skip
-   * them. Only kinds with many rows for one name have it.
+   * Returns a key that sorts after the same name's remaining ids, so that a scan can skip them.
+   * Only defined for kinds that have many rows per name.
    */
   endOf?(id: string): string
 }
 
-/** The group, or the two users, with which an id begins. A base has the rows of a group too. */
+/** Matches the session at the start of a row id. A base's group rows have the prefix `base/`. */
 const leadingSession = /^(base\/)?(group\/[^/]+|p2p\/[^/]+\/[^/]+)/
 
 function splitAtSession(id: string): { session: string; rest: string } {
@@ -18,13 +18,13 @@ function splitAtSession(id: string): { session: string; rest: string } {
   return { session: session!, rest: id.slice(whole.length + 1) }
 }
 
-/** The name in whose slot the restriction of a user is: the other member, or the group. */
+/** Returns the name whose slot stores a user's restriction: the other member, or the group. */
 export function restrictionOwner(session: string, uid: string): string {
   const parts = parseSession(session)
   return peerOf(parts, uid) ?? parts.routingKey
 }
 
-/** The usual forms of ids. */
+/** Row owners for the common id formats. */
 export const rowOwners = {
   /** The id is the name. */
   name: { nameOf: id => id },
@@ -33,7 +33,7 @@ export const rowOwners = {
     nameOf: id => parseSession(splitAtSession(id).session).routingKey,
     endOf: id => {
       const [whole] = leadingSession.exec(id)!
-      // The rows of sessions with longer names sort between a session and its rows with longer ids.
+      // Cannot skip from a bare session id: longer session names sort before its other rows.
       return id === whole ? id : `${whole}0`
     }
   },

@@ -21,25 +21,25 @@ export type RowReader = Pick<Rows, 'get'>
  */
 export const noRows: RowReader = { get: () => undefined }
 
-/** Memory of a row with a few numbers: its objects, its strings without text, and a map entry. */
+/** The memory overhead of a small row: its objects, its string headers, and a map entry. */
 const baseRowBytes = 320
 
 /**
- * One kind of rows, with a cache of decoded rows. At the end of an entry `flush` puts the changed
- * rows as live rows, so a row that changes often is encoded once per write to the disk. The cache
- * has two generations of a map: a look-up costs one probe, and rows that were unused for a whole
- * generation are dropped, only between entries.
+ * A table for one row kind, with a cache of decoded rows. At the end of an entry `flush` puts the
+ * changed rows as live rows, so a row that changes often is encoded once per write to the disk. The
+ * cache has two generations of a map: a look-up costs one probe, and rows that were unused for a
+ * whole generation are dropped, only between entries.
  */
 abstract class RowTable<T extends Row> implements RowCache {
   readonly reportsChanges = true
   protected readonly kind: CachedRowKind<T>
   readonly #catalog: RowCatalog
   readonly #work: RowWork
-  /** The work that each use of a cached row counts, for each byte of its memory. */
+  /** The work charged for each use of a cached row, per byte of its memory. */
   readonly #pricePerByte: number
   protected young = new Map<string, T>()
   #old = new Map<string, T>()
-  /** The touched rows, as a list through `live.next`. */
+  /** The dirty rows, linked through `live.next`. */
   #firstDirty: TableRow<T> | undefined
   #lastDirty: TableRow<T> | undefined
 
@@ -85,10 +85,7 @@ abstract class RowTable<T extends Row> implements RowCache {
     return row
   }
 
-  /**
-   * Drops the cached row `id`, which is out of date. Not allowed for a row that the current entry
-   * has touched.
-   */
+  /** Evicts a stale row from the cache. The current entry must not have touched the row. */
   evict(id: string): void {
     this.young.delete(id)
     this.#old.delete(id)
@@ -133,7 +130,7 @@ abstract class RowTable<T extends Row> implements RowCache {
 
   #measure(row: T): void {
     const live = row.live!
-    // The text of the id is in memory twice: by itself and in the key.
+    // The id is held in memory twice: by itself, and as part of the key.
     const sizeBytes = baseRowBytes + 2 * row.key.length + (this.kind.extraBytes?.(row) ?? 0)
     if (sizeBytes !== live.sizeBytes) this.#catalog.charge(sizeBytes - live.sizeBytes)
     live.sizeBytes = sizeBytes
@@ -149,7 +146,7 @@ export class SlotTable<T extends Row> extends RowTable<T> {
 
   /**
    * The row with this id, from the cache or the store.
-   * @param id must be unique among the rows of all slots.
+   * @param id the row id, which must be unique across all slots.
    */
   ofSlot(rows: RowReader, slot: number, id: string): T {
     return this.cached(id) ?? this.load(rows, id, slotRowKey(slot, this.kind.name, id))
@@ -170,7 +167,7 @@ export class SetWideTable<T extends Row> extends RowTable<T> {
 
   /**
    * The row with this id, from the cache or the store.
-   * @param id none for the only row of the table.
+   * @param id the row id. Omit it if the table has only one row.
    */
   ofGroup(rows: RowReader, id = ''): T {
     return this.cached(id) ?? this.load(rows, id, this.#keyOf(id))

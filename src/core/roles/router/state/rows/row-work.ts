@@ -2,15 +2,15 @@ import { prices, type WorkMeter } from '#protocol/work/work.ts'
 import type { LiveRow, Rows } from '#raft/replica/state-machine.ts'
 
 /**
- * Counts the work of a router on its rows, and attributes it to the request that is being served.
- * The count depends on the caches, so a command must never read it.
+ * Counts the work that a router does on its rows, and attributes it to the request that is being
+ * served. The count depends on the caches, so a command must never read it.
  */
 export class RowWork implements WorkMeter {
-  /** All work since the start of the router. */
+  /** The total work since the router started. */
   bytes = 0
   /** The number of rows that were read from the store. The router reports and resets it. */
   storedRows = 0
-  /** The work of each command of the entry that was applied last. */
+  /** The work done by each command in the last applied entry. */
   readonly ofCommands: number[] = []
   /** The baseline from which the current request's work is measured. Undefined between requests. */
   #zeroBytes: number | undefined
@@ -21,14 +21,14 @@ export class RowWork implements WorkMeter {
   }
 
   /**
-   * The work until `end` belongs to one request.
-   * @param earlierBytes its work in earlier turns.
+   * Attributes all work to one request until `end` is called.
+   * @param earlierBytes the work that the request did in earlier turns.
    */
   begin(earlierBytes: number): void {
     this.#zeroBytes = this.bytes - earlierBytes
   }
 
-  /** Ends the current request. @returns its work. */
+  /** Ends the current request, and returns its total work. */
   end(): number {
     const bytes = this.ofRequest
     this.#zeroBytes = undefined
@@ -42,7 +42,7 @@ export class RowWork implements WorkMeter {
     return row
   }
 
-  /** A callback that continues the current request in a later turn. */
+  /** Wraps a callback so that its work in a later turn is attributed to the current request. */
   continuing<T>(callback: (result: T) => void): (result: T) => void {
     const earlierBytes = this.ofRequest
     return result => {
@@ -54,7 +54,7 @@ export class RowWork implements WorkMeter {
   }
 }
 
-/** The rows of the entries that are applied, under their stored keys, with a count of the work. */
+/** Wraps the rows while entries are applied, translating keys and counting the work. */
 export class CountedRows implements Rows {
   readonly rows: Rows
   readonly #work: RowWork

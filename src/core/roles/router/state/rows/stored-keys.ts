@@ -9,7 +9,7 @@ type ReadRows = (range: RowRange, done: (page: RowPage) => void) => void
 const skippingBytes = 32 * 1024
 
 /**
- * Where the rows of slots are in the store. A split rewrites no row: the row of a name stays under
+ * Maps row keys to the keys used in the store. A split rewrites no rows: a name's row stays under
  * the prefix of the name's original slot forever. All other code uses keys that begin with the
  * current slot, and this class translates them.
  */
@@ -23,7 +23,7 @@ export class StoredKeys {
     this.#catalog = catalog
   }
 
-  /** Sets the number of original slots. It must precede the first key of a split slot. */
+  /** Sets the number of original slots. Must be called before translating a split slot's keys. */
   useSlotCount(slotCount: number): void {
     if (slotCount === this.#slotCount || slotCount === 0) return
     this.#slotCount = slotCount
@@ -78,7 +78,7 @@ export class StoredKeys {
     return slotPrefix(kind.of === 'slot' ? slot : slot % this.#slotCount)
   }
 
-  /** Divides a range where its kinds of rows change between the two prefixes of the slot. */
+  /** Splits a range wherever consecutive row kinds are stored under different slot prefixes. */
   #piecesOf(slot: number, { after, before, maxBytes }: RowRange): RowRange[] {
     const [from, to] = [after.slice(4), before.slice(4)]
     const pieces: RowRange[] = []

@@ -15,21 +15,21 @@ import type { SessionRow, Sessions } from './sessions.ts'
 import { readStreams, type Streams, writeStreams } from './streams.ts'
 import type { SessionRef } from './timelines.ts'
 
-/** Number of idempotency keys of one user in one session that are remembered. */
+/** The number of idempotency keys remembered per user and session. */
 export const keyWindow = 255
 /** A sender with more ids or streams than this has a row of its own. */
 const recentIdsMax = 4
 const recentStreamsMax = 2
 
 /**
- * The newest message ids of one device in one session, or idempotency keys of one user in one
- * session. Ascending, each with its msgid. The state of a device also has its streams; that of
- * a back end's stream has nothing else.
+ * A sender's deduplication state in one session: a device's newest message ids, or a user's newest
+ * idempotency keys. They are sorted in ascending order, each with its msgid. A device's state also
+ * includes its streams. The state of a back end's stream contains only the stream.
  */
 interface SenderState extends Streams {
   clientMsgIds: number[]
   msgids: number[]
-  /** The window has been full, so lower ids may have left it. */
+  /** Whether the window has ever been full, so that lower ids may have been evicted. */
   wasFull: boolean
 }
 
@@ -79,8 +79,8 @@ export class Dedup extends SlotTable<DedupRow> {
   /**
    * The state of a sender in a session.
    * @param sender the encoded (uid, deviceId) as latin1 text, which is unambiguous, and cheaper
-   * than two decoded strings. For keys the deviceId is empty, which no device can have. For the
-   * stream of a back end the uid is empty, and the id of the stream follows.
+   *   than two decoded strings. For idempotency keys, the deviceId is empty, which is invalid for a
+   *   real device. For a back end's stream, it is an empty uid followed by the stream id.
    */
   get(rows: RowReader, session: SessionRow, sender: string): SenderRecord {
     const at = findSender(session.senders, sender)
@@ -129,10 +129,7 @@ export class Dedup extends SlotTable<DedupRow> {
     if (isExpired) this.#overwrite(session, sender, blankState())
   }
 
-  /**
-   * The msgid under which an id is stored. The result is 0 for a new id, and −1 for one below the
-   * window.
-   */
+  /** Returns the msgid stored for an id, 0 if the id is new, or −1 if it is below the window. */
   find(row: SenderRecord, clientMsgId: number): number {
     const ids = row.clientMsgIds
     const count = ids.length
@@ -142,14 +139,17 @@ export class Dedup extends SlotTable<DedupRow> {
     return at === 0 && row.wasFull && clientMsgId < firstKeyId ? -1 : 0
   }
 
-  /** Stores a new id. @param window number of counted ids to keep. */
+  /**
+   * Stores a new id.
+   * @param window the number of sequential ids to keep.
+   */
   add(row: SenderRecord, clientMsgId: number, msgid: number, window: number): void {
     const ids = row.clientMsgIds
     const count = ids.length
     const keyed = clientMsgId >= firstKeyId
     const isNewest = count === 0 || clientMsgId > ids[count - 1]!
     if (isNewest && !keyed && count <= recentIdsMax) {
-      // The usual case: the sender has few open messages.
+      // The usual case: the sender has few messages in flight.
       const kept = Math.min(count, Math.max(window - 1, 0))
       row.clientMsgIds = endingWith(ids, kept, clientMsgId)
       row.msgids = endingWith(row.msgids, kept, msgid)
@@ -175,7 +175,7 @@ export class Dedup extends SlotTable<DedupRow> {
   }
 }
 
-/** The sender that owns a stream of a back end. */
+/** Returns the sender key for a back end's stream. */
 export const backEndSender = (stream: number): string => `\0${stream}`
 
 function placeOf(ids: readonly number[], clientMsgId: number): number {
@@ -242,8 +242,8 @@ function readDedup(row: SenderState, reader: ByteReader): void {
 }
 
 /**
- * Encodes a sender's state. Ids and msgids are stored as differences. Those of msgids use the
- * zigzag encoding, because an id that arrived late has the higher msgid.
+ * Encodes a sender's state. Ids and msgids are delta-encoded. The msgid deltas use zigzag encoding
+ * and may be negative, because an id that arrived late has a higher msgid.
  */
 function writeDedup(row: SenderState, writer: ByteWriter): void {
   if (isBlank(row)) return

@@ -3,7 +3,7 @@ import { session } from '#protocol/packets/layouts.ts'
 import type { Row, RowCatalog } from '../rows/row-kind.ts'
 import { type RowReader, SetWideTable } from '../rows/row-table.ts'
 
-/** A copy that lacks messages of its home set. They are pulled from there. */
+/** A copy that is missing messages, which must be pulled from its home set. */
 export interface Gap {
   readonly slot: number
   readonly session: string
@@ -11,8 +11,8 @@ export interface Gap {
   wanted: number
   localMembers: number
   /**
-   * If this is above 0, the home may have messages beyond `wanted`. It is the index of the log
-   * entry at which this became possible: only a later pull can tell.
+   * If nonzero, the log index since which the home may have messages beyond `wanted`. Only a pull
+   * that starts after that entry can settle the question.
    */
   renewal: number
 }
@@ -24,7 +24,7 @@ interface GapsRow extends Row {
 const stored = list(
   struct({ slot: u16(), session, wanted: uint(), localMembers: uint(), renewal: uint() })
 )
-/** With this many sessions to pull, the channels wait until some gaps are filled. */
+/** The maximum number of open gaps. At the limit, channels wait until some gaps are filled. */
 export const gapsMax = 4_096
 
 /**
@@ -79,7 +79,7 @@ export class Gaps extends SetWideTable<GapsRow> {
     return gaps.size < gapsMax || gaps.has(session)
   }
 
-  /** A pull that began at this `renewal` has found `latest` at the home; 0 for a lost group. */
+  /** Records the home's `latest`, found by a pull begun at `renewal`. It is 0 for a lost group. */
   renewed(rows: RowReader, session: string, renewal: number, latest: number): void {
     const row = this.ofGroup(rows)
     const known = row.gaps.get(session)
@@ -89,7 +89,7 @@ export class Gaps extends SetWideTable<GapsRow> {
     this.touch(row)
   }
 
-  /** The copy now has everything up to `latest`. */
+  /** Records that the copy now has all messages up to `latest`. */
   filled(rows: RowReader, session: string, latest: number): void {
     const row = this.ofGroup(rows)
     const known = row.gaps.get(session)
@@ -105,16 +105,14 @@ export class Gaps extends SetWideTable<GapsRow> {
     this.touch(row)
   }
 
-  /** No member needs the copy any more. */
+  /** Closes the gap of a copy that no member needs anymore. */
   close(rows: RowReader, session: string): void {
     const row = this.ofGroup(rows)
     if (!row.gaps.delete(session)) return
     this.touch(row)
   }
 
-  /**
-   * This set is now the home of the sessions in `slot`: no other set has their missing messages.
-   */
+  /** Closes a slot's gaps once this set is its home, as no other set has the missing messages. */
   closeHome(rows: RowReader, slot: number): void {
     const row = this.ofGroup(rows)
     for (const [session, gap] of row.gaps) {

@@ -7,7 +7,8 @@ import type { SessionRef } from './timelines.ts'
 /**
  * One row for each copy of a direct session that a move has imported for a slot's users. If the
  * move is aborted before the user index arrives, only this row leads to the copy. The copy must be
- * deleted then, because no recall would reach it. The id is the session, the content the move.
+ * deleted then, because no recall would reach it. The row id is the session, and the value is the
+ * move epoch.
  */
 export const importedCopyRows = {
   name: 'imported-copy',

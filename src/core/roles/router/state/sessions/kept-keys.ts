@@ -29,7 +29,7 @@ import type { SessionRef } from './timelines.ts'
 const bucketKeysMax = 64
 
 const bucketFields = struct({
-  /** Only the root has these two: the number of keys in the tree, and its deepest level. */
+  /** Set only in the root bucket: the number of keys in the tree, and the tree's depth. */
   count: uint(),
   depth: uint(),
   /** In arrival order. Only a group change has a `digest`, since it may store no message. */
@@ -89,7 +89,7 @@ export class KeptKeys {
     return undefined
   }
 
-  /** Adds a key that `find` does not know. */
+  /** Adds a key, which must not be present yet. */
   add(rows: Rows, at: SessionRef, uid: string, key: KeptKey): void {
     const rootId = rootOf(at, uid)
     const root = this.#buckets.ofSlot(rows, at.slot, rootId)

@@ -16,7 +16,7 @@ interface Tables {
   readonly orders: { note(row: SessionRow): void }
 }
 
-/** Which members of a direct session live in this set and have it in their index. */
+/** Tracks which members of a direct session belong to this set and have it in their index. */
 export class Members {
   readonly #tables: Tables
 
@@ -26,7 +26,7 @@ export class Members {
 
   /**
    * Adds the session to the index of those `localMembers` that do not have it yet.
-   * @returns false if all have it.
+   * @returns false if it was already in all their indexes.
    */
   index(entry: CountedEntry, row: SessionRow, localMembers: number): boolean {
     if ((localMembers & ~row.localMembers) === 0 || isGroup(row.session)) return false
@@ -50,7 +50,7 @@ export class Members {
   }
 
   /**
-   * Bit i = the group owns the slot of member i, so that only its own data about the member is
+   * Returns a bitmask of the members whose slots this set owns, and for whom its data is therefore
    * authoritative. The row may still name members whose move here was aborted.
    */
   owned(rows: Rows, session: string, space: SlotSpace): number {
@@ -77,8 +77,8 @@ export class Members {
   }
 
   /**
-   * Whether a member that does not have the session yet is moving to another set: the index has
-   * been copied already.
+   * Whether the session is new to a member who is moving away, and whose index has therefore
+   * already been copied.
    */
   leaving(rows: Rows, row: SessionRow, localMembers: number, space: SlotSpace): boolean {
     const arriving = localMembers & ~row.localMembers
@@ -86,7 +86,7 @@ export class Members {
   }
 }
 
-/** Bit i = member i of the session lives in the slot. */
+/** Returns a bitmask in which bit i is set if member i of the session belongs to the slot. */
 export function membersIn(session: string, slot: number, space: SlotSpace): number {
   const parts = parseSession(session)
   let bits = 0

@@ -25,7 +25,7 @@ const table = oneSetTable()
 const session = p2pSession('ann', 'bob')
 const slot = homeSlot(table, 'ann', 'bob')
 
-/** A group with the conversation of ann and bob. */
+/** A Raft group that holds the conversation between ann and bob. */
 class Group {
   readonly rows = new MapRows()
   readonly machine = new RouterMachine({
@@ -47,7 +47,7 @@ class Group {
     return this.machine.apply(++this.#index, entryOf(...commands), this.rows)
   }
 
-  /** Adds one message of each of these senders. */
+  /** Adds one message from each of these senders. */
   send(...senders: string[]): void {
     const commands = senders.map(from => {
       const to = from === 'ann' ? 'bob' : 'ann'

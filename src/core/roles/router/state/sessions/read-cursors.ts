@@ -6,7 +6,7 @@ import type { Rows } from '#raft/replica/state-machine.ts'
 import type { SessionRow } from './sessions.ts'
 import { firstMessage } from './timelines.ts'
 
-/** One command examines this many messages at most. The leader repeats it until it is complete. */
+/** The maximum messages examined per command. The leader repeats the command until it is done. */
 export const examinedMax = 512
 
 /**
@@ -19,16 +19,17 @@ export function isContact({ state }: SessionRow, position: number): boolean {
 }
 
 /**
- * The position of the member who counts as this message's sender; −1 for none. In a user's own
- * notes, the user has position 0. A reminder counts for position 1, so that it is unread.
+ * Returns the index of the member who counts as the sender, or −1 if there is none. In a
+ * conversation with oneself, the user has index 0. A reminder is attributed to index 1, so that it
+ * counts as unread.
  */
 export function senderIndex(session: string, { from, header }: Message): number {
   return header?.reminder ? 1 : memberIndexOf(session, from)
 }
 
 /**
- * Moves a read cursor forward. Counts the messages of the other member that it passes, or those
- * that remain above it if they are fewer. No message is examined more often than it is passed.
+ * Advances a read cursor. It counts the peer's messages in either the range passed or the range
+ * remaining, whichever is shorter. The cost is therefore bounded by how far the cursor moves.
  */
 export function advanceCursor(rows: Rows, row: SessionRow, position: number, msgid: number): void {
   const member = row.state.members[position]!

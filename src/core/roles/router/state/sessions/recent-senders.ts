@@ -12,8 +12,8 @@ import { ByteReader, type ByteWriter } from '#base/bytes.ts'
  */
 
 /**
- * The packed string has room for four devices with long ids. The newest sender is kept even if it
- * needs more.
+ * The size limit of the packed string, which is enough for four devices with long ids. The newest
+ * sender is kept even if it needs more.
  */
 const sendersBytesMax = 320
 const allSendersHere = 0
@@ -36,7 +36,7 @@ export function hasSenderRows(senders: string): boolean {
   return senders.charCodeAt(0) === someInOwnRows
 }
 
-/** Where the encoded state of a sender is, with its length; 0 if the packed string lacks it. */
+/** Returns the offset of a sender's length-prefixed state, or 0 if the sender is not present. */
 export function findSender(senders: string, sender: string): number {
   for (let at = 1; at < senders.length; ) {
     const stateAt = fieldEnd(senders, at)
@@ -46,7 +46,7 @@ export function findSender(senders: string, sender: string): number {
   return 0
 }
 
-/** Reads the state at this place. The reader is valid until the next call of this module. */
+/** Returns a reader for the state at `stateAt`, valid until the next call into this module. */
 export function stateReader(senders: string, stateAt: number): ByteReader {
   const end = copy(senders, stateAt + 1, fieldEnd(senders, stateAt), 0)
   return reader.over(scratch, 0, end)
@@ -54,8 +54,10 @@ export function stateReader(senders: string, stateAt: number): ByteReader {
 
 /**
  * Returns the packed string with this sender as the newest.
- * @param state empty: the sender has a row of its own now, and is removed.
- * @param evicted receives the oldest senders if there is no room for them. Each must get a row.
+ * @param state the sender's encoded state. If empty, the sender is removed, because it now has its
+ *   own row.
+ * @param evicted receives the oldest senders that no longer fit. The caller must store each of them
+ *   in its own row.
  */
 export function withSender(
   senders: string,

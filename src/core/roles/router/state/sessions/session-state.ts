@@ -7,7 +7,7 @@ import { senderIndex } from './read-cursors.ts'
 import { newState, type OwnState, type SessionRow } from './sessions.ts'
 import { getMessage } from './timelines.ts'
 
-/** A copy of the state for a packet, because a packet must never change. */
+/** Copies the state for use in a packet, because packets must be immutable. */
 export function copyOf(state: OwnState): SessionState {
   return { ...state, members: state.members.map(member => ({ ...member })) }
 }
@@ -16,7 +16,8 @@ export function copyOf(state: OwnState): SessionState {
  * Counts a message that was added to the timeline. Only a content message is unread, becomes the
  * preview or makes its sender a contact. A withheld message only updates its sender's newest
  * message.
- * @returns bit i = member i can see the receipts of the other member from now on; see `isContact`.
+ * @returns a bitmask in which bit i is set if member i can see the other member's receipts from now
+ *   on; see `isContact`.
  */
 export function countMessage(
   { session, state }: Pick<SessionRow, 'session' | 'state'>,
@@ -38,7 +39,7 @@ export function countMessage(
   return isAnswer ? 1 << (1 - position) : 0
 }
 
-/** Takes the counts of another set's copy, which has more messages. */
+/** Adopts the counts of another set's copy, which has more messages. */
 export function takeCounts(
   { state }: Pick<SessionRow, 'state'>,
   { members, ...counts }: SessionState
@@ -51,10 +52,10 @@ export function takeCounts(
 }
 
 /**
- * Adds what another set knows about a session's members.
- * @param arriving bit i = member i moves here from that set, whose data is authoritative.
- * @param owned bit i = this group has the authoritative data of member i.
- * @returns whether anything has changed.
+ * Merges in another set's data about a session's members.
+ * @param arriving a bitmask of the members moving here, for whom the other set is authoritative.
+ * @param owned a bitmask of the members for whom this set is authoritative.
+ * @returns whether anything changed.
  */
 export function takeMembers(
   { state }: SessionRow,
@@ -76,7 +77,7 @@ export function takeMembers(
   return changed
 }
 
-/** Whether a position of a member is higher than the other set has stored. */
+/** Whether any member's cursor is ahead of the value that the other set has stored. */
 export function knowsMore({ state }: SessionRow, than: SessionState): boolean {
   return state.members.some(({ readTo, deliveredTo }, i) => {
     const known = than.members[i]!
@@ -85,8 +86,8 @@ export function knowsMore({ state }: SessionRow, than: SessionState): boolean {
 }
 
 /**
- * The state as an item of a channel: a message without a number, which only sets exchange. The
- * other set needs `readTo` and `deliveredTo`.
+ * Encodes the state as a channel item: a message without a msgid, exchanged only between sets. The
+ * other set needs its `readTo` and `deliveredTo`.
  */
 export function stateMessage({ state }: Pick<SessionRow, 'state'>): Buffer {
   const body = new ByteWriter(64)
@@ -96,8 +97,8 @@ export function stateMessage({ state }: Pick<SessionRow, 'state'>): Buffer {
 }
 
 /**
- * What an item of an outbox sends. The state replaces a message that has expired meanwhile: the
- * notice of the expiry follows, and makes the copy pull the base.
+ * Returns the payload for an outbox item. If the message has since expired, the session state is
+ * sent instead. The expiry notice that follows makes the copy pull the base.
  */
 export function outboxMessage(rows: RowReader, row: SessionRow, msgid: number): Buffer | undefined {
   const hasMessage = msgid > 0 && msgid >= row.first
@@ -107,10 +108,10 @@ export function outboxMessage(rows: RowReader, row: SessionRow, msgid: number): 
 /** Empty content for an item that is fully described by its id. */
 export const emptyState = stateMessage({ state: newState() })
 
-/** Whether an item of a channel is not a message: messages have numbers from 1 on. */
+/** Whether a channel item carries state instead of a message. Real msgids start at 1. */
 export const isState = (item: Buffer): boolean => item[0] === 0
 
-/** The state in such an item. */
+/** Decodes the session state from a channel item. */
 export function stateIn(message: Buffer): SessionState {
   return sessionState.read(new ByteReader(decodeMessage(message).body))
 }

@@ -13,7 +13,7 @@ type Writable<T> = { -readonly [K in keyof T]: T[K] }
 /** A member of a session, as stored: see `memberState` in layouts.ts. */
 type Member = Writable<SessionState['members'][number]>
 
-/** The state of a session that its row owns and changes. */
+/** The mutable session state, owned by the session's row. */
 export interface OwnState {
   preview: number
   atMs: number
@@ -38,13 +38,13 @@ export const newState = (): OwnState => ({
 export interface SessionRow extends Row {
   readonly session: string
   readonly slot: number
-  /** Newest msgid here; 0 = no message yet. */
+  /** The newest msgid in this set, or 0 if there are no messages yet. */
   latest: number
-  /** Oldest remaining msgid; 0 = no message yet. */
+  /** The oldest stored msgid, or 0 if there are no messages yet. */
   first: number
   /**
-   * Bit i = member i of the session id lives in this set and has the session in its index. For a
-   * group, 1 if any slot here needs it.
+   * A bitmask in which bit i is set if member i belongs to this set and has the session in its
+   * index. For a group, 1 if any slot here needs it.
    */
   localMembers: number
   state: OwnState
@@ -111,9 +111,9 @@ export class Sessions extends SlotTable<SessionRow> {
   }
 
   /**
-   * Whether the next message needs no read plan. That is so if the session has had a message since
-   * the caches last dropped rows, because it loaded the rows which all messages of the session
-   * need.
+   * Whether the next message can skip prefetching. That is the case if the session has had a
+   * message since the caches last dropped rows, because that message loaded the rows which all of
+   * the session's messages need.
    */
   isWarm(session: string): boolean {
     const row = this.young.get(session)
@@ -121,8 +121,8 @@ export class Sessions extends SlotTable<SessionRow> {
   }
 
   /**
-   * Records that a message of two users has been applied. Groups are never warm, because each
-   * message needs rows of its sender.
+   * Records that a direct message was applied. Groups are never warm, because each group message
+   * needs its own sender's rows.
    */
   markWarm(row: SessionRow): void {
     row.warmIn = this.#period
@@ -138,7 +138,7 @@ export class Sessions extends SlotTable<SessionRow> {
     this.coolDown()
   }
 
-  /** Empties the row of a session of which no member lives in this set any more. */
+  /** Empties the row of a session that no longer has a member in this set. */
   clear(row: SessionRow): void {
     Object.assign(row, { latest: 0, first: 0, localMembers: 0, state: newState(), senders: '' })
     this.touch(row)
@@ -154,7 +154,7 @@ function readSession(row: SessionRow, reader: ByteReader): void {
 }
 
 function writeSession(row: SessionRow, writer: ByteWriter): void {
-  // No member lives in this set.
+  // Writing nothing deletes the row, which no member in this set needs.
   if (row.latest === 0 && row.localMembers === 0) return
   writer.varint(row.latest)
   writer.varint(row.first)

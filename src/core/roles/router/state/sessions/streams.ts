@@ -12,7 +12,7 @@ import type { ByteReader, ByteWriter } from '#base/bytes.ts'
 import type { ErrorCode } from '#base/error-codes/error-codes.ts'
 import type { AppendOrder } from '#protocol/message-order.ts'
 
-/** Number of streams of one device in one session that are remembered. Each tab has its own. */
+/** The number of streams remembered per device and session. Each browser tab has its own stream. */
 export const streamsMax = 8
 /**
  * After a connection first writes to a session, older connections of its device are refused for
@@ -26,7 +26,7 @@ interface Stream {
   position: number
 }
 
-/** How far the ordered messages of one sender to one session are stored. */
+/** Tracks how far one sender's ordered streams to one session have been stored. */
 export interface Streams {
   /** The last stored position of each stream. The stream that wrote last is at the end. */
   streams: Stream[]
@@ -35,7 +35,7 @@ export interface Streams {
   connSinceMs: number
 }
 
-/** Why a new message must not be stored now; undefined if it is next in order. */
+/** Returns an error code unless the new message is next in its stream. */
 export function orderRefusal(
   row: Streams,
   { stream, position, after, connSeq }: AppendOrder,
@@ -47,7 +47,7 @@ export function orderRefusal(
   return isFenced || after > stored ? 'OUT_OF_ORDER' : undefined
 }
 
-/** Records a message without an `orderRefusal` as stored. */
+/** Records a message as stored. The message must have passed `orderRefusal`. */
 export function advanceStream(
   row: Streams,
   { stream, position, connSeq }: AppendOrder,

@@ -29,7 +29,10 @@ export const timelineKey = (slot: number, session: string, msgid: number): strin
 /** The row for an encoded message, in a new buffer. */
 export const timelineRow = (message: Buffer): Buffer => storedRow(timelineRows, message)
 
-/** Stores a message in its timeline. @param row a result of `timelineRow` or `layTimelineRow`. */
+/**
+ * Stores a message in its timeline.
+ * @param row the encoded row, as built by `timelineRow` or `layTimelineRow`.
+ */
 export function putMessage(
   rows: Rows,
   slot: number,
@@ -98,8 +101,8 @@ export function kindInHeader(stored: Buffer): number | undefined {
 }
 
 /**
- * The first message from `msgid` on, up to `latest`: the one with this msgid, or, if there is none,
- * the beginning of the next era.
+ * Returns the first stored message from `msgid` to `latest`. If `msgid` itself is missing, this is
+ * the first message of the next era.
  */
 export function firstMessage(
   rows: RowReader,
@@ -145,13 +148,13 @@ export function* msgidsOf(
   }
 }
 
-/** Where the fields of a message are in an append command, which has them in the same order. */
+/** The offsets of a message's fields in an append command, which uses the same field order. */
 export interface SentFields {
   readonly data: Buffer
   /** The sender's uid, deviceId and clientMsgId, and the type. */
   readonly fromStart: number
   readonly typeEnd: number
-  /** The fields of the header after `ordinalOffset`. The body with its length follows them. */
+  /** The header fields after `ordinalOffset`. They are followed by the length-prefixed body. */
   readonly kindStart: number
   readonly headerEnd: number
   readonly bodyEnd: number

@@ -10,7 +10,7 @@ import type { RowReader } from '../rows/row-table.ts'
 /**
  * Adds any of these splits that the log lacks, before the commands of their entry. The cost is
  * proportional to the number of slots: no row of a user or a session is read or written.
- * @returns the space with all splits of the log.
+ * @returns the slot space, including all logged splits.
  */
 export function applySplits(
   state: RouterState,

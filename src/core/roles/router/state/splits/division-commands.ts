@@ -10,8 +10,8 @@ import type { RowReader } from '../rows/row-table.ts'
 export const divisionCommands = {
   /**
    * Corrects which slots of a family need which groups. It has no effect if the division has
-   * changed since the leader began to read the slots, at `changedIndex`. `isLast`: no correction is
-   * left.
+   * changed since the leader began to read the slots, at `changedIndex`. `isLast` marks the final
+   * batch of corrections.
    */
   divideGroups: command({
     number: 230,

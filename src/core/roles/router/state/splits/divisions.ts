@@ -4,14 +4,14 @@ import { groupPrefix } from '../rows/row-keys.ts'
 import type { Row, RowCatalog } from '../rows/row-kind.ts'
 import { type RowReader, SetWideTable } from '../rows/row-table.ts'
 
-/** A split slot. The journal of its `parent` has its events up to `position`. */
+/** A split slot. Its pre-split events are in the journal of `parent`, up to `position`. */
 const part = struct({ slot: u16(), parent: u16(), position: uint() })
 export type DivisionPart = ValueOf<typeof part>
 
 /**
  * The division of a family of slots.
- * - `changedIndex`: the last entry that has split one of the slots, or has listed a group in one.
- * - `hasGroups`: each slot names the groups that it needs.
+ * - `changedIndex`: the last entry that split one of the slots or added a group to any of them.
+ * - `hasGroups`: whether each slot already lists the groups that it needs.
  */
 const fields = struct({ parts: list(part), changedIndex: uint(), hasGroups: bool() })
 export type Division = ValueOf<typeof fields>
@@ -21,9 +21,9 @@ export const divisionPrefix = `${groupPrefix}/${name}/`
 const noParts: readonly DivisionPart[] = []
 
 /**
- * Original slot → those of its split slots that still depend on their parents. A parent names the
- * groups of its part, and has its earlier events and its requests to rooms. Neither may leave the
- * set before the leader has divided these.
+ * For each original slot, tracks the split slots that still depend on their parents. A parent still
+ * holds a split slot's group list, earlier events and room requests. Neither slot may leave the set
+ * until the leader has divided this data.
  */
 export class Divisions {
   readonly #table: SetWideTable<Row & Division>
@@ -40,7 +40,10 @@ export class Divisions {
     })
   }
 
-  /** The division of the family of a slot; it has no parts if none is pending. Needs a split. */
+  /**
+   * Returns the division of a slot's family, which has no parts if no division is pending. The
+   * cluster must have a split.
+   */
   of(rows: RowReader, slot: number): Readonly<Division> {
     return this.#row(rows, slot)
   }
@@ -54,7 +57,7 @@ export class Divisions {
     return this.#parts(rows, slot).some(part => part.slot === slot || part.parent === slot)
   }
 
-  /** The part that a slot is, and those of its ancestors, while their division is pending. */
+  /** Returns the pending division parts for a slot and for each of its ancestors. */
   lineOf(rows: RowReader, slot: number): readonly DivisionPart[] {
     const own = this.#parts(rows, slot).find(part => part.slot === slot)
     return own === undefined ? noParts : [own, ...this.lineOf(rows, own.parent)]
@@ -65,7 +68,7 @@ export class Divisions {
     return this.lineOf(rows, slot).at(-1)?.parent ?? slot
   }
 
-  /** Records that a slot has left with a move from before its split. */
+  /** Records that a slot has left the set in a move that began before its split. */
   forget(rows: RowReader, slot: number): void {
     const parts = this.#parts(rows, slot)
     if (!parts.some(part => part.slot === slot)) return

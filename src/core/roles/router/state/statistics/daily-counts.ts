@@ -29,8 +29,8 @@ interface Tables {
 const dayCounts = struct({ day: uint(), messages: uint(), newUsers: uint() })
 
 /**
- * The messages and the new users of the last few days, with one row for each partition. The
- * commands that store a message count it, so a failover can neither lose nor repeat a count.
+ * Counts the messages and new users of the last few days, in one row per partition. The commands
+ * that store a message count it, so a failover can neither lose nor repeat a count.
  */
 export class DailyCounts {
   readonly #table: SetWideTable<CountsRow>
@@ -79,11 +79,11 @@ export class DailyCounts {
   }
 
   /**
-   * Counts a content message at the home of its session, for the partition of its sender.
-   * @param senderOf returns the uid, or an empty text for a message without a sender.
+   * Counts a content message for its sender's partition, in the session's home set.
+   * @param senderOf returns the sender's uid, or an empty string if there is no sender.
    */
   addMessage(entry: CountedEntry, session: string, senderOf: () => string): void {
-    // Probes write only in their own sessions, so other messages need no decoding of the sender.
+    // Probes only write to their own sessions, so avoid decoding the sender in other sessions.
     const isOfProbe = session.includes(probePrefix) && senderOf().startsWith(probePrefix)
     if (isOfProbe && this.countsRealUsers(entry.rows)) return
     const { splits, tenants } = entry.space

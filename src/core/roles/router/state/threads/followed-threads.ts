@@ -62,7 +62,7 @@ export class FollowedThreads {
   /** The value of `ReadState.threadsVersion`; 0 for a member without threads. */
   get version(): number {
     const { seenTo = 0, last = 0 } = this.#involvements.at(-1) ?? {}
-    // The reply that has caused the involvement. The first one to a root follows `seenTo`.
+    // Find the reply that caused the involvement. A root's first reply comes right after `seenTo`.
     const cause = last >= seenTo ? last : seenTo + 1
     return 2 * cause + (this.#marks.at(-1)?.serial ?? 0)
   }
@@ -80,7 +80,8 @@ export class FollowedThreads {
 
   /**
    * How far the member has read a thread.
-   * @param repliedTo the member has read it up to this reply of theirs, even if that is gone.
+   * @param repliedTo the msgid of the member's own last reply. The thread counts as read up to
+   *   there, even if that reply has been removed.
    */
   #progress(root: number, repliedTo: number): ThreadProgress {
     const { groups, settings } = this.#state
@@ -160,15 +161,15 @@ export class FollowedThreads {
   }
 
   /**
-   * Stores what the member has set for a thread. Only a command may call this.
+   * Stores the member's read cursor and follow choice for a thread. Only a command may call this.
    * @returns false if nothing has changed.
    */
   mark({ root, readTo, version, following }: PayloadOf<'THREAD_MARK'>): boolean {
     const { latest } = this.#row
-    // Replicas of all versions must store the same mark, so it ignores a reply that is gone.
+    // Ignore removed replies, because replicas of all versions must store the same mark.
     const thread = this.#progress(root, 0)
     const chooses = following !== undefined && version === thread.version
-    // A cursor above the newest message is not lowered: each retry would read further replies.
+    // Ignore a cursor beyond the newest message. Capping it would let each retry mark more as read.
     const reads = readTo > thread.readTo && readTo <= latest
     if (!isPresent(this.#member) || root > latest || !(chooses || reads)) return false
     const begins = chooses && following && !thread.following
@@ -192,7 +193,7 @@ export class FollowedThreads {
     return true
   }
 
-  /** The member's last reply after a msgid that is not deferred, or 0. */
+  /** Returns the msgid of the member's last non-deferred reply above `after`, or 0. */
   #lastOwn(replies: readonly Reply[], after: number): number {
     const isPosition = ({ msgid, from }: Reply): boolean =>
       from === this.#user.uid &&
@@ -202,8 +203,8 @@ export class FollowedThreads {
   }
 
   /**
-   * The member's last reply, or 0. The list of replies loses one that is recalled or has
-   * disappeared, but the involvement keeps its msgid as `seenTo`.
+   * Returns the msgid of the member's last reply, or 0. A recalled or disappeared reply is removed
+   * from the reply list, but the involvement keeps its msgid in `seenTo`.
    */
   #repliedTo(root: number): number {
     const { seenTo = 0, last = 0 } = this.#involvements.find(entry => entry.root === root) ?? {}
@@ -216,8 +217,8 @@ export class FollowedThreads {
   }
 
   /**
-   * Drops the oldest marks at the limit. The mark of an involvement stays, or its replies would be
-   * unread again.
+   * Drops the oldest marks at the limit. Marks for threads that involve the member are kept, or
+   * their replies would become unread again.
    */
   #withRoom(marks: ThreadMark[]): ThreadMark[] {
     if (marks.length < threadLimits.marks) return marks

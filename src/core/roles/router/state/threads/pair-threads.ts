@@ -32,8 +32,9 @@ export function pairMember(uid: string): Member {
 }
 
 /**
- * Whether a direct conversation may have replies. A false result saves a look-up for most of them.
- * A reply has an ordinal, but does not count as sent. After a break, ordinals may repeat.
+ * Whether a direct conversation may have replies. A false result saves a look-up for most
+ * conversations. A reply has an ordinal, but does not count as sent. After a break, ordinals may
+ * repeat.
  */
 export function mayHaveReplies({ state, latest }: SessionRow): boolean {
   return state.ordinal !== state.members[0]!.sent + state.members[1]!.sent || latest >= eraMessages

@@ -14,8 +14,8 @@ import { involvedBy, pairOf } from './pair-threads.ts'
 import { allMembers, involvement, type Reply, threadLimits } from './threads.ts'
 
 /**
- * Why a member cannot send this content.
- * @param archivedRoot the root of its thread, if the leader has read that from the archive.
+ * Returns an error code if a member cannot send this content.
+ * @param archivedRoot the thread's root message, if the leader fetched it from the archive.
  */
 export function contentRefusal(
   at: GroupRows,
@@ -81,7 +81,7 @@ export function applyToPairThreads(at: GroupRows, reply: Message): void {
   for (const uid of involvedBy(at.group.session, reply)) involve(at, uid, reply, uid)
 }
 
-/** Deletes the rows that a message has added to a direct conversation, whose copy is deleted. */
+/** Deletes the thread rows of a direct message, when the conversation's copy is deleted. */
 export function dropFromPairThreads(
   { groups, rows, group }: GroupRows,
   message: Message | undefined
@@ -114,7 +114,7 @@ function involve(
   // A writer has seen the thread, unless the reply is deferred. For a member who is new to the
   // thread, the earlier replies are not unread.
   const seenTo = uid === from && !header!.deferred ? msgid : (known?.seenTo ?? msgid - 1)
-  // While the mentions of one user are the only cause, a block of that user can hide the thread.
+  // If only one user's mentions involve the member, blocking that user can hide the thread.
   const by = uid !== from && uid !== author && (known?.by ?? from) === from ? from : ''
   involvements.update(rows, group, uid, all =>
     [...all.filter(entry => entry !== known), { root, seenTo, last, by }].slice(
@@ -125,13 +125,10 @@ function involve(
 }
 
 const sentInvolvements = list(struct({ uid, items: list(involvement) }))
-/**
- * A base or a piece has at most this many involvements, which keeps it far below the size of a
- * frame.
- */
+/** The maximum involvements per base or piece, which keeps it far below the frame size limit. */
 const sentInvolvementsMax = 65_536
 
-/** What a new copy cannot derive: the involvements of a user in threads before `first`. */
+/** Returns a user's thread involvements before `first`, which a new copy cannot derive itself. */
 export function involvementsBefore({ groups, rows, group }: GroupRows, first: number, uid: string) {
   const all = groups.threads.involvements.peek(rows, group, uid)
   return all.length === 0 ? [] : [{ uid, items: all.filter(entry => entry.root < first) }]

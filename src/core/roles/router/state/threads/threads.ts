@@ -10,7 +10,7 @@ import { rowOwners } from '../rows/row-owners.ts'
 import type { RowReader } from '../rows/row-table.ts'
 import type { SessionRef } from '../sessions/timelines.ts'
 
-/** What a set keeps for one member of one group. The oldest entries are dropped first. */
+/** Limits on the thread state per group member. The oldest entries are dropped first. */
 export const threadLimits = { involvements: 200, marks: 500, listedMentions: 100 } as const
 
 const reply = struct({ msgid: uint(), from: uid })
@@ -19,18 +19,17 @@ export type Reply = ValueOf<typeof reply>
 /**
  * A member is involved in a thread if the member has written the root or a reply, or a reply has
  * mentioned the member.
- *
  * - `seenTo`: the replies up to this msgid are not unread.
- * - `last`: the newest of these messages.
- * - `by`: the user whose mentions are the only cause; otherwise empty.
+ * - `last`: the newest message that involves the member.
+ * - `by`: the mentioning user if the member is involved only through that user, or else empty.
  */
 export const involvement = struct({ root: uint(), seenTo: uint(), last: uint(), by: uid })
 type Involvement = ValueOf<typeof involvement>
 
 /**
- * What a member has set for a thread. `chosenAt`: the newest msgid of the group when the member
- * last set `following`. `version`: the number of these choices. `serial`: increases with each
- * change of the member's marks in the group.
+ * A member's read cursor and follow choice for a thread. `chosenAt` is the group's newest msgid
+ * when the member last set `following`, and `version` counts those choices. `serial` increases
+ * whenever any of the member's marks in the group changes.
  */
 const mark = struct({
   root: uint(),
@@ -43,17 +42,15 @@ const mark = struct({
 export type ThreadMark = ValueOf<typeof mark>
 
 const mention = struct({ msgid: uint(), atMs: uint() })
-/**
- * A block of msgids that has replies. `count` is the number of them that the main timeline omits.
- */
+/** A block of msgids that contains replies. `count` is how many the main timeline omits. */
 const block = struct({ number: uint(), count: uint() })
-/** A block has this many consecutive msgids. The number is part of the storage format. */
+/** The number of consecutive msgids per block. Part of the storage format. */
 const blockSize = 2_048
 const blockOf = (msgid: number): number => Math.floor(msgid / blockSize)
 
 /**
- * The list in which a reply is stored. A withheld reply is in a list of its sender, who alone sees
- * it.
+ * Returns the id of the list that stores a reply. A withheld reply goes into a private list for its
+ * sender, because no one else sees it.
  */
 const listOf = ({ from, header }: Message): string | number =>
   header!.withheld ? `${header!.thread!.root}/${from}` : header!.thread!.root
@@ -76,7 +73,7 @@ export class Threads {
   readonly mentions: ListTable<ValueOf<typeof mention>>
   /** The blocks of a group. It is empty only while the group has had no reply. */
   readonly #blocks: ListTable<ValueOf<typeof block>>
-  /** For each block, the msgids that its `count` counts. */
+  /** For each block, the msgids that the main timeline omits. */
   readonly #omitted: ListTable<number>
 
   constructor(catalog: RowCatalog) {
@@ -93,7 +90,7 @@ export class Threads {
     return this.#blocks.get(rows, group, allMembers).length > 0
   }
 
-  /** Attempts the reads for a reply, whose sender is the first of `uids`. See `planMessage`. */
+  /** Prefetches the rows for a reply, whose sender is the first of `uids`. See `planMessage`. */
   plan(
     attempt: Attempt,
     rows: RowReader,
@@ -109,7 +106,9 @@ export class Threads {
     }
   }
 
-  /** The replies to a message, with the withheld ones of this user. Ascending. */
+  /**
+   * Returns the replies to a message in ascending order, including this user's withheld replies.
+   */
   repliesFor(
     rows: RowReader,
     at: SessionRef,
@@ -136,7 +135,7 @@ export class Threads {
     return sum
   }
 
-  /** The replies among these that the main timeline shows too. */
+  /** Returns those of the replies that also appear in the main timeline. */
   broadcastsAmong(rows: RowReader, group: SessionRef, replies: readonly Reply[]): Reply[] {
     const numbers = new Set(replies.map(({ msgid }) => blockOf(msgid)))
     const omitted = new Set([...numbers].flatMap(number => this.#omitted.get(rows, group, number)))

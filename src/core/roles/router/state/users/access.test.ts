@@ -123,7 +123,7 @@ describe('the access of a user', () => {
     expect(lookup(world)).toMatchObject({ endedSignIns: [20], routeSignIns: [10] })
     expect([connect(4, 20), connect(5, 21)]).toEqual(['TOKEN_REVOKED', 'OK'])
 
-    // Many later sign-outs must not reinstate it.
+    // Many later sign-outs must not reinstate the revoked sign-in.
     for (let step = 0; step < 10; step++) {
       end(
         world,

@@ -15,13 +15,13 @@ import { type RowReader, SlotTable } from '../rows/row-table.ts'
 type Answer = PayloadOf<'USER_CHANGE_OK'>
 
 interface AccessRow extends Row {
-  /** When the user was banned; 0 for a user who is not. */
+  /** When the user was banned, or 0 if the user is not banned. */
   sinceMs: number
   /** See `UserAccess`. */
   isTenantBan: boolean
-  /** Tokens and renewal secrets that were issued earlier are revoked. Never decreases. */
+  /** Tokens and renewal secrets that were issued before this time are revoked. Never decreases. */
   notBeforeMs: number
-  /** Number of changes so far: a request names the number that it is based on. */
+  /** The number of changes so far. Each request states the count that it is based on. */
   changes: number
   /** The latest change, and its response, for retries. */
   change: AnyUserChange
@@ -57,9 +57,8 @@ export const isBan = (change: AnyUserChange): boolean => change === 'ban' || cha
 const initialVisibility: Visibility = { visible: true, changes: 0 }
 
 /**
- * Which users may not connect or need new tokens, which are guests, and which are not shown as
- * online. One row per user for whom this was ever changed. It is in the user's slot, so that it
- * moves with the slot.
+ * Stores each user's bans, token revocations, guest status and presence visibility. A user has a
+ * row only if any of these has ever changed. The row is in the user's slot, and moves with it.
  */
 export class Access extends SlotTable<AccessRow> {
   constructor(catalog: RowCatalog) {
@@ -128,13 +127,16 @@ export class Access extends SlotTable<AccessRow> {
     return isBanned || this.guestStatus(rows, slot, uid, wallMs) === 'expired'
   }
 
-  /** Sets the end of a guest's access. @param guestUntilMs undefined makes the user a member. */
+  /**
+   * Sets the end of a guest's access.
+   * @param guestUntilMs the expiry time, or undefined to make the user a full member.
+   */
   setGuest(rows: RowReader, slot: number, uid: string, guestUntilMs: number | undefined): void {
     const row = this.ofSlot(rows, slot, uid)
     if (row.guestUntilMs !== guestUntilMs) this.touch(Object.assign(row, { guestUntilMs }))
   }
 
-  /** What `credentialRefusal` needs of a user at this wall-clock time. */
+  /** Returns the user's access state at this wall-clock time, as input for `credentialRefusal`. */
   of(rows: RowReader, slot: number, uid: string, wallMs: number): UserAccess {
     const { sinceMs, isTenantBan, notBeforeMs, endedSignIns } = this.ofSlot(rows, slot, uid)
     return {
@@ -147,9 +149,10 @@ export class Access extends SlotTable<AccessRow> {
   }
 
   /**
-   * Revokes the tokens with these issue times. Above the limit, `notBeforeMs` replaces the oldest
-   * ones: that also revokes older sign-ins, but never reinstates a revoked one.
-   * @param beforeMs also revokes all tokens that were issued earlier.
+   * Revokes the tokens with these issue times. If the list grows too long, its oldest entries are
+   * folded into `notBeforeMs`. That also revokes older sign-ins, but never reinstates a revoked
+   * sign-in.
+   * @param beforeMs a cutoff time. All tokens issued before it are revoked too.
    */
   endSignIns(
     rows: RowReader,
@@ -177,10 +180,7 @@ export class Access extends SlotTable<AccessRow> {
     return this.ofSlot(rows, slot, uid).visibility
   }
 
-  /**
-   * Changes the visibility of a user. A late request has no effect, because it names an earlier
-   * number of changes.
-   */
+  /** Changes a user's visibility. A delayed request is ignored, as its change count is stale. */
   setVisibility(
     rows: RowReader,
     slot: number,
@@ -196,8 +196,8 @@ export class Access extends SlotTable<AccessRow> {
   }
 
   /**
-   * Applies a change. USER_CHANGED means that another one came after number `after`.
-   * @param disconnect closes the connections of the user, and returns their number.
+   * Applies a change, or returns USER_CHANGED if another change followed change number `after`.
+   * @param disconnect closes the user's connections, and returns how many there were.
    */
   change(
     rows: RowReader,

@@ -6,7 +6,7 @@ import type { RowReader } from '../rows/row-table.ts'
 
 const accountKey = keyIn(accountRecords.account)
 
-/** The id of the account of a user of this set, or `noAccountId`. */
+/** Returns a local user's account id, or `noAccountId`. */
 export function accountIdOf(records: Records, rows: RowReader, user: RecordOwner): string {
   const stored = records.get(rows, user, accountKey)
   return (stored && recordFields(accountRecords.account, stored.value)?.id) ?? noAccountId

@@ -7,7 +7,7 @@ import { isUid } from '#protocol/session.ts'
 import type { Row, RowCatalog } from '../rows/row-kind.ts'
 import { type RowReader, SetWideTable } from '../rows/row-table.ts'
 
-/** Part of the storage format. */
+/** The shard ids. Their number is part of the storage format. */
 const shardIds = Array.from({ length: 16 }, (_, shard) => `${shard}`)
 const noticePrefix = keyIn(teamRecords.deactivationNotice)
 
@@ -40,7 +40,7 @@ export class Deactivated extends SetWideTable<ShardRow> {
     return shardIds.flatMap(id => [...this.ofGroup(rows, id).uids])
   }
 
-  /** Applies the write of a record, if that is a notice. */
+  /** Applies a record write if the record is a deactivation notice. */
   onWrite(rows: RowReader, { key, content }: RecordChange): void {
     if (content === undefined || !key.startsWith(noticePrefix)) return
     const uid = parseRecordKey(key).key

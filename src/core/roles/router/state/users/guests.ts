@@ -45,8 +45,9 @@ function expiryOf(value: Buffer): number {
 }
 
 /**
- * A user has a new group. For a guest, a task then marks the group. Back ends can add a guest
- * without any service, so only the set of the guest notices each addition.
+ * Called when a user gains a group. For a guest, it schedules a task that marks the group. Back
+ * ends can add a guest without going through a service, so only the guest's set sees every
+ * addition.
  */
 export function noteNewGroup(state: RouterState, entry: AppliedEntry, user: RecordOwner): void {
   if (!state.access.isGuest(entry.rows, user.slot, user.owner)) return

@@ -14,7 +14,7 @@ import type { Route } from '#protocol/packets/layouts.ts'
 import { RouterMachine } from '../router-machine.ts'
 
 const table = oneSetTable()
-/** With the sign-in that `register` states. */
+/** Builds a route with the sign-in id that `register` uses. */
 const route = (fields?: Partial<Route>) => ({ ...plainRoute(fields), signInId: 2 ** 48 })
 
 class Harness {
@@ -80,7 +80,7 @@ describe('presence', () => {
       expect(harness.apply(register(table, 'ann', late))).toEqual([{ error: 'DEVICE_REPLACED' }])
     }
     expect(routesOf(harness)).toEqual([newPhone, newDesk])
-    // Its user may connect it again, though.
+    // The user can still reconnect the replaced device.
     const again = { ...phone, connId: 5, connSeq: 2 }
     expect(harness.apply(register(table, 'ann', again))).toEqual([{ replaced: [newPhone] }])
   })

@@ -26,7 +26,7 @@ export type SignedInRoute = Route & { readonly signInId: number }
 interface PresenceRow extends Row {
   routes: SignedInRoute[]
   /**
-   * For each device class, the connection that another device has replaced last. It is kept only
+   * For each device class, the connection most recently replaced by another device. It is kept only
    * while the user has routes.
    */
   lastReplaced: readonly Route[]
@@ -41,14 +41,14 @@ export type Registration =
   | { readonly newerConnSeq: number }
   | { readonly error: ErrorCode }
 
-/** Memory of a route with its strings. */
+/** The estimated memory of a route, including its strings. */
 const routeBytes = 320
 const signInId = uint()
 const noRoutes: readonly SignedInRoute[] = []
 
 export const presenceRows = 'presence'
 
-/** uid → connections of its devices. */
+/** Maps each uid to the connections of the user's devices. */
 export class Presence extends SlotTable<PresenceRow> {
   readonly #transfers: Transfers
   readonly #onChange: (slot: number, uid: string) => void
@@ -73,7 +73,7 @@ export class Presence extends SlotTable<PresenceRow> {
     this.#onChange = onChange
   }
 
-  /** The routes of a user whose gateway instances are alive. */
+  /** Returns the user's routes that point to live gateway instances. */
   routes(rows: RowReader, slot: number, uid: string): readonly SignedInRoute[] {
     const { routes } = this.ofSlot(rows, slot, uid)
     if (routes.length === 0) return noRoutes
@@ -88,10 +88,10 @@ export class Presence extends SlotTable<PresenceRow> {
   }
 
   /**
-   * The newest connection of a device wins: a lower connSeq never overwrites a higher one. If the
-   * user has more than `devicesMax` devices of the class, the new one replaces the oldest. A late
-   * request of the connection that was replaced last, or of an earlier connection of that device,
-   * is refused. Routes of dead instances never cause a refusal.
+   * Registers a route. A device's newest connection wins: a lower connSeq never overwrites a higher
+   * connSeq. If the user exceeds `devicesMax` devices of the class, the new device replaces the
+   * oldest. A delayed request is refused if it comes from the most recently replaced connection, or
+   * from an earlier connection of that device. Routes to dead instances never cause a refusal.
    */
   register(
     rows: RowReader,
@@ -153,7 +153,7 @@ export class Presence extends SlotTable<PresenceRow> {
     return removed
   }
 
-  /** Removes all routes of a user. Returns those through live instances. */
+  /** Removes all of a user's routes, and returns those that pointed to live gateway instances. */
   clear(rows: RowReader, slot: number, uid: string): readonly Route[] {
     const row = this.ofSlot(rows, slot, uid)
     const alive = this.routes(rows, slot, uid)
@@ -180,8 +180,8 @@ export function sameConnection(a: Route, b: Route): boolean {
 }
 
 /**
- * Whether `route` is the connection `than` or an earlier one of the same device. If the device's
- * clock went back, the times of the gateways decide.
+ * Whether `route` is the connection `than` or an earlier connection of the same device. If the
+ * device's clock went back, the gateways' timestamps decide.
  */
 function isNoLater(route: Route, than: Route): boolean {
   if (sameConnection(route, than)) return true

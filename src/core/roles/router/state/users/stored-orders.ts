@@ -16,7 +16,7 @@ import { type RowReader, SetWideTable, SlotTable } from '../rows/row-table.ts'
 import type { SessionRow, Sessions } from '../sessions/sessions.ts'
 import type { UserIndex } from './user-index.ts'
 
-/** A session's position in the list: the pinned ones and the newest message first, then by id. */
+/** A session's list position. Pinned sessions sort first, then by newest message, then by id. */
 export interface ListPosition {
   readonly atMs: number
   readonly session: string
@@ -94,12 +94,18 @@ function keyOf(user: UserRef, { atMs, session }: ListPosition): string {
   return prefixOf(user) + distance.toString(16).padStart(timeDigits, '0') + session
 }
 
-/** The keys of the stored positions of a user. @param begin undefined: from the first one. */
+/**
+ * Returns the key range of a user's stored positions.
+ * @param begin the position to continue after, or undefined to start at the beginning.
+ */
 export function positionsAfter(user: UserRef, begin: ListPosition | undefined) {
   return { after: begin ? keyOf(user, begin) : prefixOf(user), before: `${prefixOf(user)}g` }
 }
 
-/** The position that a stored key names. @param key must be in the range of `positionsAfter`. */
+/**
+ * Decodes the list position from a stored key.
+ * @param key a key within the range returned by `positionsAfter`.
+ */
 export function positionIn(user: UserRef, key: string): ListPosition {
   const text = key.slice(prefixOf(user).length)
   const distance = Number.parseInt(text.slice(0, timeDigits), 16)
@@ -107,9 +113,9 @@ export function positionIn(user: UserRef, key: string): ListPosition {
 }
 
 /**
- * An index by time for users with many conversations. It has their direct conversations and the
- * groups that they have left. It omits their current groups, so that a message to a group writes no
- * row for each member. It matches the copies in this set, and does not move with a slot.
+ * A time-ordered index for users with many conversations. It contains their direct conversations
+ * and the groups that they have left. It omits their current groups, so that a message to a group
+ * writes no row for each member. It matches the copies in this set, and does not move with a slot.
  */
 export class StoredOrders {
   readonly #tables: Tables
@@ -155,7 +161,9 @@ export class StoredOrders {
     return this.#orders.ofSlot(rows, slot, uid)
   }
 
-  /** Adds up to `count` further conversations of a user. From now on, `update` follows them all. */
+  /**
+   * Indexes up to `count` more of a user's conversations. `update` tracks all of them from now on.
+   */
   build({ rows, space }: Entry, user: UserRef, count: number): void {
     const { sessions, users } = this.#tables
     const { slot, uid } = user
@@ -180,7 +188,7 @@ export class StoredOrders {
     return this.#filter.ofGroup(rows).hashes.size > 0
   }
 
-  /** Attempts the reads of `update` for a new message in a direct session. */
+  /** Prefetches the rows that `update` reads for a new message in a direct session. */
   plan(attempt: Attempt, rows: RowReader, user: UserRef, session: string): void {
     if (!attempt(() => this.#filter.ofGroup(rows).hashes.has(hashOf(user.uid)))) return
     attempt(() => this.of(rows, user))
@@ -190,7 +198,7 @@ export class StoredOrders {
 
   /**
    * Records that the entry may have changed the position of a conversation.
-   * @param uid undefined for both members of a direct conversation.
+   * @param uid the affected user, or undefined for both members of a direct conversation.
    */
   note(row: SessionRow, uid?: string): void {
     if (uid !== undefined || !isGroup(row.session)) this.#noted.push({ row, uid })
@@ -224,7 +232,7 @@ export class StoredOrders {
     if (time.atMs === atMs) return
     if (time.atMs !== undefined) rows.delete(keyOf(user, { atMs: time.atMs, session }))
     if (atMs !== undefined) rows.put(keyOf(user, { atMs, session }), positionValue)
-    // The user has joined again. The leader adds the group to those that it sorts in memory.
+    // The user has rejoined the group, so the leader must add it to the list sorted in memory.
     else this.#tables.ownChanged(row, user.uid)
     order.size += Number(atMs !== undefined) - Number(time.atMs !== undefined)
     this.#orders.touch(order)

@@ -3,7 +3,7 @@ import { name } from '#protocol/packets/layouts.ts'
 import type { Row, RowCatalog } from '../rows/row-kind.ts'
 import { type RowReader, SetWideTable } from '../rows/row-table.ts'
 
-/** One run of a gateway process. */
+/** One incarnation of a gateway process. */
 export interface TransferInstance {
   readonly transferId: string
   readonly transferBootId: number
@@ -19,7 +19,7 @@ const stored = list(struct({ transferId: name, transferBootId: id48(), alive: bo
 export const instancesMax = 2_048
 
 /**
- * The ids of instances, by boot id. Each delivery needs one, and formatting a 48-bit number is
+ * Caches instance ids by boot id. Every delivery needs the id, and formatting a 48-bit number is
  * slow.
  */
 const knownIds = new Map<number, { readonly transferId: string; readonly id: string }>()
@@ -105,8 +105,8 @@ export class Transfers extends SetWideTable<TransfersRow> {
 }
 
 /**
- * Drops the instance that died first, at the limit. Its routes still count as dead, because only
- * known live instances are alive.
+ * Evicts the longest-dead instance if the limit is reached. Its routes still count as dead, because
+ * only known live instances are alive.
  */
 function makeRoom(row: TransfersRow): boolean {
   if (row.instances.size < instancesMax) return true

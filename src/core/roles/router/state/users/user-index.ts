@@ -14,7 +14,9 @@ interface UserRow extends Row {
   /** The number of the user's direct sessions. */
   sessionCount: number
   groupCount: number
-  /** The user has not connected since their first conversation, so is not counted as new yet. */
+  /**
+   * Whether the user is not yet counted as new, having not connected since the first conversation.
+   */
   isUncounted: boolean
 }
 
@@ -26,7 +28,7 @@ interface UserPageRow extends Row {
   sessions: string[]
 }
 
-/** The positions of the groups that a user has left: ranges [`from`, `to`). Ascending. */
+/** The index positions of the groups that a user has left, as ascending [`from`, `to`) ranges. */
 interface LeftRunsRow extends Row {
   runs: { from: number; to: number }[]
 }
@@ -50,10 +52,11 @@ export function sessionsOfPage(page: Buffer): string[] {
 }
 
 /**
- * uid → sessions, in the order in which they were added. Paged, so that a new session of a user
- * with many sessions writes one small row. Groups have pages of their own: slot moves find them by
- * slot, and heartbeats need them without the others. `groups` skips those that the user has left.
- * Their names stay, because search, export and erasure must find their messages.
+ * Lists each user's sessions in the order in which they were added. The list is paged, so that
+ * adding a session always writes just one small row. Groups have pages of their own: slot moves
+ * find them by slot, and heartbeats need them without the direct sessions. `groups` skips those
+ * that the user has left. Their names stay, because search, export and erasure must find their
+ * messages.
  */
 export class UserIndex {
   readonly #users: SlotTable<UserRow>
@@ -92,7 +95,7 @@ export class UserIndex {
         ...storedAs(userPage.codec)
       })
     this.#pages = { sessionCount: pages(userPage.name), groupCount: pages('user-group-page') }
-    // Both tables of left groups match the rosters in this set, so they do not move to another set.
+    // Both left-group tables are derived from this set's rosters, so they do not move with a slot.
     this.#leftRuns = new SlotTable<LeftRunsRow>(catalog, {
       name: 'user-left-runs',
       version: 1,
@@ -125,7 +128,7 @@ export class UserIndex {
 
   /**
    * Adds a session to a user's index. The caller must know that it is not there yet.
-   * @returns true if it is the user's first.
+   * @returns true if it is the user's first session.
    */
   add(rows: RowReader, slot: number, uid: string, session: string): boolean {
     const count = isGroup(session) ? 'groupCount' : 'sessionCount'
@@ -140,7 +143,7 @@ export class UserIndex {
     return user.sessionCount + user.groupCount === 1
   }
 
-  /** Sets whether the statistics have yet to count a user. Returns whether that is a change. */
+  /** Sets whether the statistics have yet to count a user. Returns true if the flag changed. */
   setUncounted(rows: RowReader, slot: number, uid: string, isUncounted: boolean): boolean {
     const user = this.#user(rows, slot, uid)
     if (user.isUncounted === isUncounted) return false
@@ -148,7 +151,7 @@ export class UserIndex {
     return true
   }
 
-  /** Attempts the reads of `add` for a direct session. Most users have only their first page. */
+  /** Prefetches the rows that `add` reads for a direct session. Most users have only one page. */
   planAdd(attempt: Attempt, rows: RowReader, slot: number, uid: string): void {
     const count = attempt(() => this.#user(rows, slot, uid).sessionCount) ?? 0
     const id = `${Math.floor(count / sessionsPerRow)}/${uid}`
@@ -156,10 +159,9 @@ export class UserIndex {
   }
 
   /**
-   * The sessions with other users, then the groups. The iteration may span several entries: entries
-   * never remove sessions.
-   *
-   * @param skip the number of sessions to begin after.
+   * Yields the user's direct sessions, and then the groups. The iteration may span several log
+   * entries, because sessions are never removed.
+   * @param skip the number of leading sessions to skip.
    */
   *sessions(rows: RowReader, slot: number, uid: string, skip = 0): Generator<string, void> {
     const { sessionCount } = this.#user(rows, slot, uid)
@@ -167,12 +169,12 @@ export class UserIndex {
     yield* this.#list(rows, slot, uid, 'groupCount', Math.max(skip - sessionCount, 0))
   }
 
-  /** All groups of which the user is a member, and others that are not marked as left yet. */
+  /** Yields the user's current groups, plus any former groups not yet marked as left. */
   *groups(rows: RowReader, slot: number, uid: string): Generator<string, void> {
     for (const [, session] of this.#unmarkedGroups(rows, slot, uid)) yield session
   }
 
-  /** The first position of a group, from this one on, that is not marked as left. */
+  /** Returns the first group position, at or after `position`, that is not marked as left. */
   skipLeft(rows: RowReader, slot: number, uid: string, position: number): number {
     const { runs } = this.#leftRuns.ofSlot(rows, slot, uid)
     return runs.find(({ from, to }) => from <= position && position < to)?.to ?? position
@@ -182,7 +184,7 @@ export class UserIndex {
     return this.#leftGroups.peek(rows, slot, `${session}/${uid}`).position !== undefined
   }
 
-  /** Removes groups from `groups`. The user must not be a member by their rosters in this set. */
+  /** Hides groups from `groups`. This set's rosters must show that the user has left them. */
   markLeft(rows: RowReader, slot: number, uid: string, sessions: ReadonlySet<string>): void {
     const row = this.#leftRuns.ofSlot(rows, slot, uid)
     const all = [...row.runs]
@@ -201,7 +203,7 @@ export class UserIndex {
     this.#leftRuns.touch(row)
   }
 
-  /** Undoes `markLeft`. False, without a write, for a group without a mark. */
+  /** Undoes `markLeft`. Returns false, and writes nothing, if the group is not marked. */
   unmarkLeft(rows: RowReader, slot: number, uid: string, session: string): boolean {
     if (!this.isMarkedLeft(rows, slot, uid, session)) return false
     const mark = this.#leftGroups.ofSlot(rows, slot, `${session}/${uid}`)
@@ -219,8 +221,8 @@ export class UserIndex {
   }
 
   /**
-   * The groups that are not marked as left, with their positions. It reads no page that has only
-   * groups that were left.
+   * Yields the groups not marked as left, with their positions. Pages that contain only left groups
+   * are not read.
    */
   *#unmarkedGroups(rows: RowReader, slot: number, uid: string): Generator<[number, string], void> {
     const { groupCount } = this.#user(rows, slot, uid)
