@@ -3,15 +3,15 @@ import { gatewayRank, gatewayRanks } from '#limits/gateway-rank.ts'
 import type { TransferEntry } from '#protocol/table/table.ts'
 import type { TableView } from '#protocol/table/table-view.ts'
 
-/** Limit on the packet's field. */
+/** The maximum number of addresses that the packet field can hold. */
 const maxAddresses = 64
 
 /**
- * Client addresses of the gateways of a set that accept clients. Only those of one scheme: a
- * browser cannot use `tcp://`. Gateways in drained zones are listed only if there is no other.
- *
- * @param standbys ids of the gateways that are listed only if no regular one is left.
- * @param isWanted which gateways count. Default: all.
+ * Returns the client addresses of a set's gateways that are accepting clients. Only addresses with
+ * the given scheme are included, since a browser cannot use `tcp://`. Gateways in drained zones are
+ * listed only as a last resort.
+ * @param standbys the ids of gateways to list only if no regular gateway is available.
+ * @param isWanted filters the gateways. By default, all are considered.
  */
 export function addressesOf(
   view: TableView,

@@ -32,7 +32,7 @@ export class GatewayList {
   /**
    * Sends the list, unless the client has it already.
    * @param connections the number of connections at this gateway.
-   * @param idleReconnectMs see GATEWAYS.
+   * @param idleReconnectMs the window over which idle devices reconnect; see GATEWAYS.
    */
   tell(connection: Connection, connections: number, idleReconnectMs: number): void {
     const reconnectMs = reconnectWindowMs(connections)

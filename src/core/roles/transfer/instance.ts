@@ -5,9 +5,9 @@ import type { RouteClient } from '../route/route-client.ts'
 import type { ConnectionTable } from './connections/connection-table.ts'
 
 /**
- * One run of a gateway. Its `bootId` is part of all its routes, and a lease at the set's router
- * leader keeps those routes alive. When the lease has expired, the routes are deleted, and the
- * gateway continues under a new id.
+ * One incarnation of a gateway. Its `bootId` is part of all its routes, and a lease at the set's
+ * router leader keeps those routes alive. When the lease has expired, the routes are deleted, and
+ * the gateway continues under a new id.
  */
 export class Instance {
   readonly #env: RoleEnv
@@ -17,7 +17,9 @@ export class Instance {
   readonly #renewMs: number
   readonly #onExpired: () => void
   #bootId: number
-  /** Each renewal names these entries, so that the leader notices if its log lacks any routes. */
+  /**
+   * The log entries that registered routes. Renewals list them, so the leader can detect a loss.
+   */
   #registrations: LogMark[] = []
   #renewing = false
   #nextAtMs: number
@@ -40,7 +42,7 @@ export class Instance {
     this.#renewedAtMs = env.nowMs()
   }
 
-  /** Time since the last renewal of the lease; before the first one, since the start. */
+  /** The time since the last lease renewal, or since startup if there has been none. */
   get silentMs(): number {
     return this.#env.nowMs() - this.#renewedAtMs
   }
@@ -57,7 +59,7 @@ export class Instance {
     else this.#registrations = [...this.#registrations, { branch, index }].slice(-registrationsKept)
   }
 
-  /** The leader reports that the lease of `bootId` has expired; ignored for an earlier id. */
+  /** Handles the leader's report that the lease of `bootId` expired. Old boot ids are ignored. */
   expired(bootId: number): void {
     if (bootId !== this.#bootId) return
     this.#bootId = this.#env.random.id48()

@@ -5,7 +5,7 @@ import type { UserCredential } from '#protocol/table/access/credentials.ts'
 
 /** The user and the expiry of a valid connect token. */
 export interface TokenClaim extends UserCredential {
-  /** Wall clock. */
+  /** The wall-clock time at which the token expires. */
   readonly expiresAtMs: number
 }
 
@@ -16,27 +16,27 @@ export interface TransferLimits {
   /** Maximum client connections, enforced by the listener. */
   readonly connections: number
   readonly handshakeTimeoutMs: number
-  /** An estimate of the capacity of this gateway, until it has measured a higher one. */
+  /** The gateway's estimated sign-in capacity, used until it measures a higher rate. */
   readonly signInsPerSecond: number
-  /** Unanswered requests of one connection. */
+  /** The maximum number of unanswered requests per connection. */
   readonly unackedPerConnection: number
   /**
-   * Rate at which a user may read through this gateway: message bodies and a cost per message;
-   * 0 = no limit.
+   * The per-user read rate limit on this gateway, counting message bodies plus a fixed cost per
+   * message. 0 means no limit.
    */
   readonly readBytesPerSecond: number
   readonly bodyBytes: number
-  /** Only announced to clients; routers enforce it. */
+  /** The edit window. The gateway only announces it to clients; routers enforce it. */
   readonly editWindowMs: number
-  /** Requests to logic in flight or waiting, for all connections together. */
+  /** The maximum number of in-flight and queued logic requests, across all connections. */
   readonly pending: number
-  /** Size of unanswered messages, for all connections together. */
+  /** The maximum total size of unanswered messages, across all connections. */
   readonly heldBytes: number
-  /** The same limit per user, including the cost of each message. */
+  /** Like `heldBytes`, but per user, and including the per-message cost. */
   readonly heldBytesPerUser: number
-  /** Payload size at which a PUSH is complete and the next one begins. */
+  /** The payload size at which a PUSH is full and a new packet is started. */
   readonly pushBytes: number
-  /** Sessions of one connection whose pushes are watched for an acknowledgement. */
+  /** The maximum number of sessions per connection whose unacknowledged pushes are tracked. */
   readonly watchedSessions: number
   /** Whether users must stay within their tenants. */
   readonly isolatesTenants: boolean
@@ -49,7 +49,7 @@ export interface TransferTimes {
   readonly submitDeadlineMs: number
   /** Deadline of REGISTER, SYNC, HISTORY_READ, and of one attempt at UNREGISTER. */
   readonly requestDeadlineMs: number
-  /** Shortest timeout of an attempt at one logic; slow responses raise it up to four times. */
+  /** The minimum timeout per attempt at a logic. Slow responses raise it by a factor of up to 4. */
   readonly attemptMs: number
   readonly renewMs: number
   readonly announceMs: number
@@ -61,7 +61,7 @@ export interface TransferTimes {
 export interface HandlerSettings {
   /** An instance that is silent for this long is lost. */
   readonly silenceMs: number
-  /** How often a request with a key may run again after the loss of its instance. */
+  /** How many times a request with an idempotency key may be retried after its instance is lost. */
   readonly retries: number
   /** The number of instances that each of these services should have. */
   readonly services: readonly {
@@ -88,7 +88,7 @@ export interface TransferOptions {
   /** Ids of the standby gateways of all sets. */
   readonly standbys?: readonly string[]
   readonly version: string
-  /** Arbiters to contact before a table names them. */
+  /** The arbiters to contact until a routing table is available. */
   readonly arbiters: readonly EndpointId[]
   readonly limits: TransferLimits
   readonly times: TransferTimes

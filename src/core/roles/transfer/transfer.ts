@@ -64,7 +64,7 @@ const badDeviceId = /^$|[\u0000-\u001f\u007f-\u009f]/
 
 export type Admission = TokenClaim & PayloadOf<'CONNECT'>
 
-/** The user and device of a connection, from its first packet; or why it is refused. */
+/** Returns the user and device from a connection's first packet, or an error code to refuse it. */
 function admitted(received: Packet, verifyToken: VerifyToken): Admission | ErrorCode {
   if (received.kind !== 'CONNECT') return 'UNEXPECTED_PACKET'
   const connect = received.payload
@@ -79,7 +79,7 @@ const setSilentMs = 10_000
 /** How long REGISTER is retried for a client that can wait. It keeps its place in the queue. */
 const patientRegisterMs = 30_000
 
-/** How long a sign-in can queue. MQTT clients cannot wait: QUEUED does not extend their timeout. */
+/** Returns a sign-in's priority. MQTT clients cannot wait: QUEUED does not extend their timeout. */
 function urgencyOf({ canWait, isUrgent }: Admission, { scheme }: Connection): Urgency {
   if (!canWait || isTranslated(scheme)) return 'impatient'
   return isUrgent ? 'urgent' : 'idle'
@@ -205,7 +205,7 @@ export class Transfer implements TransferRole {
     this.#ticks = new TickList([...this.#requests.ticking(), this.#rooms, this.handlers, upkeep])
   }
 
-  /** Identifies this run of the gateway in routes and leases. */
+  /** Identifies this incarnation of the gateway in routes and leases. */
   get transferBootId(): number {
     return this.#instance.bootId
   }
@@ -500,7 +500,7 @@ export class Transfer implements TransferRole {
     this.#links.send(connection.connId, packet('REDIRECT', { addresses }))
   }
 
-  /** The client may reconnect with a higher connSeq than that of the current connection. */
+  /** Refuses an outdated connection. The client may reconnect with a value above `connSeq`. */
   #refuseOlder(connection: Connection, connSeq: number): void {
     this.#kick(connection, 'same-device', connection.route, connSeq)
   }
@@ -577,7 +577,7 @@ export class Transfer implements TransferRole {
     else this.#kick(connection, reason, by)
   }
 
-  /** The lease has expired: all routes are invalid, and all clients have to reconnect. */
+  /** Makes all clients reconnect, because the lease has expired and all routes are invalid. */
   #reconnectAll(withinMs: number): void {
     const connections = this.#connections.all()
     this.#closer.forget()
@@ -646,14 +646,14 @@ export class Transfer implements TransferRole {
     this.#signIns.remove(connection)
     this.#wheel.cancel(connection)
     this.departure.closed(connection)
-    // While it is opening, the response to REGISTER decides whether there is a route to unregister.
+    // For an `opening` connection, the REGISTER response decides if a route must be unregistered.
     if (phase === 'open') this.#closer.close(connection)
   }
 }
 
 type DeliveredItem = PayloadOf<'DELIVER'>['items'][number]
 
-/** What routers send about the connections of one run of a gateway. */
+/** The packets that routers send about the connections of one gateway incarnation. */
 type ConnectionPacket = Packet<'DELIVER' | 'EVICT' | 'NOTIFY' | 'UNWATCH'>
 
 function isForConnections(received: Packet): received is ConnectionPacket {

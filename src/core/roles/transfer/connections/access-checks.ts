@@ -16,13 +16,17 @@ import type { Watches } from '../delivery/watches.ts'
 import type { LogicCaller } from '../requests/logic-caller.ts'
 import type { Connection } from './connection.ts'
 
-/** No packet announces that a guest has lost a common group, so guests are checked often. */
+/**
+ * The check interval for guests. It is short, since no packet reports the loss of a shared group.
+ */
 const guestIntervalMs = 10_000
-/** For other users, a check only detects a lost EVICT or UNWATCH, or a changed setting. */
+/**
+ * The interval for other users, where checks only catch a lost EVICT or UNWATCH, or a new setting.
+ */
 const userIntervalMs = 300_000
 /** A check that has not succeeded after this time is retried, and presence is hidden meanwhile. */
 const retryMs = 10_000
-/** Maximum pending checks. Further ones fail, so they cannot fill the retry queue in an outage. */
+/** The maximum pending checks. Excess checks fail, so an outage cannot fill the retry queue. */
 const pendingMax = 1_000
 
 interface AccessCheckPorts {
@@ -43,7 +47,7 @@ export class AccessChecks {
     this.#ports = ports
   }
 
-  /** The set has accepted the connection with a token that was issued at this time. */
+  /** Records that the set accepted the connection's token, which was issued at `issuedAtMs`. */
   confirm(connection: Connection, issuedAtMs: number): void {
     if (issuedAtMs !== connection.tokenIssuedAtMs) return
     connection.access = 'confirmed'
@@ -51,7 +55,9 @@ export class AccessChecks {
     connection.accessCheckAtMs = this.#env.nowMs() + intervalMs
   }
 
-  /** Only the set knows whether the token of another sign-in is revoked. */
+  /**
+   * Schedules a check if the token is from another sign-in: only the set knows if it is revoked.
+   */
   tokenRenewed(connection: Connection, issuedAtMs: number): void {
     if (issuedAtMs === connection.tokenIssuedAtMs) return
     connection.tokenIssuedAtMs = issuedAtMs

@@ -9,7 +9,7 @@ export class ConnectionTable {
   readonly #byDevice = new Map<string, Connection>()
   /** Number of open connections by uid. */
   readonly #ofUser = new Map<string, number>()
-  /** Number of open connections by their partition in `#space`, without those of probes. */
+  /** The number of open connections per partition of `#space`, excluding probes. */
   readonly #ofPartition = new Map<string, number>()
   #space: SlotSpace | undefined
 
@@ -18,7 +18,7 @@ export class ConnectionTable {
     return this.#ofUser.size
   }
 
-  /** The number of the open connections of a user. */
+  /** Returns the number of connections that a user has open. */
   countOf(uid: string): number {
     return this.#ofUser.get(uid) ?? 0
   }
@@ -42,7 +42,7 @@ export class ConnectionTable {
     return this.#byId.get(connId)
   }
 
-  /** A copy, so that connections may be removed during the iteration. */
+  /** Returns a copy of the list, so that connections can be removed while iterating. */
   all(): Connection[] {
     return [...this.#byId.values()]
   }
@@ -56,14 +56,14 @@ export class ConnectionTable {
     return this.#byDevice.get(deviceKey(uid, deviceId))
   }
 
-  /** `opening` → `open`; from now on it is the connection of its device. */
+  /** Moves a connection from `opening` to `open`, making it its device's current connection. */
   open(connection: Connection): void {
     connection.phase = 'open'
     this.#byDevice.set(keyOf(connection), connection)
     this.#countUser(connection.uid, 1)
   }
 
-  /** Any phase → `closed`. */
+  /** Removes a connection in any phase, and marks it as `closed`. */
   remove(connection: Connection): void {
     if (!this.#byId.delete(connection.connId)) return
     if (connection.phase === 'open') this.#countUser(connection.uid, -1)

@@ -6,7 +6,7 @@ import type { Page, Route } from '#protocol/packets/layouts.ts'
 import type { Packet } from '#protocol/packets/packet.ts'
 import type { RecentPushes } from './recent-pushes.ts'
 
-/** A user whom connections of this gateway watch. */
+/** A user whose presence is watched by connections on this gateway. */
 export interface Watched {
   readonly uid: string
   readonly watches: Set<Watch>
@@ -16,14 +16,14 @@ export interface Watched {
   heardMs: number
 }
 
-/** What one connection watches. */
+/** One connection's presence subscription. */
 export interface Watch {
   readonly connection: Connection
-  /** Subscribed users who have sent a message to the user of the connection. */
+  /** The watched users who have sent a message to the connection's user. */
   readonly contacts: Watched[]
-  /** The other subscribed users. Their presence is not sent. */
+  /** The remaining watched users, whose presence is not sent. */
   readonly others: Set<string>
-  /** The connection gets an empty list, because its permissions could not be checked. */
+  /** If true, the connection gets an empty list, because its permissions could not be checked. */
   isHidden?: boolean
   end(): void
 }
@@ -41,7 +41,7 @@ export interface KeptPush {
   readonly untilMs: number
 }
 
-/** Messages of one session that were pushed and not acknowledged: `from` … `upTo`. */
+/** A session's pushed but unacknowledged messages, from `from` to `upTo`. */
 export interface Unacked {
   readonly session: string
   from: number
@@ -52,7 +52,7 @@ export interface Unacked {
   dueAtMs: number
   /** Whether a retransmission is being read or is queued. */
   isRepeating: boolean
-  /** In a group: the message `upTo`, as this connection got it. */
+  /** For a group, the message `upTo` as it was pushed to this connection. */
   newest: KeptPush | undefined
 }
 
@@ -65,11 +65,13 @@ export class Connection implements WheelEntry {
   readonly scheme: ClientScheme
   /**
    * `new`: no valid CONNECT yet. `opening`: its route is being registered. `closed`: only pending
-   * answers still refer to it. `forwarded`: its transport carries it to its user's set.
+   * responses still refer to it. `forwarded`: the transport proxies it to the user's set.
    */
   phase: 'new' | 'opening' | 'open' | 'forwarded' | 'closed' = 'new'
   uid = ''
-  /** The requests of a guest pass through `GuestGate`. Until `open`, only the token says so. */
+  /**
+   * Whether requests must pass `GuestGate`. Until the phase is `open`, this comes from the token.
+   */
   isGuest = false
   slot = -1
   route: Route | undefined
@@ -84,36 +86,32 @@ export class Connection implements WheelEntry {
   /** Defined while a periodic heartbeat is unanswered. */
   recentPushes: RecentPushes | undefined
   pause: Pause | undefined
-  /**
-   * Time at which the connection is closed after the client was asked to leave; 0 = it may stay.
-   */
+  /** The deadline for a client that was asked to leave, or 0 if it has not been asked. */
   leaveByMs = 0
-  /** Wall clock. */
+  /** The wall-clock time at which the token expires. */
   tokenExpiresAtMs = Number.POSITIVE_INFINITY
-  /** Time before the expiry at which the client is asked for a new token; 0 after that. */
+  /** How long before expiry the client is asked for a new token. Reset to 0 once it is asked. */
   tokenNoticeMs = 0
   /** When the last new token arrived. */
   tokenAtMs = Number.NEGATIVE_INFINITY
   /** Identifies the sign-in of the newest token. */
   tokenIssuedAtMs = 0
-  /** The account that the first token names, if it names one. */
+  /** The account id from the connection's first token, if any. */
   accountId: string | undefined
-  /**
-   * See `AccessChecks`. `due`: the token is new. `checking`: the last check has no response yet.
-   */
+  /** The `AccessChecks` state: `due` for a new token, and `checking` while awaiting a response. */
   access: 'confirmed' | 'due' | 'checking' = 'confirmed'
   accessCheckAtMs = Number.POSITIVE_INFINITY
   /** Pages to push at the end of the turn. */
   turnPages: Page[] | undefined
   /** One entry for each session. There are usually only a few. */
   unacked: Unacked[] | undefined
-  /** The groups that the device shows. Undefined unless it is passive. */
+  /** The groups that a passive device is displaying. Undefined for other devices. */
   shown: readonly string[] | undefined
   /** Undefined unless the client has sent WATCH. */
   watch: Watch | undefined
   /** Undefined unless the client has sent ROOM_JOIN. */
   rooms: Set<JoinedRoom> | undefined
-  /** The last list that was sent. */
+  /** The last gateway list that was sent to the client. */
   gateways: Packet<'GATEWAYS'> | undefined
 
   constructor(connId: number, scheme: ClientScheme, nowMs: number, idleMs: number) {
@@ -123,7 +121,9 @@ export class Connection implements WheelEntry {
     this.idleMs = idleMs
   }
 
-  /** A client sends no heartbeat while it waits for the response, so its idle timer starts now. */
+  /**
+   * Ends a heartbeat and restarts the idle timer, as clients do not ping while awaiting a reply.
+   */
   endPing(nowMs: number): void {
     this.heardAtMs = nowMs
     this.pinging = false
@@ -159,7 +159,7 @@ export class Connection implements WheelEntry {
     return added
   }
 
-  /** @returns false if the user has sent all of these messages. */
+  /** Records an acknowledgement. Returns false if it covers only the user's own messages. */
   acked(session: string, msgid: number, dueAtMs: number): boolean {
     const known = this.unackedOf(session)
     if (!known || msgid < known.from) return true

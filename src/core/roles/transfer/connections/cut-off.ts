@@ -10,8 +10,9 @@ import type { Departure } from './departure.ts'
 /** A gateway is considered to have lost its lease after this many missed renewals. */
 const silentRenewals = 1.5
 /**
- * Another gateway must report its lease for this many renewal intervals. After an election, the
- * gateways find the new leader at different times, and the slower ones must keep their clients.
+ * The number of renewal intervals for which another gateway must keep reporting a lease. After an
+ * election, the gateways find the new leader at different times, and the slower ones must keep
+ * their clients.
  */
 const reportedRenewals = 2.5
 
@@ -27,8 +28,9 @@ export interface CutOffOptions {
 
 /**
  * Makes a gateway without a lease shed its clients if another gateway may serve them: when another
- * one reports a lease, when its machine is isolated, or when it is on the minority side of a
- * partition. A set that only lacks a leader keeps its clients, and causes no reconnect storm.
+ * gateway reports a lease, when this gateway's machine is isolated, or when it is on the minority
+ * side of a partition. A set that only lacks a leader keeps its clients, and causes no reconnect
+ * storm.
  */
 export class CutOff {
   readonly #env: RoleEnv
@@ -38,7 +40,7 @@ export class CutOff {
   readonly #up = new Set<EndpointId>()
   /** The peers whose processes have exited. */
   readonly #exited = new Set<EndpointId>()
-  /** The gateways that report a lease while this one has none: their first and last report. */
+  /** The first and last report times of gateways that hold a lease while this gateway does not. */
   readonly #reports = new Map<
     EndpointId,
     { readonly firstAtMs: number; readonly lastAtMs: number }
@@ -59,7 +61,7 @@ export class CutOff {
 
   /**
    * The last table seen while the lease was valid. Arbiters that are cut off together with this
-   * gateway mark the working side as down in later ones.
+   * gateway mark the working side as down in later tables.
    */
   get leasedTable(): TableView {
     return this.#leasedTable ?? this.#env.table()
@@ -78,7 +80,7 @@ export class CutOff {
     this.#reports.delete(peer)
   }
 
-  /** Another gateway has answered the poll. */
+  /** Called when another gateway responds to the poll. */
   onReport(gateway: EndpointId, hasLease: boolean): void {
     const lastAtMs = this.#env.nowMs()
     const firstAtMs = this.#reports.get(gateway)?.firstAtMs ?? lastAtMs
@@ -103,12 +105,12 @@ export class CutOff {
     this.#departure.setCutOff(cutOff)
   }
 
-  /** Whether the lease is renewed in time, but the other gateway is not connected. */
+  /** Whether this gateway holds its lease, but has no link to the given gateway. */
   missesOnly(gatewayId: string): boolean {
     return this.hasLease && !this.#up.has(transferEndpoint(gatewayId))
   }
 
-  /** Whether another gateway is cut off together with this one, and would send clients back. */
+  /** Whether another gateway is on our side of the partition, and would send clients back. */
   includes(gatewayId: string): boolean {
     const gateway = transferEndpoint(gatewayId)
     return this.#departure.cutOff && this.#up.has(gateway) && !this.#reports.has(gateway)
@@ -134,7 +136,7 @@ export class CutOff {
     return [...this.#reports.values()].some(it => it.lastAtMs - it.firstAtMs >= leastMs)
   }
 
-  /** Whether a majority of the routers and a gateway are silent, and so may work elsewhere. */
+  /** Whether most routers and another gateway are unreachable, and so may be serving without us. */
   #isInMinority(): boolean {
     const { setId, nodeId: own } = this.#options
     const { routers = [], transfers = [] } = this.leasedTable.set(setId) ?? {}

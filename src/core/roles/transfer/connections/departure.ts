@@ -10,11 +10,11 @@ import type { Connection } from './connection.ts'
 import type { ConnectionTable } from './connection-table.ts'
 import { Drain, reconnectWindowMs } from './drain.ts'
 
-/** A client leaves within this time after it was asked to. */
+/** The time that a client is given to disconnect after it is asked to leave. */
 const withinMs = 200
 /** Grace period for the last packets of a client that ignores a request to leave. */
 const graceMs = 3_000
-/** A process that stops waits this long for `openRequests`. Its roles have 8 s to shut down. */
+/** How long a stopping process waits for `openRequests`. Its roles have 8 s to shut down. */
 const openRequestsMs = 7_000
 /** Window in which the clients of an isolated gateway leave. */
 const cutOffWindowMs = 500
@@ -34,7 +34,7 @@ export interface DepartureOptions {
   watch(connection: Connection, atMs: number): void
   /** Announces to the arbiters whether the gateway is leaving. */
   announce(): void
-  /** Whether this gateway could serve, and another one seems dead although the table says `up`. */
+  /** Whether this gateway is healthy, while the given gateway seems dead but is listed as `up`. */
   isDoubted(gatewayId: string): boolean
   /** What `CutOff` knows about the other gateways. */
   partition(): {
@@ -45,31 +45,31 @@ export interface DepartureOptions {
 }
 
 /**
- * Sends the clients of a gateway to others: because an operator drains it or its zone, because it
- * has lost contact with its set, or because its process stops. A drain lasts until it is cancelled,
- * or until the process stops (except for a zone drain). While no other gateway of the set is up
- * that they can connect to, an unforced drain keeps its clients and accepts new ones.
+ * Moves a gateway's clients to other gateways when an operator drains it or its zone, when it loses
+ * contact with its set, or when its process stops. A drain lasts until it is cancelled, or until
+ * the process stops (except for a zone drain). If the set has no other gateway that the clients can
+ * use, an unforced drain keeps its clients and accepts new ones.
  */
 export class Departure {
   readonly #env: RoleEnv
   readonly #links: ClientLinks
   readonly #connections: ConnectionTable
   readonly #options: DepartureOptions
-  /** The current drain, by the scheme of the clients. */
+  /** The current drains, one per client scheme. */
   #drains: ReadonlyMap<ClientScheme, Drain> | undefined
-  /** Send clients away even if the set has no other gateway. */
+  /** Whether to send clients away even if the set has no other gateway. */
   #forced = false
-  /** Connections that were asked to leave and are closed. */
+  /** The number of connections that closed after being asked to leave. */
   #moved = 0
   /**
-   * Why this gateway drains, apart from its zone. `cutOff`: the drain started automatically, and
-   * ends when the set is reachable again.
+   * Why this gateway is draining, not counting a zone drain. A `cutOff` drain starts automatically,
+   * and ends when the set is reachable again.
    */
   #cause: 'operator' | 'cutOff' | undefined
   #isZoneDrained = false
   #stopAtMs: number | undefined
   #waitsUntilMs = 0
-  /** The clients whose turn has come, and who are asked to leave when their requests have ended. */
+  /** Clients that are due to leave, and will be asked to once their requests have finished. */
   readonly #finishing = new Set<Connection>()
 
   constructor(
@@ -111,16 +111,16 @@ export class Departure {
     return this.stopping || connection.leaveByMs > 0 || this.#finishing.has(connection)
   }
 
-  /** Connections that have left because of the drain; undefined while there is no drain. */
+  /** The number of connections that the drain has moved, or undefined if there is no drain. */
   get moved(): number | undefined {
     return this.#drains === undefined ? undefined : this.#moved
   }
 
   /**
-   * Accepts no more clients and sends the existing ones to other gateways of the set, evenly over
-   * `windowMs` (undefined: a window that depends on their number).
-   * @param forced even if there is no other gateway. @returns false when the same drain is already
-   * in progress.
+   * Stops accepting clients, and moves the existing clients to the set's other gateways.
+   * @param windowMs the period over which clients leave. If undefined, it depends on their number.
+   * @param forced if true, drains even if there is no other gateway.
+   * @returns false if the same drain is already in progress.
    */
   drain(windowMs: number | undefined, forced: boolean): boolean {
     const before = this.#cause
@@ -133,7 +133,8 @@ export class Departure {
   }
 
   /**
-   * Begins a drain, unless one is in progress. @param windowMs receives the number of connections.
+   * Begins a drain, unless one is in progress.
+   * @param windowMs computes the drain window from the number of connections.
    */
   #begin(windowMs: (connections: number) => number): void {
     if (this.#drains !== undefined) return
@@ -172,8 +173,8 @@ export class Departure {
   }
 
   /**
-   * The gateway has lost contact with its set: starts an unforced drain, unless there is one
-   * already. Or contact is restored.
+   * Starts an unforced drain when the gateway loses contact with its set, unless it is already
+   * draining. Cancels that drain when contact is restored.
    */
   setCutOff(cutOff: boolean): void {
     if (!cutOff) {
@@ -235,7 +236,7 @@ export class Departure {
     return !this.cutOff && this.#options.openRequests.has(connection)
   }
 
-  /** Postpones the turn of the clients with open requests, and returns the others. */
+  /** Holds back the clients that have requests in flight, and returns the others. */
   #holdBack(due: readonly Connection[]): Connection[] {
     for (const connection of due) if (this.#mustFinish(connection)) this.#finishing.add(connection)
     return due.filter(connection => !this.#finishing.has(connection))
@@ -252,8 +253,9 @@ export class Departure {
   }
 
   /**
-   * Drives shutdown. The first call asks all clients to leave. `asked`: they have time · `over`:
-   * close the remaining connections · `late`: stop waiting.
+   * Drives shutdown. The first call asks all clients to leave. Returns `asked` while they still
+   * have time, `over` when the remaining connections should be closed, and `late` when the caller
+   * should stop waiting.
    */
   stop(): 'asked' | 'over' | 'late' {
     const { stopMs } = this.#options

@@ -4,8 +4,8 @@ const leastWindowMs = 2_000
 const perConnectionMs = 2
 
 /**
- * Time in which this number of clients can reconnect without overloading the gateways: 500 per
- * second.
+ * Returns how long this many clients need to reconnect without overloading the gateways, at 500
+ * clients per second.
  */
 export function reconnectWindowMs(connections: number): number {
   return Math.max(leastWindowMs, connections * perConnectionMs)
@@ -17,13 +17,13 @@ export function reconnectWindowMs(connections: number): number {
  */
 export class Drain {
   readonly #windowMs: number
-  /** Connected clients that were not asked yet, in the order of their turns. */
+  /** The clients that have not been asked to leave yet, in the order in which they will be. */
   readonly #waiting: Set<Connection>
   #asked = 0
   #elapsedMs = 0
   #atMs: number
 
-  /** @param open all connections that are open now; use `add` for later ones. */
+  /** @param open the currently open connections. Use `add` for connections that open later. */
   constructor(nowMs: number, windowMs: number, open: readonly Connection[]) {
     this.#atMs = nowMs
     this.#windowMs = windowMs
@@ -34,14 +34,14 @@ export class Drain {
     this.#waiting.add(connection)
   }
 
-  /** The connection was closed before its turn. */
+  /** Removes a connection that closed before it was asked to leave. */
   remove(connection: Connection): void {
     this.#waiting.delete(connection)
   }
 
   /**
-   * The connections whose turn has come. @param held no client may leave now: the window is
-   * suspended.
+   * Returns the connections that should be asked to leave now.
+   * @param held if true, the drain window is paused and no connections are returned.
    */
   due(nowMs: number, held: boolean): Connection[] {
     if (!held) this.#elapsedMs += nowMs - this.#atMs

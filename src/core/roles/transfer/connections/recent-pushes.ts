@@ -5,7 +5,7 @@ const sessionsMax = 64
 
 /** Tracks the messages pushed since a heartbeat, which its cursors do not reflect. */
 export class RecentPushes {
-  /** The first consecutive messages of each session. */
+  /** The first contiguous range of messages pushed for each session. */
   #ranges: Map<string, { readonly from: number; upTo: number }> | undefined
 
   add({ session, messages }: Page): void {
@@ -19,7 +19,9 @@ export class RecentPushes {
     }
   }
 
-  /** Shortens a page of the response only at its start: a client may discard what follows a gap. */
+  /**
+   * Trims pushed messages from a page's start only, as clients may discard anything after a gap.
+   */
   omitFrom(page: Page): Page {
     const range = this.#ranges?.get(page.session)
     if (range === undefined || range.from !== page.messages[0]?.msgid) return page

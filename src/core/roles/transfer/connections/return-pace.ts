@@ -1,4 +1,4 @@
-/** The rate of sign-ins is measured over this time, which is longer than any burst of them. */
+/** The period over which the sign-in rate is measured. It is longer than any sign-in burst. */
 const periodMs = 20_000
 /** Returning devices use this share of a measured rate. The rest is for connected users. */
 const usedShare = 0.7
@@ -17,13 +17,13 @@ export class ReturnPace {
 
   /**
    * Begins with an estimated rate.
-   * @param perSecond an estimate of the sign-ins that this gateway can take.
+   * @param perSecond the estimated number of sign-ins per second that this gateway can handle.
    */
   constructor(perSecond: number) {
     this.#perSecond = perSecond
   }
 
-  /** A device has signed in. A rate that the gateway has sustained replaces a lower estimate. */
+  /** Counts a sign-in. The estimate is raised if the gateway has sustained a higher rate. */
   admitted(nowMs: number): void {
     if (nowMs >= this.#periodEndMs) {
       this.#periodEndMs = nowMs + periodMs

@@ -21,8 +21,8 @@ const copyMs = 10_000
 type Registration = Pick<Connection, 'connId' | 'uid' | 'route'>
 
 /**
- * Registers the routes of connections. Unregisters those of closed ones, and retries until the set
- * has done it. Otherwise the user would be shown online until the gateway stops.
+ * Registers each connection's route, and unregisters it when the connection closes, retrying until
+ * the set acknowledges. Otherwise the user would be shown online until the gateway stops.
  */
 export class RouteCloser {
   readonly #caller: LogicCaller
@@ -30,7 +30,7 @@ export class RouteCloser {
   readonly #nowMs: () => number
   readonly #deadlineMs: number
   readonly #recent = new Map<number, Registration>()
-  /** Oldest first. */
+  /** The routes waiting for an UNREGISTER retry, oldest first. */
   readonly #waiting = new Set<Registration>()
   /** Per connection, the time until which a duplicate REGISTER may arrive. */
   readonly #copies = new WeakMap<Registration, number>()
@@ -46,8 +46,8 @@ export class RouteCloser {
   }
 
   /**
-   * Registers the route of a connection. `issuedAtMs` is that of the connect token.
-   * @param deadlineMs default: that of other requests.
+   * Registers a connection's route. `issuedAtMs` is the connect token's issue time.
+   * @param deadlineMs the timeout. Defaults to the regular request timeout.
    */
   open(
     connection: Connection,
@@ -70,8 +70,8 @@ export class RouteCloser {
   }
 
   /**
-   * The router still has an unregistered route: UNREGISTER was overtaken by a delayed duplicate of
-   * REGISTER.
+   * Unregisters a route again if the router still has it. This happens when a delayed duplicate of
+   * REGISTER arrives after UNREGISTER.
    */
   closeAgain(connId: number): void {
     const connection = this.#recent.get(connId)
@@ -80,7 +80,7 @@ export class RouteCloser {
     this.close(connection)
   }
 
-  /** The gateway has a new id: the routes of the former one have ended with its lease. */
+  /** Drops all state when the gateway gets a new id. The old routes expired with the old lease. */
   forget(): void {
     this.#recent.clear()
     this.#waiting.clear()

@@ -8,7 +8,7 @@ import { queuedMs, signInWaitMs } from './sign-in-queue.ts'
 const firstWindow = signInRule.first
 const registered = { newerConnSeq: 0, position: { slotEpoch: 1, index: 5 } }
 
-/** A gateway whose window is full, and behind which this many idle clients wait. */
+/** Creates a gateway with a full sign-in window, and `waiting` idle clients queued behind it. */
 function storm(waiting: number) {
   const harness = new TransferHarness()
   let devices = 0

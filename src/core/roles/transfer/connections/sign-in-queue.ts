@@ -5,33 +5,36 @@ import { packet } from '#protocol/packets/packet.ts'
 import type { RoleEnv } from '#protocol/role.ts'
 import type { Connection } from './connection.ts'
 
-/** A client gives up after 8 s, and a registration may take up part of that time. */
+/**
+ * How long a sign-in is queued before it gets QUEUED or a refusal. A client gives up after 8 s, and
+ * the registration may need part of that time.
+ */
 export const signInWaitMs = 3_000
 /** QUEUED promises the next packet within this time. It is resent well before then. */
 export const queuedMs = 60_000
 const repeatMs = 40_000
 /** A client gets QUEUED immediately if this many windows of sign-ins are ahead of it. */
 const longQueueWindows = 4
-/** Connections that one tick notifies or refuses. */
+/** The maximum number of connections notified or refused per tick. */
 const duePerTick = 256
 
 const queued = packet('QUEUED', { withinMs: queuedMs, mayHurry: true })
 
 /**
- * How soon a sign-in needs its turn.
- * - `urgent`: a user waits for the connection, or it has something to send.
+ * The priority of a queued sign-in.
+ * - `urgent`: a user is waiting for the connection, or the client has something to send.
  * - `impatient`: the client does not understand QUEUED, or cannot pass it on.
  * - `idle`: all others.
  */
 export type Urgency = 'urgent' | 'impatient' | 'idle'
 
 /**
- * The class of sign-ins served first in each turn. No class is starved, because any client can
- * claim any class.
+ * The weighted round-robin order of the priority classes. No class may starve, because any client
+ * can claim any class.
  */
 const turns: readonly Urgency[] = ['urgent', 'impatient', 'urgent', 'impatient', 'urgent', 'idle']
 
-/** Calls `onDone` with whether the set has answered. */
+/** Registers a connection, and tells `onDone` whether the set responded. */
 type Register = (onDone: (isAnswered: boolean) => void) => void
 
 export interface SignInPorts {
@@ -50,15 +53,15 @@ export class SignInQueue {
   readonly #links: ClientLinks
   readonly #ports: SignInPorts
   readonly #window = new SignInWindow()
-  /** Oldest first. */
+  /** One FIFO queue per priority class. */
   readonly #queues: Readonly<Record<Urgency, Map<Connection, Register>>> = {
     urgent: new Map(),
     impatient: new Map(),
     idle: new Map()
   }
   /**
-   * The times at which waiting connections need their first packet, and later ones, in ascending
-   * order. A client that can wait stays here while it is being registered.
+   * When each waiting connection is due its first packet, or a follow-up packet, earliest first. A
+   * client that can wait stays here while it is being registered.
    */
   readonly #firstDue = new Map<Connection, number>()
   readonly #laterDue = new Map<Connection, number>()
@@ -72,7 +75,7 @@ export class SignInQueue {
     this.#ports = ports
   }
 
-  /** Sign-ins that wait for their turn. */
+  /** The number of queued sign-ins. */
   get size(): number {
     const { urgent, impatient, idle } = this.#queues
     return urgent.size + impatient.size + idle.size
@@ -88,7 +91,7 @@ export class SignInQueue {
     this.#start()
   }
 
-  /** The sign-in has become urgent. It has no effect on a connection that is not waiting. */
+  /** Raises a sign-in's priority to `urgent`. Does nothing if the connection is not queued. */
   hurry(connection: Connection): void {
     const { idle, urgent } = this.#queues
     const register = idle.get(connection)
@@ -101,7 +104,7 @@ export class SignInQueue {
     this.#laterDue.delete(connection)
   }
 
-  /** This gateway's set has acknowledged a message of a connected user. */
+  /** Records how long this gateway's set took to acknowledge a connected user's message. */
   messageAnswered(tookMs: number): void {
     this.#window.messageAnswered(tookMs, this.#env.nowMs())
   }
@@ -128,7 +131,9 @@ export class SignInQueue {
     this.#links.send(connection.connId, queued)
   }
 
-  /** After OVERLOADED a client waits longer, which must not delay it after an outage. */
+  /**
+   * Refuses a sign-in. OVERLOADED makes a client back off longer, so it is not used in an outage.
+   */
   #refuse(connection: Connection, isSetWorking: boolean): void {
     this.remove(connection)
     this.#env.metrics.count('transfer_shed_requests_total')
@@ -139,8 +144,8 @@ export class SignInQueue {
   }
 
   #start(): void {
-    // A registration may fail at once. It keeps its capacity until the next call, so that one
-    // refusal does not empty the queue.
+    // A registration may fail synchronously. Its capacity is not reused until the next call, so
+    // that one refusal cannot drain the whole queue.
     if (this.#isStarting) return
     this.#isStarting = true
     const startedMs = this.#env.nowMs()

@@ -10,7 +10,7 @@ import type { Connection } from './connection.ts'
  * remaining time if that is later.
  */
 const noticeMs = 30_000
-/** Minimum interval between two tokens of one connection: each costs an HMAC. */
+/** The minimum interval between a connection's token renewals, each of which costs an HMAC. */
 const renewalIntervalMs = 1_000
 
 /**
@@ -64,7 +64,7 @@ export class TokenLifetimes {
     // The set checks the account only when a connection begins.
     const { accountId = verdict.accountId } = connection
     if ((verdict.accountId ?? accountId) !== accountId) return 'TOKEN_EXPIRED'
-    // An application that caches tokens has to fetch a newer one before this one expires.
+    // Reject a token that does not extend the expiry, so that a caching app fetches a newer token.
     if (verdict.expiresAtMs <= connection.tokenExpiresAtMs) return 'TOKEN_EXPIRED'
     this.begin(connection, verdict.expiresAtMs)
     this.#links.send(connection.connId, answer(request, 'TOKEN_OK', {}))

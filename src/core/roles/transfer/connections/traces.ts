@@ -6,11 +6,11 @@ import type { Packet } from '#protocol/packets/packet.ts'
 import type { Connection } from './connection.ts'
 import type { ConnectionTable } from './connection-table.ts'
 
-/** A packet of a traced user, or the end of a connection. It has no content. */
+/** A traced user's packet or disconnect. It never includes message content. */
 export interface TraceEvent {
-  /** Increases by one within a trace. */
+  /** The event's sequence number within its trace. */
   readonly number: number
-  /** Wall clock. */
+  /** The wall-clock time of the event. */
   readonly atMs: number
   readonly device: string
   readonly fromClient: boolean
@@ -34,14 +34,14 @@ export interface Trace {
 }
 
 interface OpenTrace extends Trace {
-  /** Connection and sequence → arrival time of a pending request. */
+  /** The arrival time of each pending request, keyed by connection and sequence number. */
   readonly requests: Map<string, number>
 }
 
 const tracesMax = 8
 const eventsMax = 500
 export const traceMaxMs = 15 * 60_000
-/** The events of a trace stay readable this long after its end. */
+/** How long a trace's events stay readable after the trace ends. */
 const keepMs = 15 * 60_000
 
 /** Records the packets of a few users. Without a trace, a packet costs one comparison. */
@@ -55,7 +55,7 @@ export class Traces {
     this.#connections = connections
   }
 
-  /** Starts or extends the trace of a user; 0 ends it. Throws OVERLOADED. */
+  /** Starts or extends a user's trace, or ends it if `forMs` is 0. Throws OVERLOADED. */
   set(uid: string, forMs: number): void {
     const nowMs = this.#clock.wallMs()
     const untilMs = nowMs + Math.min(forMs, traceMaxMs)
@@ -91,7 +91,7 @@ export class Traces {
     this.#add(trace, connection, { ...factsOf(packet), fromClient: true })
   }
 
-  /** Links that also record what is sent to traced users. */
+  /** Wraps the links so that packets sent to traced users are recorded. */
   recording(links: ClientLinks): ClientLinks {
     return {
       send: (connId, packet) => {
@@ -109,7 +109,10 @@ export class Traces {
     }
   }
 
-  /** @param error the code with which the gateway closes it; empty if the client closed it. */
+  /**
+   * Records that a connection was closed.
+   * @param error the gateway's error code, or an empty string if the client closed it.
+   */
   closed(connection: Connection, error = ''): void {
     const trace = this.#running(connection)
     if (trace === undefined) return

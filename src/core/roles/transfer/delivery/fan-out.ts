@@ -10,7 +10,7 @@ const writesPerTurn = 128
 /** After writing for this long, the gateway leaves `pauseMs` to other work. */
 const turnMs = 3
 const pauseMs = 1
-/** Writes of one source before the next source has its turn. */
+/** The number of writes that one source may make before the next source is served. */
 const writesPerSlice = 32
 /** This many bytes cost as much as one more write. */
 const bytesPerWrite = 16 * 1024
@@ -21,7 +21,9 @@ const roundIntervalMs = 50
 export type Write = (sizeBytes: number, writeOne: () => boolean) => void
 
 export interface FanOutSource {
-  /** Puts all waiting messages into a new round. False if there are none, or a round is open. */
+  /**
+   * Starts a round with all queued messages. Returns false if there are none, or a round is open.
+   */
   beginRound(): boolean
   /** Writes one slice. Returns whether there is more to write. */
   write(write: Write): boolean
@@ -35,9 +37,9 @@ export interface FanOutSource {
 export class FanOut {
   readonly #env: RoleEnv
   readonly #budget: TokenBucket
-  /** In the order of their next slices. */
+  /** The sources with data to write, in round-robin order. */
   readonly #ready = new Set<FanOutSource>()
-  /** Sources that may not begin a round before the given time, in the order of these times. */
+  /** Sources that must wait until the given time to start a round, earliest first. */
   readonly #collecting = new Map<FanOutSource, number>()
   #pausesUntilMs = 0
   #wakesAtMs = Number.NEGATIVE_INFINITY
@@ -48,7 +50,7 @@ export class FanOut {
     this.#budget = new TokenBucket(rate, env.nowMs())
   }
 
-  /** The source may have something to write. */
+  /** Schedules a source that may have something to write. */
   add(source: FanOutSource): void {
     this.#ready.add(source)
   }

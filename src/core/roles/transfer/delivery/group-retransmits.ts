@@ -5,7 +5,10 @@ import type { Connection, KeptPush, Unacked } from '../connections/connection.ts
 import type { FanOut, FanOutSource, Write } from './fan-out.ts'
 import { type Pushes, pushSizeBytes } from './pushes.ts'
 
-/** Long enough for both retransmissions. A recalled message is never pushed after this time. */
+/**
+ * How long a push is kept: enough for both retransmissions. A recalled message can never be pushed
+ * after this time.
+ */
 const keptMs = 5_000
 const keptBytesMax = 16 * 1024 * 1024
 const entryBytes = 512
@@ -19,7 +22,7 @@ export class GroupRetransmits implements FanOutSource {
   readonly #pushes: Pushes
   readonly #fanOut: FanOut
   readonly #ofPage = new WeakMap<Page, KeptPush>()
-  /** Oldest first. */
+  /** The retained pushes, oldest first. */
   readonly #kept = new Set<KeptPush>()
   readonly #due = new Map<Unacked, Connection>()
   #keptBytes = 0
@@ -36,7 +39,7 @@ export class GroupRetransmits implements FanOutSource {
     if (known !== undefined) return known
     const { session, first, latest } = page
     const last = page.messages.at(-1)!
-    // The body is part of a larger buffer, which must not stay in memory.
+    // Copy the body, which would otherwise keep a larger buffer in memory.
     const messages = [{ ...last, body: Buffer.from(last.body) }]
     const pages = [{ session, first, latest, messages }]
     const push = packet('PUSH', { pages, mark: this.#pushes.mark })
@@ -75,7 +78,7 @@ export class GroupRetransmits implements FanOutSource {
     const due = this.#due.entries()
     const [first] = this.#due.keys()
     const firstKept = first?.newest
-    // A slice has one packet, so that its size is known.
+    // Each slice sends the same packet to all its receivers, so that the size is known.
     write(firstKept?.sizeBytes ?? 0, () => {
       const [unacked, connection] = due.next().value ?? []
       if (!unacked || !connection || unacked.newest !== firstKept) return false

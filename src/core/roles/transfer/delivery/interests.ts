@@ -16,7 +16,7 @@ const reportsMax = 65_536
  */
 export class Interests {
   readonly #env: RoleEnv
-  /** The sender of the newest page of a large group. */
+  /** The router that sent the most recent large-group page. */
   #leader: EndpointId | undefined
   #reports: PayloadOf<'INTEREST'>['items'] = []
 
@@ -24,7 +24,9 @@ export class Interests {
     this.#env = env
   }
 
-  /** A PING has named the groups that a passive device shows; undefined if it is not passive. */
+  /**
+   * Records the groups on a device's screen, from its PING. `shown` is undefined unless passive.
+   */
   update(connection: Connection, shown: readonly string[] | undefined): void {
     const before = connection.shown
     connection.shown = shown?.length === 0 ? nothing : shown
@@ -34,7 +36,7 @@ export class Interests {
     }
   }
 
-  /** The connections that get a page, among those for which the leader has made it. */
+  /** Filters the connections that the leader addressed down to those that should get the page. */
   receivers(leader: EndpointId, page: Page, assumed: Interest, all: Connection[]): Connection[] {
     this.#leader = leader
     const { session, messages } = page
@@ -45,7 +47,7 @@ export class Interests {
       if (interest === assumed) return true
       this.#report(connection, session, interest)
       if (interest !== 'hidden') return assumed === 'all'
-      // The digest of the leader may be sent before the report arrives.
+      // The leader may send its digest before our report reaches it.
       concerned ??= new Set(messages.flatMap(usersConcerned))
       return mentionsAll || concerned.has(connection.uid)
     })

@@ -28,7 +28,7 @@ interface RoundPorts {
   readonly pushes: Pushes
   readonly fanOut: FanOut
   readonly metrics: Metrics
-  /** The page was written to the connection, or was dropped because the connection is slow. */
+  /** Called when a page is written to a connection, or dropped because the connection is slow. */
   onPushed(connection: Connection, page: Page): void
 }
 
@@ -43,9 +43,11 @@ export class PageRounds {
   }
 
   /**
-   * False if the caller has to push the page at once. A page for few connections waits only behind
-   * other pages of its session: clients would mistake its early arrival for a loss.
-   * @param isHidden the receivers are not displaying the group. Their pages delay no others.
+   * Queues a page, or returns false if the caller should push it immediately. A page for only a few
+   * connections is queued only if its session has other pages waiting, because clients would
+   * mistake reordering for loss.
+   * @param isHidden true if the receivers are not displaying the group. Such pages never delay
+   *   other pages.
    */
   add(page: Page, receivers: readonly Connection[], isHidden: boolean): boolean {
     const session = isHidden ? `${page.session}\n` : page.session
@@ -126,7 +128,7 @@ class SessionRounds implements FanOutSource {
   }
 }
 
-/** A list of pages, as a chain from the last one. */
+/** A linked list of pages, starting from the last page. */
 interface PageChain {
   readonly page: Page
   readonly before: PageChain | undefined

@@ -99,7 +99,7 @@ export class PushRetransmits {
     }
     unacked.isRepeating = true
     const limit = Math.min(unacked.upTo - unacked.from + 1, repeatMessages)
-    // Pushed messages are in the copy, and an unavailable home set must not delay them.
+    // Read from the local copy, which has all pushed messages even if the home set is down.
     const range = { uid: connection.uid, session, from: unacked.from, limit, copy: true }
     this.#caller.request('HISTORY_READ', range, this.#options.times.requestDeadlineMs, result => {
       unacked.isRepeating = false

@@ -27,7 +27,9 @@ export class Pushes {
   readonly #metrics: Metrics
   readonly #maxBytes: number
   readonly #due = new Queue<Connection>()
-  /** A cache of the last page sent alone and its packets. Its receivers are flushed in a row. */
+  /**
+   * Caches the packets of the last page sent by itself. Its receivers are flushed consecutively.
+   */
   #page: Page | undefined
   #pushes: Packet<'PUSH'>[] = []
 
@@ -46,8 +48,8 @@ export class Pushes {
   }
 
   /**
-   * Sends the collected pages of one connection, because another packet must follow them. False
-   * when any of them was dropped.
+   * Sends the collected pages of one connection, because another packet must follow them. Returns
+   * false if any page was dropped.
    */
   flushOne(connection: Connection): boolean {
     const pages = connection.turnPages
@@ -94,7 +96,7 @@ export class Pushes {
     return pushes
   }
 
-  /** Sends a packet at once. False when it was dropped. */
+  /** Sends a packet immediately. Returns false if it was dropped. */
   send(connection: Connection, push: Packet<'PUSH'>): boolean {
     const sent = this.#links.send(connection.connId, push)
     if (sent) {

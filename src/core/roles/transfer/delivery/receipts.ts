@@ -15,7 +15,7 @@ import type { RoleEnv } from '#protocol/role.ts'
 import type { RouteClient } from '../../route/route-client.ts'
 import type { Connection } from '../connections/connection.ts'
 
-/** The newest message that a device of the user has. */
+/** The newest message that one of the user's devices has received. */
 interface Receipt {
   readonly uid: string
   readonly session: string
@@ -24,19 +24,19 @@ interface Receipt {
 }
 
 /**
- * A receipt waits up to this time, so that it covers the messages that follow closely. With a
- * notice for each message, the throughput would be a fifth lower.
+ * The maximum delay of a receipt, which lets it cover messages that follow closely. Sending a
+ * notice for every message would reduce throughput by a fifth.
  */
 const delayMs = 200
-/** Receipts are due at multiples of this time, so that they share packets. */
+/** Due times are rounded to multiples of this interval, so that receipts share packets. */
 const gridMs = 100
-/** Under a higher load receipts wait longer, and each one then covers more messages. */
+/** The receipt rate limit. Above it, receipts wait longer and each covers more messages. */
 const receiptsPerSecond = 1_000
-/** While messages wait longer than this in queues, the rate of receipts falls in proportion. */
+/** The message queueing delay above which the receipt rate is reduced proportionally. */
 const toleratedDelayMs = 25
 /**
- * Maximum receipts per packet. Each receipt causes a write to the connection of a sender, and
- * messages wait for these writes.
+ * Maximum receipts per packet. Each receipt causes a write to a sender's connection, and messages
+ * wait for these writes.
  */
 const itemsMax = 50
 /** How long receipts are kept for a new leader: longer than a router usually delays them. */
@@ -49,11 +49,11 @@ export class Receipts {
   readonly #env: RoleEnv
   readonly #route: RouteClient
   readonly #setId: string
-  /** By user and session: the receipts of the current period of `keptMs`, and of the one before. */
+  /** The receipts of the current and the previous `keptMs` period, keyed by user and session. */
   #recent = new Map<string, Receipt>()
   #older = new Map<string, Receipt>()
   #periodAtMs = 0
-  /** Not sent yet, oldest first. */
+  /** The unsent receipts, oldest first. */
   #waiting = new Set<Receipt>()
   readonly #missing: NotificationRef[] = []
   #leader = 0
@@ -65,7 +65,7 @@ export class Receipts {
     this.#setId = setId
   }
 
-  /** A device of the user has all messages of the session up to `msgid`. */
+  /** Records that one of the user's devices has all of the session's messages up to `msgid`. */
   add(uid: string, session: string, msgid: number): void {
     const key = `${uid} ${session}`
     let item = this.#recent.get(key)
@@ -80,7 +80,7 @@ export class Receipts {
   }
 
   /**
-   * A device has not acknowledged the messages from `msgid` on. It may need a push notification.
+   * Reports a device that has not acknowledged `msgid` onward, and may need a push notification.
    */
   addMissing({ uid, route }: Connection, session: string, msgid: number): void {
     if (route === undefined || this.#missing.length >= receiptsMax) return

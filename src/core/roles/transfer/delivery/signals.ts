@@ -6,11 +6,11 @@ import { peerOf, readSession } from '#protocol/session.ts'
 import type { Connection } from '../connections/connection.ts'
 import type { LogicCaller } from '../requests/logic-caller.ts'
 
-/** Average rate of one user over all connections of the gateway, and the longest burst. */
+/** The per-user signal rate limit and burst size, across all connections on this gateway. */
 export const signalsPerSecond = 2
 
 /**
- * Forwards the signals of users once. Signals above the limit of their user are dropped without an
+ * Forwards user signals without retries. Signals over the user's rate limit are dropped without an
  * error, because a client must not retry them.
  */
 export class Signals {
@@ -24,7 +24,7 @@ export class Signals {
     this.#rates = new Limiter('signals', env, signalsPerSecond)
   }
 
-  /** @returns why the signal is invalid. */
+  /** Forwards a signal. Returns an error code if it is invalid. */
   forward({ uid }: Connection, { payload }: Packet<'SIGNAL'>): ErrorCode | undefined {
     const parts = readSession(payload.session)
     if (parts === undefined) return 'BAD_SESSION'

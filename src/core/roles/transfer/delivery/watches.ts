@@ -10,12 +10,12 @@ import type { Connection, Watch, Watched } from '../connections/connection.ts'
 import type { ConnectionTable } from '../connections/connection-table.ts'
 import type { LogicCaller } from '../requests/logic-caller.ts'
 
-/** How often each watched user's set is polled; less often above the limit below. */
+/** How often each watched user's set is polled. Polling slows down beyond `askedPerTurn`. */
 const intervalMs = 2_500
 const turnMs = 250
 const askedPerTurn = 2_000
 const rechecksPerTurn = 50
-/** Shorter than the interval, so that no older response replaces a newer one. */
+/** The poll timeout. It is below the interval, so a stale response cannot replace a newer one. */
 const deadlineMs = 2_000
 /** A user counts as offline when the user's set has not answered for this long. */
 const staleMs = 10_000
@@ -26,7 +26,7 @@ type Subscription = (answer: PayloadOf<'CONTACTS_OK'> | undefined) => void
 interface Subscribing {
   /** The subscribed users from whom no message has arrived since the request. */
   readonly others: Set<string>
-  /** Users who have blocked the subscriber since. */
+  /** The users who have blocked the subscriber since the request was sent. */
   readonly excluded: Set<string>
 }
 
@@ -39,7 +39,7 @@ export class Watches {
   readonly #env: RoleEnv
   readonly #links: ClientLinks
   readonly #caller: LogicCaller
-  /** In the order of their last request. */
+  /** The watched users, least recently polled first. */
   readonly #users = new Map<string, Watched>()
   /** Connections that have not received the current list. */
   readonly #outdated = new Set<Watch>()
@@ -54,10 +54,10 @@ export class Watches {
   }
 
   /**
-   * Call before the set is asked which of `uids` have written to the user, because the push of a
-   * first message can overtake its response.
+   * Starts a subscription. Call this before asking the set which of `uids` have written to the
+   * user, because the push of a first message can overtake its response.
    * @returns a function that takes the response and replaces what the connection watches. Call it
-   * with undefined if the request has failed or the connection has ended.
+   *   with undefined if the request has failed or the connection has ended.
    */
   subscribe(connection: Connection, uids: readonly string[]): Subscription {
     const others = new Set(uids)
@@ -81,7 +81,7 @@ export class Watches {
     }
   }
 
-  /** A user has blocked the user of these connections, and is no longer a contact. */
+  /** Removes a contact who has blocked the user of these connections. */
   remove({ connIds, uid }: PayloadOf<'UNWATCH'>, connections: ConnectionTable): void {
     for (const connId of connIds) {
       const connection = connections.get(connId)
@@ -109,7 +109,7 @@ export class Watches {
     this.#outdated.add(watch)
   }
 
-  /** A content message shows that its sender has written to the user. */
+  /** Updates contacts from a pushed page: the sender of a content message becomes a contact. */
   received(connection: Connection, page: Page): void {
     if (connection.watch === undefined && !this.#subscribing.has(connection)) return
     if (!isGroup(page.session)) this.#updateContacts(connection, page)
@@ -148,7 +148,7 @@ export class Watches {
     return turnMs
   }
 
-  /** Those of the users that the connection subscribes to, and that are not known as contacts. */
+  /** Returns those of `uids` that the connection watches, but that are not known to be contacts. */
   #unconfirmed(connection: Connection, uids: readonly string[]): string[] {
     if (connection.phase !== 'open') return []
     const lists = [connection.watch, ...(this.#subscribing.get(connection) ?? [])]
@@ -165,7 +165,7 @@ export class Watches {
     if (uids.length === 0) return
     const { uid, watch } = connection
     this.#caller.request('CONTACTS', { uid, uids }, deadlineMs, result => {
-      // A later subscription has a newer response.
+      // Ignore the result if a newer subscription has replaced this one.
       if (connection.phase !== 'open' || !watch || connection.watch !== watch) return
       if (result instanceof RingsetError) return this.#queueRecheck(connection, uids)
       const added = result.payload.contacts.filter(contact => watch.others.has(contact))

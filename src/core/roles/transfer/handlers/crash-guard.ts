@@ -7,7 +7,7 @@ import { type HandlerInstance, lateCrash, type SentRequest } from './handler-ins
 
 /** How long an instance crash counts against the users whose requests it was running. */
 const suspicionMs = 60_000
-/** Maximum number of requests, of users and of instances that a gateway tracks. */
+/** The size limit for each of the maps that track requests, users and instances. */
 const entriesMax = 10_000
 /** Maximum paused users listed in a gateway's status. */
 const listedPausesMax = 100
@@ -28,9 +28,9 @@ interface Loss extends Release {
    * and has not returned.
    */
   weight: number
-  /** The loss is an outage of an HTTP endpoint, which may have begun before its requests. */
+  /** Whether the loss is an HTTP endpoint outage, which may have begun before the requests. */
   readonly isOutage: boolean
-  /** The instance had not crashed, or the outage has ended. */
+  /** Whether the instance turned out not to have crashed, or the outage has ended. */
   hasReturned: boolean
 }
 
@@ -71,7 +71,7 @@ export class CrashGuard {
       request.name
     )
     const crashes = losses.filter(({ hasReturned }) => !hasReturned).length
-    // A key may only have run into an outage, so it gets one more attempt after the repair.
+    // The request may merely have hit an outage, so allow one more attempt once that is over.
     const repaired = losses.filter(({ isOutage, hasReturned }) => isOutage && hasReturned).length
     const count = crashes + Math.max(repaired - 1, 0)
     return count > this.#settings.retries ? new RingsetError('HANDLER_CRASHED') : undefined
@@ -100,7 +100,7 @@ export class CrashGuard {
     })
   }
 
-  /** A handler has answered a request, which is evidence in favour of a suspected user. */
+  /** Records that a handler answered a request, which counts in a suspected user's favor. */
   served(request: Suspect): void {
     if (this.#ofUsers.size === 0) return
     const id = userIdOf(request)
@@ -109,11 +109,10 @@ export class CrashGuard {
   }
 
   /**
-   * An instance, or one connection to an HTTP endpoint, was lost.
-   * @param requests those that it may have begun, or has just answered.
-   * @param running the number of its handlers that are known to have run, including for other
-   *   gateways.
-   * @param isOutage whether an endpoint has failed its health check. It is one loss until it ends.
+   * Records the loss of an instance, or of one connection to an HTTP endpoint.
+   * @param requests the requests that the instance may have started, or had just answered.
+   * @param running how many handlers it is known to have been running, across all gateways.
+   * @param isOutage whether an endpoint failed its health check. An outage counts as a single loss.
    */
   lost(
     instance: HandlerInstance,
@@ -162,7 +161,7 @@ export class CrashGuard {
   #blame(request: SentRequest, loss: Loss): void {
     const id = userIdOf(request)
     const earlier = this.#lossesOf(request)
-    // The losses of one outage count once: a user must have sent a request after the last one.
+    // Count each outage once: the request must have been sent after the user's previous loss.
     if (earlier.includes(loss) || earlier.some(({ atMs }) => atMs >= request.sentAtMs)) return
     const wasServed = loss.atMs - (this.#servedAtMs.get(id) ?? loss.atMs) >= lateCrash.withinMs
     while (wasServed && earlier.at(-1)?.firstId === loss.firstId) earlier.pop()
@@ -171,8 +170,8 @@ export class CrashGuard {
   }
 
   /**
-   * The same instance process has reconnected, or the outage of an endpoint has ended. A request
-   * may still have been the cause.
+   * Called when the same instance process reconnects, or an endpoint's outage ends. A request may
+   * still have caused the loss.
    */
   returned(instanceId: number): void {
     const loss = this.#ofInstances.get(instanceId)
@@ -195,8 +194,8 @@ export class CrashGuard {
   }
 
   /**
-   * A loss has one cause, so it pauses at most one user: the one with the most blame, and among
-   * equals the sender of the latest request.
+   * Pauses at most one user, since a loss has a single cause. Picks the user with the most blame,
+   * and breaks ties by the most recent request.
    */
   #pauseOne(requests: readonly SentRequest[]): void {
     const [first] = requests
@@ -208,7 +207,9 @@ export class CrashGuard {
     this.#env.log.warn('handler_user_paused', { name: request.name, uid: request.uid })
   }
 
-  /** The crashes of a retired version say nothing about the one that serves now. */
+  /**
+   * Returns the recent losses, ignoring those of retired versions, which are no longer relevant.
+   */
   #recent(all: Map<string, Loss[]>, id: string, withinMs: number, name: string): Loss[] {
     const sinceMs = this.#env.nowMs() - withinMs
     const losses =

@@ -18,12 +18,15 @@ const ejection = { failures: 5, users: 3, firstMs: 10_000, longestMs: 80_000 } a
 const probationMs = 60_000
 /** Maximum overdue requests tracked per instance. */
 const overdueMax = 64
-/** A handler can crash its instance soon after its response, for example by a forgotten `await`. */
+/**
+ * Limits on tracking answered requests. A handler can still crash its instance shortly after
+ * responding, for example through a forgotten `await`.
+ */
 export const lateCrash = { withinMs: 250, requestsMax: 32 } as const
 
 /**
- * The states of an instance, from the best to the worst. An instance gets a request only if no
- * better one has room, and never while it is `down`.
+ * Instance states, from best to worst. An instance gets a request only if no instance in a better
+ * state has capacity, and never while it is `down`.
  */
 export const instanceStates = ['up', 'full', 'ejected', 'silent', 'down'] as const
 
@@ -43,7 +46,7 @@ interface OverdueRequest extends SentRequest {
 interface Admission {
   readonly endpoint: EndpointId
   /**
-   * The API key of the instance; undefined for the holder of an operator's certificate, and for an
+   * The instance's API key. Undefined if it authenticated with an operator's certificate, or is an
    * HTTP endpoint.
    */
   readonly key: ApiKey | undefined
@@ -76,7 +79,7 @@ export class HandlerInstance {
   firstId: number
   /** The times of its recent restarts. `Roster` maintains both fields. */
   restartsAtMs: readonly number[] = []
-  /** The report in the last offer of the instance, if it had one. */
+  /** The report from the instance's last offer, if any. */
   report: InstanceReport | undefined
   /** Incremented when the instance may have stored a result for a user it did not know before. */
   guestEpoch = 0
@@ -86,18 +89,18 @@ export class HandlerInstance {
   pendingBytes = 0
   readonly pendingOfUsers = new Tally()
   /**
-   * The requests that have missed their deadlines since the last packet of the instance. One of
-   * them may block it. An HTTP endpoint keeps each until it ends, because its offers come from the
-   * gateway's own node.
+   * The requests that have timed out since the instance's last packet. Any of them may be blocking
+   * the instance. For an HTTP endpoint, each request stays here until it finishes, because the
+   * endpoint's offers come from the gateway's own node.
    */
   overdue: OverdueRequest[] = []
   /**
-   * The requests of this gateway since the admission. `failures` counts those whose outcome is
-   * unknown.
+   * The number of requests from this gateway since the instance was admitted. `failures` counts
+   * those with an unknown outcome.
    */
   requests = 0
   failures = 0
-  /** Offers to wait for: the next one may have been sent before a guest request arrived. */
+  /** The number of offers to wait for, since the next offer may predate a guest request. */
   #offersUntilGuest = 0
   readonly #answered: { readonly request: SentRequest; readonly atMs: number }[] = []
   #failuresInRow = 0
@@ -122,7 +125,7 @@ export class HandlerInstance {
     this.heardAtMs = nowMs
   }
 
-  /** The handlers that the instance runs for all gateways, as far as this gateway knows. */
+  /** The last known number of handlers that the instance is running, across all gateways. */
   get running(): number {
     return this.report?.running ?? this.pending
   }
@@ -133,14 +136,14 @@ export class HandlerInstance {
   }
 
   /**
-   * Whether the instance is considered healthy. A full instance is healthy; an ejected one must
-   * first succeed again.
+   * Whether the instance is considered healthy. A full instance is healthy; an ejected instance
+   * must first succeed again.
    */
   isHealthyAt(nowMs: number): boolean {
     return ['up', 'full'].includes(this.stateAt(nowMs)) && !this.#isOnProbation(nowMs)
   }
 
-  /** The state for operators. A `recovering` instance gets requests like one that is `up`. */
+  /** The state shown to operators. A `recovering` instance gets requests as if it were `up`. */
   shownStateAt(nowMs: number): (typeof instanceStates)[number] | 'recovering' {
     const state = this.stateAt(nowMs)
     return state === 'up' && this.#isOnProbation(nowMs) ? 'recovering' : state
@@ -162,7 +165,7 @@ export class HandlerInstance {
     this.heard(nowMs)
   }
 
-  /** Records a guest request: one whose home is another instance. The next offer will show it. */
+  /** Records a guest request, whose home is another instance. The next offer will reflect it. */
   tookGuest(): void {
     this.guestEpoch++
     this.#offersUntilGuest = 2
@@ -187,7 +190,7 @@ export class HandlerInstance {
 
   /**
    * The requests that may have blocked an endpoint: those sent before its last response, and the
-   * next one. The later ones have probably only queued behind them.
+   * first request after it. Later requests have probably only queued behind them.
    */
   blockers(open: readonly SentRequest[]): SentRequest[] {
     const all = [...this.overdue, ...open].sort((a, b) => a.sentAtMs - b.sentAtMs)
@@ -210,7 +213,7 @@ export class HandlerInstance {
     if (this.overdue.length < overdueMax) this.overdue.push(request)
   }
 
-  /** Whether the instance has not answered a request of this user. */
+  /** Whether the instance has an unanswered request from this user. */
   owes(uid: string): boolean {
     return this.pendingOfUsers.get(uid) > 0 || this.overdue.some(request => request.uid === uid)
   }

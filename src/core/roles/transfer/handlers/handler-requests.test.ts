@@ -234,7 +234,7 @@ it('an instance cannot keep a request in a loop, or send a malformed refusal', (
   expect(h.errors(connId)).toEqual(['HANDLER_FAILED', 'HANDLER_FAILED'])
 })
 
-/** Answers the next HANDLE. Returns its instance, and what that may accept. */
+/** Answers the next HANDLE, and returns the target instance and the `accepts` value. */
 function asked(h: Harness, outcome: PayloadOf<'HANDLE_OK'>['outcome']): string {
   const [handle] = h.take('HANDLE')
   h.reply(handle!, 'HANDLE_OK', { ...done, outcome })
@@ -390,7 +390,7 @@ it('a request overflows from a full instance, and its retry finds the result', (
   h.pass(100)
   h.request(connId, { mode: 'keyed', id: host.packet.payload.id })
   expect(asked(h, 'done')).toBe(`${host.to} knownRequest`)
-  // The limit of one user does not let that user fill the other instances.
+  // A user who hits the per-user limit does not spill over to the other instances.
   h.request(connId)
   h.reply(placed(h), 'HANDLE_OK', { ...busy, detail: { cause: 'user', retryAfterMs: 0 } })
   expect(h.errors(connId)).toEqual(['OVERLOADED'])

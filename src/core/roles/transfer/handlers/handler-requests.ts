@@ -38,14 +38,14 @@ const instanceWaitMs = 2_000
 const busyRetryMs = 200
 /** A request is refused when this many instances have had no room for it. */
 const overflowsMax = 3
-/** A user chooses the deadline, so a shorter one says nothing about the health of an instance. */
+/** The shortest deadline whose expiry counts against an instance, since users choose deadlines. */
 const fairDeadlineMs = 1_000
 /** Requests sent this long after a stopped instance's last packet count as never started. */
 const unreadAfterMs = 1_100
 /** A longer gap between two ticks means that this process stalled. */
 const stallMs = 1_000
 
-/** What the caller gets for the outcomes without a result. */
+/** The error returned to the caller for each outcome that has no result. */
 const errorsOfOutcomes = {
   failed: 'HANDLER_FAILED',
   stranger: 'HANDLER_FAILED',
@@ -79,11 +79,11 @@ interface Pending extends WheelEntry, SentRequest {
   readonly tenant: string
   readonly startedAtMs: number
   readonly deadlineAtMs: number
-  /** What the request costs without its result. */
+  /** The cost of the request, excluding its result. */
   priceBytes: number
   /** Whether the request has been admitted by the user's budget. */
   isCharged: boolean
-  /** The instances that do not know the request, and those among them that had no room. */
+  /** The instances that had no record of the request, and the subset that had no capacity. */
   readonly asked: HandlerInstance[]
   readonly full: HandlerInstance[]
   /** The instance that has the request, and the time at which the request was sent to it. */
@@ -122,7 +122,7 @@ export class HandlerRequests implements Ticking {
   readonly #ofUsers = new Tally()
   /**
    * The number of open requests at HTTP endpoints, by connection. Only this gateway gets their
-   * results, so their clients must not move to another one yet.
+   * results, so their clients must not move to another gateway yet.
    */
   readonly atEndpoints = new Map<Connection | undefined, number>()
   readonly #isLeaving: (connection: Connection) => boolean
@@ -164,7 +164,7 @@ export class HandlerRequests implements Ticking {
     return this.#pending.size
   }
 
-  /** The users who may not call a handler now, because instances were lost with their requests. */
+  /** The users who are blocked from a handler because instances crashed running their requests. */
   get pauses(): ReturnType<CrashGuard['pauses']> {
     return this.#guard.pauses()
   }
@@ -180,7 +180,7 @@ export class HandlerRequests implements Ticking {
 
   /**
    * Handles a packet from an instance or an API server.
-   * @param isStopping an API server must then choose another gateway.
+   * @param isStopping whether this gateway is stopping, so that API servers must use another.
    */
   onPacket(from: EndpointId, received: HandlerPacket, isStopping: boolean): void {
     const reply = (sent: Packet): void => void this.#env.send(from, sent)
@@ -203,7 +203,7 @@ export class HandlerRequests implements Ticking {
 
   /**
    * Adds or renews an instance. Returns `peers` of OFFER_OK, or the reason for rejecting it.
-   * @param facts the state of an HTTP endpoint. The tenant of another instance comes from its key.
+   * @param facts the state of an HTTP endpoint. Other instances get their tenant from their key.
    */
   offer(from: EndpointId, offer: PayloadOf<'OFFER'>, facts?: EndpointFacts): number | RingsetError {
     const instance = this.instances.offer(from, offer, facts)
@@ -303,8 +303,8 @@ export class HandlerRequests implements Ticking {
   }
 
   /**
-   * Sends the request to the best instance that has room. If it can be a retry, it first goes as a
-   * look-up to each other instance that may know it.
+   * Sends the request to the best instance that has room. If the request may be a retry, it is
+   * first sent as a lookup to every other instance that may have its result.
    */
   #place(pending: Pending): void {
     const nowMs = this.#env.nowMs()
@@ -334,7 +334,10 @@ export class HandlerRequests implements Ticking {
     return connection !== undefined && isHttpEndpoint(endpoint) && this.#isLeaving(connection)
   }
 
-  /** Instances do not report requests without a key, so for those every instance is asked. */
+  /**
+   * Returns the instances that may have the result. For a request without a key, that is all of
+   * them, because instances do not report such requests.
+   */
   #holdersOf(pending: Pending, pools: Pool[], ranked: HandlerInstance[]): HandlerInstance[] {
     const { mode } = pending.request.payload
     if (mode === 'once') return []
@@ -354,7 +357,9 @@ export class HandlerRequests implements Ticking {
     this.#wheel.schedule(pending, nowMs + waitMs)
   }
 
-  /** If the link has no room, another instance gets the request, unless this one may know it. */
+  /**
+   * Sends a request. If the link is full, tries elsewhere unless this instance may have seen it.
+   */
   #send(
     pending: Pending,
     instance: HandlerInstance,
@@ -393,7 +398,7 @@ export class HandlerRequests implements Ticking {
     else this.atEndpoints.delete(asker.connection)
   }
 
-  /** Only the instance that has a request can answer it. */
+  /** Handles a response, which must come from the instance that the request was sent to. */
   #answered(from: EndpointId, { bootId, sequence, payload }: Packet<'HANDLE_OK'>): void {
     const sender = this.instances.at(from)
     const overdue = bootId === this.#env.bootId ? sender?.takeOverdue(sequence) : undefined
@@ -443,7 +448,7 @@ export class HandlerRequests implements Ticking {
     this.#place(pending)
   }
 
-  /** Counts a response that reports a loss. That of a blocked endpoint has been counted already. */
+  /** Counts a response that reports a loss, unless a blocked endpoint already accounts for it. */
   #countLoss(
     instance: HandlerInstance,
     request: SentRequest,
@@ -453,7 +458,7 @@ export class HandlerRequests implements Ticking {
     this.#guard.lost(instance, [request], instance.pending, outcome === 'failed')
   }
 
-  /** The requests of a blocked endpoint stay open, because it may still answer them. */
+  /** Counts a blocked endpoint as lost. Its requests stay pending, since it may still respond. */
   #blocked(instance: HandlerInstance): void {
     const open = this.#pendingAt(instance).filter(({ isLookUp }) => !isLookUp)
     this.#guard.lost(instance, instance.blockers(open), 0, true)

@@ -91,7 +91,7 @@ export class HandlerStats {
     return series
   }
 
-  /** Creates the series before its first request, unless that would displace another one. */
+  /** Creates a series before its first request, unless that would evict another series. */
   prepare(labels: StableVersion, nowMs: number): void {
     if (this.#series.size < seriesMax && !this.#isTenantFull(labels.tenant)) this.of(labels, nowMs)
   }

@@ -17,7 +17,7 @@ import { StableWatch } from './stable-watch.ts'
 
 /** Maximum instances per API key at one gateway. */
 const instancesPerKey = 256
-/** Maximum total handlers of these instances. The node's status lists them all. */
+/** The maximum handlers across all of a key's instances. The node's status lists them all. */
 const handlersPerKey = 4_096
 /**
  * Maximum distinct handler/version pairs per tenant. Each pair has about 30 metric series, which a
@@ -30,7 +30,7 @@ const versionsPerTenant = 512
  */
 const startsPerSecond = 4
 const handlersPerStart = 32
-/** Above this number of users, the gateway forgets which instances do not know them. */
+/** The maximum number of users in `#strangers`. The cache is cleared when it is full. */
 const placesMax = 100_000
 /** The stable versions are checked at this interval, and after each change. */
 const checkMs = 1_000
@@ -40,7 +40,7 @@ export interface InstancePorts {
   /** Hashes an API key as the routing table stores it. */
   hashKey(key: string): string
   onAdmitted(instance: HandlerInstance): void
-  /** An HTTP endpoint has stopped responding. */
+  /** Called when an HTTP endpoint stops responding. */
   onBlocked(instance: HandlerInstance): void
   onRemoved(instance: HandlerInstance): void
 }
@@ -60,7 +60,10 @@ export class Instances {
   #isIndexed = true
   #serial = 0
   #checkAtMs = 0
-  /** The instances that did not know a user, by pool and uid, each with its `guestEpoch` then. */
+  /**
+   * For each pool and uid, the instances where a lookup missed, with their `guestEpoch` at the
+   * time.
+   */
   readonly #strangers = new Map<string, Map<HandlerInstance, number>>()
 
   constructor(env: RoleEnv, ports: InstancePorts) {
@@ -90,7 +93,7 @@ export class Instances {
     return this.#pools
   }
 
-  /** Adds an instance, or renews it. Returns it, or the reason why it is refused. */
+  /** Adds or renews an instance. Returns the instance, or an error if it is refused. */
   offer(
     endpoint: EndpointId,
     offer: PayloadOf<'OFFER'>,
@@ -155,7 +158,7 @@ export class Instances {
     return new RingsetError('OVERLOADED', text)
   }
 
-  /** The link has checked that only an operator offers without a key. */
+  /** Authorizes an offer. The link layer has already ensured that only operators omit the key. */
   #admit({ key: secret, names }: PayloadOf<'OFFER'>): ApiKey | RingsetError | undefined {
     if (this.#env.table().table === undefined) return new RingsetError('NO_TABLE')
     if (!names.every(isHandlerName)) return new RingsetError('BAD_PACKET', 'a name is malformed')
@@ -163,7 +166,7 @@ export class Instances {
     return this.#keyFor(this.#ports.hashKey(secret), names)
   }
 
-  /** The key of the current table, or the reason why it may not offer these handlers. */
+  /** Looks up a key in the current table. Returns an error if it may not offer these handlers. */
   #keyFor(hash: string, names: readonly string[]): ApiKey | RingsetError {
     const key = this.#env.table().table?.apiKeys?.find(key => key.hash === hash)
     if (key === undefined) return new RingsetError('API_KEY_INVALID')
@@ -190,7 +193,7 @@ export class Instances {
 
   /**
    * Removes the instances that are silent, or whose keys have expired.
-   * @param stallMs the time for which this process has not read their packets.
+   * @param stallMs how long this process was stalled, and so could not read their packets.
    */
   tick(nowMs: number, stallMs: number): void {
     if (stallMs > 0) {
@@ -216,9 +219,9 @@ export class Instances {
   }
 
   /**
-   * The tenant's pool and the global pool, if they exist. The first one that serves gets the new
-   * requests.
-   * @param tenant empty for a user without one.
+   * The tenant's pool and the global pool, if they exist. New requests go to the first pool that is
+   * serving.
+   * @param tenant the user's tenant, or an empty string if the user has none.
    */
   poolsOf(name: string, tenant: string): Pool[] {
     const { pools } = this
@@ -226,7 +229,7 @@ export class Instances {
     return [own, pools.get(poolIdOf({ tenant: '', name }))].filter(pool => pool !== undefined)
   }
 
-  /** Whether another version serves the handler, and no canary rule selects this one. */
+  /** Whether another version serves the handler, and no canary rule selects this version. */
   isRetired(
     name: string,
     { tenant, version }: Pick<HandlerInstance, 'tenant' | 'version'>
@@ -236,7 +239,7 @@ export class Instances {
     return !this.#env.table().table?.grey.some(rule => rule.version === version)
   }
 
-  /** The instances besides its home that may know a request with a key. */
+  /** Returns the instances, other than its home, that may have a keyed request's result. */
   holders(pools: readonly Pool[], request: Routed): HandlerInstance[] {
     const nowMs = this.#env.nowMs()
     const isNew = pools.map(pool => pool.isNew(nowMs))
@@ -248,7 +251,7 @@ export class Instances {
       .filter(one => strangers?.get(one) !== one.guestEpoch)
   }
 
-  /** The instance does not know the user, so `holders` omits it until that may have changed. */
+  /** Records a lookup miss, so that `holders` skips the instance until it may have new results. */
   notFound(pools: readonly Pool[], uid: string, instance: HandlerInstance): void {
     if (this.#strangers.size >= placesMax) this.#strangers.clear()
     const strangers = getOrInsert(this.#strangers, placeOf(pools, uid), () => new Map())
@@ -275,7 +278,7 @@ export class Instances {
     for (const [id, { name, all }] of lists) {
       const known = before.get(id)
       const serving = all.filter(({ isServing }) => isServing)
-      // The first instance that returns to a gateway says nothing about the version in service.
+      // The first instance to reconnect does not necessarily run the version that is in service.
       const present = known?.isLearning(this.#env.nowMs()) ? '' : known?.members.version
       const members = {
         tenant: all[0]!.tenant,

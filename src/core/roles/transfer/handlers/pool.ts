@@ -3,7 +3,7 @@ import { InstanceChoice } from '#protocol/table/handlers/instance-choice.ts'
 import type { CanaryRule } from '#protocol/table/table.ts'
 import { type HandlerInstance, instanceStates } from './handler-instance.ts'
 
-/** A gateway waits at most this long for the instances that return to it one by one. */
+/** The maximum time that a gateway waits for a pool's remaining instances to reconnect. */
 const learningMs = 3_000
 
 export interface PoolMembers {
@@ -11,11 +11,11 @@ export interface PoolMembers {
   readonly tenant: string
   readonly name: string
   readonly serving: readonly HandlerInstance[]
-  /** The instances that drain or are down. They get no new requests, but may have results. */
+  /** The draining or down instances. They get no new requests, but may hold results. */
   readonly withdrawn: readonly HandlerInstance[]
-  /** The rules for the versions of `serving`. */
+  /** The canary rules for the versions in `serving`. */
   readonly grey: readonly CanaryRule[]
-  /** The version for the users whom no rule selects; empty if no instance serves. */
+  /** The default version, for users who match no canary rule. Empty if no instance is serving. */
   readonly version: string
 }
 
@@ -26,7 +26,7 @@ export interface Routed {
   readonly key: string | undefined
 }
 
-/** The instances that offer one handler to one tenant, or to all users, until they change. */
+/** A snapshot of the instances that offer one handler to one tenant, or to all users. */
 export class Pool {
   readonly members: PoolMembers
   /** A number that is unique among the pools of a gateway. */
@@ -73,14 +73,16 @@ export class Pool {
   }
 
   /**
-   * Whether all instances of the pool have just connected to this gateway, and know of further
-   * ones. That happens after a start, a pause or a partition of the gateway.
+   * Whether the pool is still incomplete: its instances have only just connected, and report that
+   * there are more. This happens after the gateway starts, stalls or is partitioned.
    */
   isLearning(nowMs: number): boolean {
     return nowMs < this.#learnsUntilMs
   }
 
-  /** Whether a former home may still have results. */
+  /**
+   * Whether the pool changed so recently that a request's former home may still have its result.
+   */
   isNew(nowMs: number): boolean {
     return nowMs - this.#changedAtMs < handlerLimits.keepMs + handlerLimits.timeoutMs
   }
@@ -89,26 +91,25 @@ export class Pool {
   ranked(request: Routed): HandlerInstance[] {
     const ranked = this.#choice?.ranked(request.uid, this.#keyOf(request)) ?? []
     if (this.#hasAffinity || request.key !== undefined) return ranked
-    // Among equally loaded instances, the one that has answered last is the last choice.
+    // Break load ties in favor of the instance that responded least recently.
     const loadOf = (one: HandlerInstance): number => Math.max(one.pending, one.running)
     return ranked.sort((a, b) => loadOf(a) - loadOf(b) || a.heardAtMs - b.heardAtMs)
   }
 
   /** The `ranked` instances in the order in which they are tried. */
   candidates(request: Routed, ranked: HandlerInstance[], nowMs: number): HandlerInstance[] {
-    // The request of this user may be the cause of the silence, and must not reach a second
-    // instance.
+    // This user's request may have hung the instance, so keep the user away from other instances.
     const blocked = ranked.find(one => one.stateAt(nowMs) === 'silent' && one.owes(request.uid))
     if (blocked !== undefined) return [blocked]
     const rankOf = (one: HandlerInstance): number => instanceStates.indexOf(one.stateAt(nowMs))
-    // An instance without reports cannot tell the gateways that it has a guest's result.
+    // Skip instances that send no reports, as they cannot advertise a guest request's result.
     return ranked
       .filter((one, i) => i === 0 || request.key === undefined || one.report !== undefined)
       .sort((a, b) => rankOf(a) - rankOf(b))
   }
 
   /**
-   * The instances besides the home that may know a request with a key.
+   * Returns the instances, other than its home, that may have a keyed request's result.
    * @param hasMoved whether the home may have changed recently.
    */
   holders(request: Routed, hasMoved: boolean): HandlerInstance[] {

@@ -26,7 +26,7 @@ const restartsMax = 100
  * Instances that start within `togetherMs` of each other are peers instead.
  */
 const surge = { overlapMs: 120_000, togetherMs: 5_000 } as const
-/** The former instances that a gateway remembers for each API key. */
+/** The number of former instances that a gateway remembers per API key. */
 const formerPerKey = 64
 
 type Identity = Pick<
@@ -36,9 +36,9 @@ type Identity = Pick<
 
 interface FormerInstance extends Identity {
   readonly leftAtMs: number
-  /** It has left without a drain, and without a replacement. */
+  /** Whether the instance disappeared without draining or being replaced. */
   readonly isLost: boolean
-  /** A rollout has put another instance in its place. */
+  /** Whether a rollout replaced the instance. */
   isReplaced: boolean
 }
 
@@ -58,12 +58,12 @@ export interface ServiceState {
 const servicesOf = ({ names }: Identity): Set<string> => new Set(names.map(serviceOfHandler))
 const keyOf = ({ key }: HandlerInstance): string => key?.name ?? ''
 
-/** Compares the instances of each service with those that it should have. */
+/** Compares each service's actual instances with its desired instances. */
 export class Roster {
   readonly #env: RoleEnv
   readonly #settings: HandlerSettings
   readonly #stable: StableWatch
-  /** By the name of the API key, so that one key cannot displace the entries of others. */
+  /** Former instances, grouped by API key name so that one key cannot evict another's entries. */
   readonly #former = new Map<string, FormerInstance[]>()
   /** The instances that have joined without replacing another one. */
   readonly #additions = new WeakSet<HandlerInstance>()
@@ -98,7 +98,7 @@ export class Roster {
 
   /**
    * Remembers an instance that has drained, or was lost.
-   * @param present the other instances. A successor can arrive before the loss is noticed.
+   * @param present the remaining instances, which may already include its successor.
    */
   left(gone: HandlerInstance, present: readonly HandlerInstance[]): void {
     if (isHttpEndpoint(gone.endpoint)) return
@@ -196,7 +196,7 @@ export class Roster {
   }
 
   #succeed(predecessor: Identity, instance: HandlerInstance): void {
-    // A new version is a deployment, and starts without a history.
+    // A version change is a deployment, not a restart, so the instance starts with no history.
     if (predecessor.version !== instance.version) return
     instance.firstId = predecessor.firstId
     instance.restartsAtMs = predecessor.restartsAtMs

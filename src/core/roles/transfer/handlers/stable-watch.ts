@@ -15,8 +15,8 @@ const returnMs = 60_000
 const storedPerTenant = 512
 
 /**
- * Chooses the version for the users whom no rule selects, and tells the arbiters when the routing
- * table lacks it. All maps have the ids of pools as keys.
+ * Chooses the stable version, which serves users who match no canary rule, and reports it to the
+ * arbiters if it is missing from the routing table. All maps are keyed by pool id.
  */
 export class StableWatch {
   readonly #env: RoleEnv
@@ -39,10 +39,11 @@ export class StableWatch {
   }
 
   /**
-   * The stored version if it is running. Otherwise the users stay at their version, or go to the
-   * oldest instance, but to the version of a rule only if no other runs. A rejected version is the
-   * last resort. Empty without instances.
-   * @param present the last result for this pool.
+   * Returns the stored version if it is running. Otherwise users stay on their current version, or
+   * move to the oldest instance's version. A canary version is chosen only if no other version is
+   * running, and a rejected version is the last resort. Returns an empty string if there are no
+   * instances.
+   * @param present the version that was last chosen for this pool.
    */
   versionOf(id: string, name: string, serving: readonly HandlerInstance[], present = ''): string {
     const versions = serving.toSorted(byAge).map(({ version }) => version)
@@ -53,12 +54,12 @@ export class StableWatch {
     return allowed.find(version => !this.#hasRule(version)) ?? allowed[0] ?? versions[0] ?? ''
   }
 
-  /** Whether users are meant to get this version: it is the stable one, or has a rule. */
+  /** Whether users are meant to get this version, because it is stable or has a canary rule. */
   isWanted(handler: StableVersion): boolean {
     return this.#isStable(handler) || this.#hasRule(handler.version)
   }
 
-  /** Whether a version is wanted, or stands in for the stable one without being rejected. */
+  /** Whether a version is wanted, or stands in for the stable version without being rejected. */
   isInUse(handler: StableVersion, pools: ReadonlyMap<string, Pool>): boolean {
     if (this.isWanted(handler)) return true
     const pool = pools.get(poolIdOf(handler))
@@ -66,12 +67,12 @@ export class StableWatch {
     return standsIn && !this.#isRejected(handler)
   }
 
-  /** Whether a version may become stable automatically, unlike a canary or a rejected one. */
+  /** Whether a version may become stable automatically. Canary and rejected versions may not. */
   isPromotable(handler: Pick<StableVersion, 'name' | 'version'>): boolean {
     return !this.#hasRule(handler.version) && !this.#isRejected(handler)
   }
 
-  /** Whether the users of a pool get a rejected version, because no other one runs. */
+  /** Whether a pool is serving a rejected version because no other version is running. */
   servesRejected({ isServing, members }: Pool): boolean {
     return isServing && !this.#isStable(members) && this.#isRejected(members)
   }

@@ -51,9 +51,9 @@ import type { TransferOptions } from '../transfer-options.ts'
 import type { LogicCaller, LogicRequest, LogicResult } from './logic-caller.ts'
 import { WorkQueue } from './work-queue.ts'
 
-/** The price of one contact whose presence is read until the next heartbeat. */
+/** The cost of polling one contact's presence until the next heartbeat. */
 const watchedCostBytes = 64
-/** Each device of a sender gets a copy of its message. The price of a message covers this many. */
+/** The number of the sender's own devices whose copies are included in a message's price. */
 const freeDevices = 4
 const historyMessages = 1_000
 /**
@@ -61,7 +61,7 @@ const historyMessages = 1_000
  * without it one user could keep the set busy.
  */
 const readsAtOnce = 4
-/** No further part of a SYNC is read above this, so that the heads of all parts fit into PONG. */
+/** The head count at which a SYNC stops reading parts, so that all heads fit into one PONG. */
 const headsMax = 5_000
 
 /**
@@ -84,12 +84,12 @@ interface Read {
 
 type Changes = Omit<PayloadOf<'PONG'>, 'serverTimeMs' | 'more'>
 
-/** The router compares many cursors in several parts, between which other work gets its turn. */
+/** One part of a SYNC. The router splits up large comparisons so that other work can run. */
 interface SyncPart extends Read {
   readonly request: Packet<'PING'>
-  /** Number of sessions that were examined before. */
+  /** The number of sessions that earlier parts examined. */
   readonly skip: number
-  /** Size of the messages that were found before. */
+  /** The size of the messages that earlier parts found. */
   readonly pagesBytes: number
   /** The other results of the earlier parts. */
   readonly found: Changes | undefined
@@ -155,7 +155,7 @@ export class ClientRequests {
     return [this.#reads, { tick: heartbeats }, { tick: expiries }, this.watches, { tick: receipts }]
   }
 
-  /** Handles a packet of an open connection. */
+  /** Handles a packet from an open connection. */
   serve(connection: Connection, received: Packet): void {
     switch (received.kind) {
       case 'SEND':
@@ -197,7 +197,7 @@ export class ClientRequests {
       this.refuse(connection, request, 'BODY_TOO_LARGE', 0)
       return
     }
-    // The response to the message in progress also answers its retry.
+    // Ignore a retry of an in-flight message, since one response answers both.
     const first = connection.sends?.get(request.sequence)
     if (first !== undefined && isRetryOf(first, request)) return
     const retryAfterMs = this.#caller.retryAfterMs(connection, request.payload.session)
@@ -245,7 +245,7 @@ export class ClientRequests {
     )
   }
 
-  /** The work to send a message or an event of a group to the devices of its author. */
+  /** Returns the cost of copying a message or group event to its author's own devices. */
   #workOfCopies(uid: string): number {
     return Math.max(this.#connections.countOf(uid) - freeDevices, 0) * prices.ownDevice
   }
@@ -388,7 +388,7 @@ export class ClientRequests {
     const { pages, next } = result
     const pagesBytes = part.pagesBytes + workOfValue(pages)
     for (const page of pages) this.push(connection, connection.recentPushes?.omitFrom(page) ?? page)
-    // PONG ends the pages, so they are sent before it. If some were dropped, the client has to ask
+    // Flush the pages first, because PONG marks their end. If any were dropped, the client must ask
     // again.
     const whole = this.pushes.flushOne(connection)
     const { pushBytes } = this.#options.limits
@@ -406,9 +406,9 @@ export class ClientRequests {
   }
 
   /**
-   * @param kind the kind of the request to the logic, whose response goes to the client as
-   *   `answerKind`.
-   * @param onDone receives that response after it was sent; undefined if none was sent.
+   * Sends a read to the logic, and relays the response to the client as `answerKind`.
+   * @param kind the kind of request to send to the logic.
+   * @param onDone called with the response once it is relayed, or with undefined if it was not.
    */
   #ask<K extends LogicRequest>(
     read: Read,
@@ -484,7 +484,7 @@ export class ClientRequests {
   fail(connection: Connection, request: Packet, error: RingsetError): void {
     const { code, message, facts } = clientError(error)
     this.refuse(connection, request, code, Number(facts.retryAfterMs ?? 0), message)
-    // The packet that closes the connection was lost, or has not arrived yet.
+    // Close the connection now, since the packet that should have closed it is lost or delayed.
     if (code === 'BANNED') this.#links.close(connection.connId, 'BANNED')
   }
 
@@ -498,7 +498,7 @@ export class ClientRequests {
   }
 }
 
-/** The work of the sets for a request, and that of the gateway for its response. */
+/** Returns a request's total cost: the sets' work, plus the gateway's work on the response. */
 function costOf(result: { readonly payload: unknown } | RingsetError, workBytes: number): number {
   const answerBytes = result instanceof RingsetError ? 0 : workOfValue(result.payload)
   return Math.max(workBytes, prices.request) + answerBytes

@@ -25,7 +25,7 @@ interface Held {
 }
 
 /**
- * Holds each request of a guest until the guest's set has said whether it is within the scope (ADR
+ * Holds each guest request until the guest's set has checked it against the guest's scope (ADR
  * 370). The gateway does not cache the response, so a removal, an expiry or a promotion takes
  * effect from the next request on. The requests of a connection keep their order.
  */
@@ -41,10 +41,10 @@ export class GuestGate {
     this.#ports = ports
   }
 
-  /** Handles a packet of an open connection. False if it does not have to pass the gate. */
+  /** Handles a packet from an open connection. Returns false if the packet bypasses the gate. */
   take(connection: Connection, request: Packet): boolean {
     const isOpen = !connection.isGuest && !this.#held.has(connection)
-    // An acknowledgement has no response, and its delay would cause a second push.
+    // Never hold a PUSH_ACK. It has no response, and delaying it would cause a retransmission.
     if (isOpen || request.kind === 'PUSH_ACK') return false
     const { caller, links, options, requests } = this.#ports
     const queue = this.#held.get(connection) ?? []

@@ -47,20 +47,22 @@ export interface LogicCallerOptions {
   readonly setId: string
   readonly nodeId: string
   /**
-   * Limits for requests, and for the bytes of messages among them. One set may use a quarter of
-   * each at most (I-5).
+   * Limits on the number of pending requests and on their total message size. One set may use at
+   * most a quarter of each (I-5).
    */
   readonly maxPending: number
   readonly maxHeldBytes: number
-  /** Shortest timeout of an attempt; slow responses and failures raise it up to four times. */
+  /**
+   * The minimum per-attempt timeout. Slow responses and failures raise it by a factor of up to 4.
+   */
   readonly attemptMs: number
-  /** The gateway's own set has acknowledged a message after this time, not counting the hook. */
+  /** Called with the time that the local set took to acknowledge a message, excluding the hook. */
   onMessageAnswered?(tookMs: number): void
 }
 
 const minBackoffMs = 20
 const maxBackoffMs = 1_000
-/** A request that has waited this long for a shorter queue is refused. */
+/** How long a request may be deferred by a long queue before it is refused. */
 const deferMaxMs = 2_000
 
 /**
@@ -73,7 +75,7 @@ const waitsForSet = new Set<LogicRequest>(['REGISTER', 'UNREGISTER', 'SYNC'])
 interface SetCalls {
   readonly quota: SetQuota
   readonly load: SetLoad
-  /** Reads and other requests that wait for a shorter queue, oldest first. */
+  /** Reads and other requests that are deferred until the queue shrinks, oldest first. */
   readonly deferred: Set<Call>
 }
 
@@ -84,7 +86,9 @@ class Call implements PendingEntry {
   readonly sequence: number
   readonly set: SetCalls
   readonly kind: LogicRequest
-  /** Whether it yields to messages. A sign-in has already waited in the `SignInQueue`. */
+  /**
+   * Whether the request yields to messages. Sign-ins do not: they already waited in `SignInQueue`.
+   */
   readonly isDeferrable: boolean
   readonly payload: PayloadOf<LogicRequest>
   /** The size of the request's message; 0 if it has none. */
@@ -161,13 +165,13 @@ export class LogicCaller {
     return this.#calls.size
   }
 
-  /** 0 if the set of the session admits a message, otherwise when its sender may retry. */
+  /** Returns 0 if the session's set can admit a message, or else the sender's retry delay. */
   retryAfterMs(sender: Sender, session: string): number {
     const nowMs = this.#env.nowMs()
     return this.#callsTo(this.#setOfSession(session), nowMs).load.retryAfterMs(sender, nowMs)
   }
 
-  /** @param onDone runs exactly once; inside this call only when the queue is full. */
+  /** @param onDone called exactly once, and synchronously only if the queue is full. */
   request<K extends LogicRequest>(
     kind: K,
     payload: PayloadOf<K>,
@@ -192,7 +196,7 @@ export class LogicCaller {
       nowMs + deadlineMs,
       onDone as Done<LogicRequest>
     )
-    // The failure of another set must not count against this one.
+    // Meter only the local set, so that another set's failure does not count against it.
     if (set === this.#sets.get(this.#options.setId)) call.lateAtMs = nowMs + servedWithinMs
     this.#calls.add(call)
     quota.pending++
@@ -246,7 +250,7 @@ export class LogicCaller {
     call.sentTo = undefined
   }
 
-  /** Sends a packet to the logic of its user once. False if it was dropped. */
+  /** Sends a packet to its user's logic without retries. Returns false if it was dropped. */
   post(sent: Packet<'SIGNAL'>): boolean {
     if (!this.#callsTo(this.#options.setId, this.#env.nowMs()).load.admitsSignals) return false
     const to = this.#picker.pick(sent.payload.uid, '')
@@ -271,7 +275,7 @@ export class LogicCaller {
     for (const call of calls) this.#finish(call, new RingsetError('CANCELLED'))
   }
 
-  /** False when the packet answers no pending request. */
+  /** Handles a response. Returns false if it matches no pending request. */
   onPacket(from: EndpointId, received: Packet): boolean {
     if (received.bootId !== this.#env.bootId) return false
     const call = this.#calls.get(received.sequence)
@@ -451,7 +455,7 @@ export class LogicCaller {
     return this.#options.setId
   }
 
-  /** Empty for a malformed session, which the logic refuses. */
+  /** Returns a session's home set. Empty for a malformed session, which the logic will refuse. */
   #setOfSession(session: string): string {
     if (session === this.#session) return this.#sessionSet
     const view = this.#env.table()

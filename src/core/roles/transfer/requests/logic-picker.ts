@@ -24,15 +24,15 @@ const unknownBefore = { down: false, suspectUntilMs: 0 }
 const noRules: readonly CanaryRule[] = []
 
 /**
- * Reasons to avoid a logic. The version that a rule requires weighs more than avoiding a logic
- * after a refusal, and less than a sign that a logic is down: a rule must never leave a user
- * without service. The same holds for the drain of a zone, which has priority over a rule.
+ * Penalties for each reason to avoid a logic. A version mismatch outweighs a recent refusal, but
+ * not a sign that a logic is down, because a canary rule must never leave a user without service.
+ * The same applies to a zone drain, which takes priority over a canary rule.
  */
 const penalties = { remote: 1, avoid: 2, version: 4, drained: 8, suspect: 16, down: 32 } as const
 
 /**
  * Chooses a logic of the gateway's set. It must have the version that the table's rules require for
- * the user. One in the same process is preferred. Among the others a user always gets the same one,
+ * the user. A logic in the same process is preferred. Otherwise a user always gets the same logic,
  * because messages could overtake each other on two paths. Suspected logics come last.
  */
 export class LogicPicker {
@@ -92,7 +92,7 @@ export class LogicPicker {
     }
   }
 
-  /** @param avoid chosen only if there is no other. */
+  /** @param avoid a logic to choose only if there is no alternative. */
   pick(uid: string, avoid: EndpointId): EndpointId | undefined {
     if (this.#candidates.length === 1) return this.#candidates[0]!.endpoint
     const now = this.#env.nowMs()

@@ -7,10 +7,10 @@ export const servedWithinMs = 2_000
 const periodMs = 5_000
 const periodCount = 3
 
-/** Counts how many requests of users a gateway has served in the last 10 to 15 s. */
+/** Counts how many user requests a gateway has served in the last 10 to 15 s. */
 export class ServiceMeter {
   readonly #metrics: Metrics
-  /** Newest first. */
+  /** The counts for each period, newest first. */
   readonly #periods = [{ requests: 0, unserved: 0 }]
   #nextAtMs = 0
 
@@ -18,7 +18,7 @@ export class ServiceMeter {
     this.#metrics = metrics
   }
 
-  /** @param isServed also true for a refusal that the request itself has caused. */
+  /** @param isServed true if the request was served, or was refused through its own fault. */
   count(isServed: boolean): void {
     this.#periods[0]!.requests++
     if (!isServed) this.#periods[0]!.unserved++

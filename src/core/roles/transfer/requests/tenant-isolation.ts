@@ -25,7 +25,7 @@ const actingKinds = new Set<Packet['kind']>([
   'ROOM_PUBLISH'
 ])
 
-/** The packet as the gateway may serve it; undefined if it must be refused. */
+/** Restricts a packet to the user's tenant. Returns undefined if the packet must be refused. */
 export function withinTenant(
   table: Pick<RoutingTable, 'tenants'>,
   uid: string,

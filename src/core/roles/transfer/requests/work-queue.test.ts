@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { noMetrics } from '#base/ports.ts'
 import { WorkQueue } from './work-queue.ts'
 
-/** 1,000 bytes per second, at most 2,000 at once. */
+/** A queue limited to 1,000 bytes per second, with a burst of 2,000. */
 class Harness {
   nowMs = 0
   wanted = true

@@ -23,9 +23,10 @@ export class WorkQueue<T> {
 
   /**
    * Creates the queue for a limit.
-   * @param options its limit may change in place.
-   * @param seats the requests of one user that are in progress at once.
-   * @param start returns false for a request that is not needed; otherwise `finished` must follow.
+   * @param options holds the rate limit, which may be modified at runtime.
+   * @param seats the maximum number of concurrent requests per user.
+   * @param start starts a request, or returns false if it is no longer needed. If it returns true,
+   *   `finished` must be called later.
    */
   constructor(
     limit: 'work' | 'handlerWork',
@@ -51,8 +52,8 @@ export class WorkQueue<T> {
   }
 
   /**
-   * Starts the request now, or when its turn comes.
-   * @param isUrgent it precedes all other waiting requests.
+   * Starts the request immediately if the limit allows, and queues it otherwise.
+   * @param isUrgent if true, the request goes to the front of the queue.
    */
   run(uid: string, request: T, costBytes: number, isUrgent = false): void {
     const budget = this.#limiter.of(uid)
@@ -67,7 +68,7 @@ export class WorkQueue<T> {
     budget.serve()
   }
 
-  /** A request has ended. Its expected cost was `expectedBytes`, the real one is `costBytes`. */
+  /** Completes a request, replacing its estimate `expectedBytes` with the actual `costBytes`. */
   finished(uid: string, expectedBytes: number, costBytes: number): void {
     this.#env.metrics.count('user_work_bytes_total', costBytes)
     const { tenantWork } = this.#env

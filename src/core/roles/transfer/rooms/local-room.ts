@@ -11,8 +11,8 @@ import type { FanOut, FanOutSource, Write } from '../delivery/fan-out.ts'
 /** If the messages waiting for the next round exceed this size, the oldest are dropped. */
 const pendingBytes = 256 * 1024
 /**
- * A change in the listener count alone causes a round only after this time per listener of the
- * gateway, so that N joins cost O(N) packets.
+ * The delay, per local listener, before a round is sent for a listener count change alone. It keeps
+ * the cost of N joins at O(N) packets.
  */
 const recountMsPerListener = 1
 
@@ -39,20 +39,20 @@ interface Round {
   readonly receivers: Connection[]
 }
 
-/** The part of a room in one gateway: its listeners, and the messages that they will receive. */
+/** A room's state on one gateway: its local listeners, and the messages queued for them. */
 export class LocalRoom implements JoinedRoom, FanOutSource {
   readonly name: string
-  /** The newest id of a message, and the id of the settings, that a lease has confirmed. */
+  /** The newest message id and the settings id that a lease response has confirmed. */
   readonly confirmed = { after: 0, settingsId: 0 }
-  /** The home sends the messages of the room to this gateway. */
+  /** Whether the home set is sending the room's messages to this gateway. */
   isSubscribed = false
-  /** The number of local listeners that the total of the home includes. */
+  /** The number of local listeners included in the home set's total. */
   reported = 0
   readonly #ports: LocalRoomPorts
-  /** All connections, and those of them whose join was answered. */
+  /** All connections in the room, and the subset whose join has been answered. */
   readonly #members = new Set<Connection>()
   readonly #listeners = new Set<Connection>()
-  /** Waiting joins. `#answering` has the older ones, in reverse order. */
+  /** The queued joins. `#answering` holds the older joins, in reverse order. */
   #joins: Join[] = []
   #answering: Join[] = []
   /** Why the room has ended at this gateway. */
@@ -65,7 +65,7 @@ export class LocalRoom implements JoinedRoom, FanOutSource {
   #pending: RoomMessage[] = []
   #newestId = 0
   #round: Round | undefined
-  /** What the last round has shown. */
+  /** The room state that the last round sent to listeners. */
   #shown = { listeners: 0, readOnly: false, atMs: 0 }
   #needsRound = false
 
@@ -82,7 +82,7 @@ export class LocalRoom implements JoinedRoom, FanOutSource {
     return Math.max(0, this.#total - this.reported) + this.size
   }
 
-  /** The connection is a member at once. The response waits for the subscription. */
+  /** Adds the connection immediately, but responds only once the room is subscribed. */
   join(connection: Connection, request: Packet<'ROOM_JOIN'>): void {
     this.#joins.push({ connection, request })
     this.#ports.fanOut.add(this)
@@ -108,7 +108,8 @@ export class LocalRoom implements JoinedRoom, FanOutSource {
   }
 
   /**
-   * Handles the home set's lease response. @param reported the number of listeners in the request.
+   * Handles the home set's lease response.
+   * @param reported the listener count that was sent in the lease request.
    */
   onLease(reported: number, lease: PayloadOf<'ROOM_LEASE_OK'>): void {
     const { settings, messages } = lease
@@ -121,7 +122,7 @@ export class LocalRoom implements JoinedRoom, FanOutSource {
       this.#ban(settings.banned)
       Object.assign(confirmed, { after: 0, settingsId: settings.id })
     }
-    // The response replaces the kept messages of broadcasts, which may have gaps.
+    // The response replaces the messages retained from broadcasts, which may have gaps.
     const older = this.#kept.filter(({ id }) => id <= confirmed.after)
     confirmed.after = messages.at(-1)?.id ?? confirmed.after
     const newer = this.#keep === 0 ? [] : this.#kept.filter(({ id }) => id > confirmed.after)
@@ -136,7 +137,7 @@ export class LocalRoom implements JoinedRoom, FanOutSource {
     if (this.#keep > 0 && accepted.length > 0) this.#setKept([...this.#kept, ...accepted])
   }
 
-  /** Schedules a round for a changed number of listeners. False if it is too early for that. */
+  /** Schedules a round to send a changed listener count. Returns false if it is too early. */
   showCount(nowMs: number): boolean {
     if (this.#count === this.#shown.listeners) return true
     if (nowMs < this.#shown.atMs + this.size * recountMsPerListener) return false

@@ -5,16 +5,16 @@ import type { RouteClient } from '../../route/route-client.ts'
 import type { RouteResult } from '../../route/route-types.ts'
 import type { LocalRoom } from './local-room.ts'
 
-/** A home set is asked at least this often, so that a new leader is noticed. */
+/** The maximum interval between requests to a home set, so that a new leader is noticed. */
 const heartbeatMs = 500
 /** The listeners leave a room whose home does not answer in this time. */
 const leaseDeadlineMs = 5_000
-/** Requests in flight to one set. */
+/** The maximum number of in-flight requests per set. */
 const requestsAtOnce = 64
 
 /** The rooms of this gateway that have their home in one set. */
 interface Home {
-  /** The room with the oldest request comes first. */
+  /** The rooms, least recently renewed first. */
   readonly rooms: Set<RoomLease>
   /** Rooms that need a request. */
   readonly due: Set<RoomLease>
@@ -55,7 +55,7 @@ export class RoomLeases {
     return this.#entries.get(name)?.room
   }
 
-  /** The room is dropped when its home has confirmed that it has no listeners here. */
+  /** Adds a room. It is dropped once its home acknowledges that it has no listeners here. */
   add(room: LocalRoom): void {
     const entry = { room, ...this.#placeOf(room), isAsking: false }
     this.#entries.set(room.name, entry)
@@ -150,7 +150,7 @@ export class RoomLeases {
   ): void {
     const { room, home } = entry
     const nowMs = this.#env.nowMs()
-    // The slot has moved, and the room is due at its new home.
+    // Ignore the result if the slot has moved. The room is already queued for its new home.
     if (home !== asked) return
     if (result instanceof RingsetError) {
       const isSilent = nowMs - home.heardAtMs >= leaseDeadlineMs

@@ -64,7 +64,7 @@ class RoomHarness extends TransferHarness {
     this.transfer.flush()
   }
 
-  /** The ids of each packet with messages. */
+  /** Returns the message ids in each packet that contains messages. */
   frames(connId: number, kind: 'ROOM_PUSH' | 'ROOM_JOIN_OK' = 'ROOM_PUSH'): number[][] {
     const frames = this.links.take(connId, kind)
     return frames.map(({ payload }) => payload.messages.map(({ id }) => id)).filter(a => a.length)

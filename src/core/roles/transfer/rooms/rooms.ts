@@ -18,7 +18,7 @@ import { RoomLeases } from './room-leases.ts'
 
 const roomsPerConnection = 16
 const roomsMax = 50_000
-/** Rates of one user over all rooms and all connections of the gateway, and the longest burst. */
+/** Per-user rate limits and burst sizes, across all rooms and connections on this gateway. */
 const joinsPerSecond = 8
 const messagesPerSecond = 5
 const sendDeadlineMs = 5_000
@@ -27,7 +27,7 @@ const recountMs = 1_000
 
 type RoomRequest = Packet<'ROOM_JOIN' | 'ROOM_LEAVE' | 'ROOM_SEND'>
 
-/** The rooms of a gateway: the requests of its clients, and the broadcasts of the home sets. */
+/** Manages a gateway's rooms, handling client requests and broadcasts from the home sets. */
 export class Rooms {
   readonly #env: RoleEnv
   readonly #links: ClientLinks
@@ -65,7 +65,7 @@ export class Rooms {
     }
   }
 
-  /** Handles a packet of an open connection. False for a packet of another kind. */
+  /** Handles a packet from an open connection. Returns false if it is not a room request. */
   serve(connection: Connection, received: Packet): boolean {
     const { kind } = received
     if (kind !== 'ROOM_JOIN' && kind !== 'ROOM_LEAVE' && kind !== 'ROOM_SEND') return false
@@ -80,7 +80,7 @@ export class Rooms {
 
   onBroadcast(from: EndpointId, { payload }: Packet<'ROOM_BROADCAST'>): void {
     if (!isFrom(from, 'router') || this.#env.table().epoch === 0) return
-    // This is a stale subscription to an unknown room. Opening the room again cancels it.
+    // A broadcast for an unknown room means a stale subscription. Reopening the room cancels it.
     const room = this.#leases.get(payload.room) ?? this.#open(payload.room)
     if (room === undefined) return
     room.onBroadcast(payload)
@@ -159,7 +159,7 @@ export class Rooms {
     })
   }
 
-  /** Refuses the request and returns false if the user is over the rate. */
+  /** Refuses the request and returns false if the user is over the rate limit. */
   #charge(connection: Connection, request: Packet, rates: Limiter, cost: number): boolean {
     const waitMs = rates.of(connection.uid).tryTake(cost)
     if (waitMs > 0) this.#refuse(connection, request, 'RATE_LIMITED', waitMs)
