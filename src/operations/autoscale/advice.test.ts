@@ -12,7 +12,7 @@ const resources = { cpu: level(0.1), memory: level(0.1), disk: level(0.1) }
 const gateways = (count: number) =>
   Array.from({ length: count }, (_, i) => ({ id: `t${i}`, node: `n${i}`, isAlone: true }))
 
-/** @param rates the rate of each slot; 0 for those of other sets. */
+/** @param rates the message rate of each slot, or 0 if the slot belongs to another set. */
 function setOf(id: string, rates: number[], more: Partial<SetLoad> = {}): SetLoad {
   const sum = rates.reduce((sum, rate) => sum + rate, 0)
   const slots = rates.flatMap((rate, slot) => (rate > 0 ? [[slot, rate / sum] as const] : []))

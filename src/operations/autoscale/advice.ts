@@ -21,9 +21,9 @@ export interface SetLoad {
   readonly slots: readonly (readonly [slot: number, share: number])[]
   /** Whether pins target the set. If so, it receives no more slots and is never removed. */
   readonly isReserved: boolean
-  /** `isAlone`: its node has no other role. */
+  /** The set's gateways. `isAlone` is true if the gateway's node has no other role. */
   readonly gateways: readonly { id: string; node: string; isAlone: boolean }[]
-  /** One gateway's watermark. */
+  /** The connection watermark for a single gateway. */
   readonly connectionsEach: number
 }
 
@@ -50,11 +50,14 @@ export interface Advice {
   /** The finding and the recommended step, as full sentences. */
   readonly text: string
   readonly step?: Step
-  /** A watermark is exceeded, but no allowed step helps. */
+  /** Set if a watermark is exceeded and none of the allowed steps would help. */
   readonly isStuck?: true
 }
 
-/** Fractions of a watermark. The gap between them prevents flapping. */
+/**
+ * The load allowed after a move and after a removal, as fractions of a watermark. The gap between
+ * the two prevents flapping.
+ */
 const afterMove = 0.8
 const afterRemoval = 0.6
 
@@ -71,7 +74,7 @@ export function adviceFor(load: ClusterLoad, settings: ScaleSettings): Advice {
   return found ?? spareGateway(load, settings) ?? spareSet(load, settings) ?? idle
 }
 
-/** @param part what the step adds. */
+/** @param part the kind of component that the step adds, for use in the message. */
 function limited(finding: string, part: string, isAllowed: boolean, advice: Advice): Advice {
   if (isAllowed) return { ...advice, text: `${finding} ${advice.text}` }
   const text = `${finding} Another ${part} would help, but the autoscale limit has been reached.`
@@ -153,7 +156,7 @@ function spareGateway({ sets }: ClusterLoad, { autoscale }: ScaleSettings): Advi
   return undefined
 }
 
-/** The newest set, if any one of the others could take all of its load. */
+/** Recommends removing the newest set if any other set could absorb its entire load. */
 function spareSet(load: ClusterLoad, { autoscale, watermarks }: ScaleSettings): Advice | undefined {
   const { sets, machines, resources } = load
   const [spare, other] = sets.filter(({ isReserved }) => !isReserved).reverse()

@@ -19,7 +19,9 @@ import type { Step } from './advice.ts'
 
 const operatorTimeoutMs = 60_000
 const commandTimeoutMs = 30 * 60_000
-/** Lower than for a manual move, because the cluster is busy. */
+/**
+ * The limit on concurrent batches. It is lower than for a manual move, because the cluster is busy.
+ */
 const batchesAtOnce = 8
 
 export interface ApplyOptions extends SetWork {
@@ -73,7 +75,9 @@ function mustBeWhole({ moved, total }: CarriedSlots): void {
     throw new RingsetError('CANCELLED', `only ${moved} of ${total} slots have moved`)
 }
 
-/** A set that an earlier attempt has prepared, or else a name that no removed set had. */
+/**
+ * Returns the id of a set prepared by an earlier attempt, or else an id that has never been used.
+ */
 async function unusedSetId(target: SetTarget, sets: SetOperator): Promise<string> {
   const config = target.config()
   const used = (await sets.table()).sets.map(({ id }) => id)

@@ -51,7 +51,7 @@ const temporary: readonly ErrorCode[] = [
 /** Limits per call. */
 const page = { ranges: 100, messages: 1_000, sizeBytes: 512 * 1024 }
 const pollMs = 250
-/** Longer than an exporter's backoff after failures. */
+/** How long a refill may stay blocked. This exceeds an exporter's backoff after failures. */
 const obstacleMs = 40_000
 
 export const sizeOf = (ranges: readonly SessionRange[]): number =>
@@ -118,7 +118,10 @@ export class ArchiveOperator {
     }
   }
 
-  /** Adds the ranges to a backup. Throws ARCHIVE_INCOMPLETE, ARCHIVE_BEHIND, and as `state`. */
+  /**
+   * Adds the ranges to a backup. Throws ARCHIVE_INCOMPLETE, ARCHIVE_BEHIND, and the same errors as
+   * `state`.
+   */
   async copy(
     writer: BackupWriter,
     ranges: SessionRange[],
@@ -132,7 +135,7 @@ export class ArchiveOperator {
     return { archive: { ...counts, sizeBytes } }
   }
 
-  /** Fills the gaps with messages from a backup. @returns the count. */
+  /** Fills the gaps with messages from a backup. @returns the number of messages stored. */
   async refill(backup: VerifiedBackup, gaps: readonly SessionRange[]): Promise<number> {
     const bySession = new Map<string, SessionRange[]>(gaps.map(({ session }) => [session, []]))
     for (const gap of gaps) bySession.get(gap.session)!.push(gap)
@@ -198,7 +201,7 @@ export class ArchiveOperator {
   }
 }
 
-/** Empty if a refill can proceed. */
+/** Returns the reason why a refill cannot proceed, or an empty string if it can. */
 function blockerOf(status: ClusterStatus): string {
   const { archive, sinks } = status
   const leaderless = listedSets(status).find(({ router }) => router.leader === null)

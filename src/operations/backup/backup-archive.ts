@@ -23,7 +23,7 @@ export class ArchivedRanges {
     if (!key.startsWith(`/${baseRows.name}/`, 4)) return
     const session = slotRowName(key).id
     const { readableFrom, first } = baseFields.read(new ByteReader(rowContent(baseRows, row)))
-    // The home set is ahead of the copies.
+    // Keep the longest range, because the copies may lag behind the home set.
     if (first - 1 <= (this.#ranges.get(session)?.to ?? 0)) return
     this.#ranges.set(session, { session, from: readableFrom, to: first - 1 })
   }
@@ -39,7 +39,10 @@ export function archiveChunk(messages: readonly ArchivedMessage[]): Buffer {
   return writer.finish()
 }
 
-/** The archived messages of a backup. Throws BACKUP_DAMAGED, possibly after the last one. */
+/**
+ * Yields the backup's archived messages. Throws BACKUP_DAMAGED, possibly only after yielding the
+ * last message.
+ */
 export async function* archivedMessages(reader: BackupReader): AsyncGenerator<ArchivedMessage[]> {
   const { archive } = reader.manifest
   if (archive === undefined) return

@@ -48,7 +48,7 @@ function parseFile(value: Buffer): FileRecord | undefined {
   return file && readSession(file.session) && file
 }
 
-/** By id, the size of each file in a backup. */
+/** The size of each file in a backup, keyed by file id. */
 export type FileSizes = ReadonlyMap<string, number | 'withdrawn'>
 
 /** Reads all files. Throws BACKUP_DAMAGED. */

@@ -27,7 +27,7 @@ const count = z.number().int().nonnegative()
 const printable = z.string().regex(/^\P{Cc}*$/u)
 const latestDateMs = 8.64e15
 const groupSchema = z.object({
-  /** Empty for the arbiters. */
+  /** The set id, or an empty string for the arbiter group. */
   set: printable,
   /** Index and term of the last log entry in the snapshot. */
   index: count,
@@ -41,9 +41,9 @@ const filesSchema = z.object({
   sizeBytes: count,
   /** Always 0. Version 3.0.0 requires the field. */
   missing: count,
-  /** Absent because the cluster deleted them during the backup. */
+  /** The number of files omitted because the cluster deleted them during the backup. */
   deleted: count.default(0),
-  /** Absent from the store, which an operator has accepted. */
+  /** The number of files that were missing from the store. An operator accepted their loss. */
   lost: count.default(0)
 })
 const manifestSchema = z.object({
@@ -55,14 +55,14 @@ const manifestSchema = z.object({
   /** The backup has all messages that were acknowledged before this time. */
   atMs: count.max(latestDateMs),
   secretFingerprint: z.string(),
-  /** Keys and secrets that the configuration of the cluster names. */
+  /** The key and secret files that the cluster configuration references. */
   namedFiles: z.array(z.string()),
   groups: z.array(groupSchema),
   /** The attachments. Undefined if the backup has none. */
   files: filesSchema.optional(),
   /** The number of files that the operator has excluded. */
   omittedFiles: count.optional(),
-  /** The messages that had left the routers. `lost`: those that the archive no longer had. */
+  /** The messages copied from the archive. `lost` counts those that were missing from it. */
   archive: z.object({ rows: count, lost: count, sizeBytes: count }).optional(),
   /** The number of conversations whose archived messages are excluded. */
   omittedArchive: count.optional()
@@ -72,7 +72,7 @@ export type RaftGroupEntry = z.infer<typeof groupSchema>
 export type FilesEntry = z.infer<typeof filesSchema>
 export type Manifest = z.infer<typeof manifestSchema>
 
-/** @param set empty for the arbiters. */
+/** @param set the set id, or an empty string for the arbiter group. */
 export function groupFileName(set: string): string {
   return set === '' ? 'arbiters.rows.gz' : `set-${encodeURIComponent(set)}.rows.gz`
 }
@@ -85,8 +85,8 @@ export function mustBeEmpty(directory: string): void {
 }
 
 /**
- * Throws BACKUP_HAS_NO_ROOM. The disk may also hold a database, whose routers refuse messages below
- * their reserve.
+ * Throws BACKUP_HAS_NO_ROOM. The disk may be shared with a database, and routers refuse messages
+ * when free space drops below their reserve.
  */
 export async function mustHaveRoom(directory: string, freeBytes: number): Promise<void> {
   const { bavail, bsize } = await statfs(directory)
@@ -99,7 +99,7 @@ export class BackupWriter {
   readonly #directory: string
   readonly #sums: Map<string, string>
 
-  /** @param sums checksums of the files that the folder has already. */
+  /** @param sums the checksums of the files that are already in the folder. */
   constructor(directory: string, sums?: ReadonlyMap<string, string>) {
     this.#directory = directory
     this.#sums = new Map(sums)
@@ -152,7 +152,7 @@ export class BackupReader {
     this.manifest = this.#parseManifest(text)
   }
 
-  /** Name of a file → its SHA-256. */
+  /** The SHA-256 checksum of each file, keyed by file name. */
   get sums(): ReadonlyMap<string, string> {
     return this.#sums
   }
@@ -170,7 +170,7 @@ export class BackupReader {
       observed(file, piece => hash.update(piece)),
       gunzip
     )
-    // Its error also ends the iteration below.
+    // A read error also fails the iteration below, so it can be ignored here.
     read.catch(() => {})
     try {
       yield* splitChunks(gunzip)

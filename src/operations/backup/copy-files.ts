@@ -28,7 +28,7 @@ interface FileCopy {
   readonly files: NamedFiles
 }
 
-/** The responding node with an entry point that has the newest version. */
+/** Returns the responsive entry point node that runs the newest version. */
 export function entryNodeOf({ nodes, entries }: ClusterStatus): NodeView | undefined {
   const candidates = nodes.filter(({ id }) => entries.some(({ node }) => node === id))
   return candidates.sort((a, b) => b.knownLevel - a.knownLevel)[0]
@@ -96,7 +96,10 @@ async function* chunksOf(
   }
 }
 
-/** Only the first piece may be empty. Throws FILE_NOT_FOUND after it. */
+/**
+ * Yields the file in pieces, of which only the first may be empty. Throws FILE_NOT_FOUND if the
+ * file disappears after the first piece.
+ */
 async function* piecesOf(
   { id, sizeBytes }: NamedFile,
   calls: ControlCalls,

@@ -25,7 +25,7 @@ export interface BackupOptions extends FileOptions, ArchiveCopyOptions {
   readonly onProgress?: (readBytes: number) => void
   /** Fails with BACKUP_HAS_NO_ROOM before free disk space drops below this. */
   readonly freeBytes?: number
-  /** The nodes learn of the backup only if this resolves. */
+  /** Called once the backup is written. The nodes are notified only if this callback resolves. */
   readonly onWritten?: () => Promise<void>
 }
 
@@ -33,7 +33,7 @@ export interface CreatedBackup {
   readonly manifest: Manifest
   /** An upper bound on how long the sets held back cross-set packets. */
   readonly heldMs: number
-  /** Nodes that do not know of the backup, because they did not respond. */
+  /** The nodes that could not be notified of the backup, because they did not respond. */
   readonly uninformed: readonly string[]
 }
 

@@ -12,7 +12,7 @@ import { fencedRaftGroups } from '@ringset/server/services/health/data-checks.ts
 import pRetry from 'p-retry'
 
 export interface Snapshot extends ResponseOf<'openSnapshot'> {
-  /** Empty for the arbiters. */
+  /** The set id, or an empty string for the arbiter group. */
   readonly set: string
   readonly calls: ControlCalls
 }
@@ -42,8 +42,9 @@ export function openCut(control: ClusterControl, signal?: AbortSignal): Promise<
 }
 
 /**
- * The arbiters come last, so that their table is at least as new as that of any set. Until then no
- * set can inform them, or another set, of anything after its own snapshot.
+ * The arbiters' snapshot is taken last, so that its routing table is at least as new as any set's.
+ * Until then, no set can tell the arbiters or another set about changes made after its own
+ * snapshot.
  */
 async function attemptCut(control: ClusterControl): Promise<Cut> {
   const status = clusterStatus(await control.sample())

@@ -40,14 +40,14 @@ export interface RestoreOptions {
   readonly secretsDirectory?: string | undefined
   /** Default: all nodes of the configuration. */
   readonly nodeIds?: readonly string[] | undefined
-  /** Must be the same for all nodes. Default: a random one. */
+  /** The new cluster's id, which must be the same on all nodes. Default: a random id. */
   readonly clusterId?: string | undefined
 }
 
 export interface RestoredCluster {
   readonly manifest: Manifest
   readonly clusterId: string
-  /** The ids of the clusters from which it descends. */
+  /** The ids of the clusters from which the restored cluster descends. */
   readonly ancestors: readonly string[]
   readonly nodeIds: readonly string[]
   readonly secrets: RestoredSecrets
@@ -62,9 +62,9 @@ interface Restore {
 }
 
 /**
- * Creates the node directories of a new cluster from a backup. Contacts no other process. A folder
- * appears only when all are complete. Throws FOLDER_NOT_EMPTY, NODE_UNKNOWN, CONFIG_INVALID, and
- * the errors of `verifyBackup`.
+ * Creates the node directories of a new cluster from a backup. Contacts no other process. The
+ * directories appear only after all of them are complete. Throws FOLDER_NOT_EMPTY, NODE_UNKNOWN,
+ * CONFIG_INVALID, and the errors of `verifyBackup`.
  */
 export async function restoreBackup(options: RestoreOptions): Promise<RestoredCluster> {
   const config = loadConfig(options.configFile)
@@ -80,7 +80,7 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoredCl
   const hasFiles = hasEntry && isOwnStore && manifest.files !== undefined
   if (hasFiles) mustBeEmpty(folder.filesFolder)
   const clusterId = options.clusterId ?? newClusterId(backup.table.clusterId)
-  // After `set remove`, the configuration of the original may still have the set.
+  // After `set remove`, the original cluster's configuration may still list the removed set.
   const idle = config.sets.map(({ id }) => id).filter(id => !hasSet(backup.table, id))
   const table = restoredTable(backup, withoutRolesOf(config, idle), clusterId)
   const secrets = await restoreSecrets(folder, config, manifest, options)
@@ -168,7 +168,7 @@ async function writeNode(restore: Restore, node: NodeConfig, folder: DataFolder)
 
 /**
  * Installs the snapshot of a group, as a follower would, with the members of the new table.
- * @param set empty for the arbiters.
+ * @param set the set id, or an empty string for the arbiter group.
  */
 async function install({ backup, table }: Restore, database: Database, set: string): Promise<void> {
   const { reader } = backup

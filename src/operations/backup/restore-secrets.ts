@@ -14,20 +14,23 @@ import { defaultDays, Pki } from '@ringset/server/services/pki/pki.ts'
 import { prepareSecrets } from '@ringset/server/services/pki/prepare-secrets.ts'
 import type { Manifest } from './backup-folder.ts'
 
-/** `original`: the tokens of the original cluster are valid. `other`: users must sign in again. */
+/**
+ * With `original`, tokens issued by the original cluster remain valid. With `other`, users must
+ * sign in again.
+ */
 export type RestoredSecrets = 'original' | 'other'
 
 interface SecretsOptions {
   /** The directory with the original cluster's secrets. */
   readonly secretsDirectory?: string | undefined
-  /** Defined if the other nodes are restored elsewhere. */
+  /** The nodes to restore here. Set only if the other nodes are restored elsewhere. */
   readonly nodeIds?: readonly string[] | undefined
 }
 
 /**
- * Provisions the data directory with a secret and certificates, preferring the given ones, then
- * existing ones, then new ones. Throws SECRET_MISSING where new ones would differ from those of
- * other machines.
+ * Provisions the data directory with a secret and certificates. It uses those that the caller
+ * supplies, falls back to existing files, and otherwise generates them. Throws SECRET_MISSING if
+ * generated secrets would differ from those on other machines.
  */
 export async function restoreSecrets(
   folder: DataFolder,

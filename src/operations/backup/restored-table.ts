@@ -52,15 +52,16 @@ export function restoredTable(
   const restored = withAncestorsReplaced(withNodesOf(fresh, table, { era, backupAtMs }), backupAtMs)
   // A backup of a closed cluster is missing the same revocations as that cluster.
   const sinceMs = table.closure === undefined ? backupAtMs : table.closure.sinceMs
-  // Only this program runs the new cluster, and revocation replay needs that level.
+  // Revocation replay needs this feature level. Raising it is safe, because only this version runs
+  // the new cluster.
   const level = Math.max(table.level, featureLevels.revocationLog)
   return { ...restored, level, closure: { sinceMs, epoch: restored.epoch } }
 }
 
 /**
- * The table of a backup as the next member of its lineage, with the id and the nodes of a new
- * cluster.
- * @param backup `era`: the highest one of its slots.
+ * Derives the next table in the lineage from a backup's table, using the new cluster's id and
+ * nodes.
+ * @param backup the backup's time, and the highest era of any of its slots.
  */
 export function withNodesOf(
   fresh: RoutingTable,
@@ -84,7 +85,10 @@ export function withNodesOf(
   }
 }
 
-/** Every replica gets the data, even one that was added to the original after its first start. */
+/**
+ * Makes every replica a founding member, so that replicas that joined the original cluster later
+ * also get the data.
+ */
 function withAllFounders(config: ClusterConfig): ClusterConfig {
   const nodes = config.nodes.map(node => {
     const roles = node.roles.map(role => ('join' in role ? { ...role, join: false } : role))

@@ -11,7 +11,7 @@ import { allEnded, close, download, openCut, repeated, unanswered } from './cut.
 import type { StorePlan, TakeoverContext } from './takeover-store.ts'
 import type { VerifiedBackup } from './verify-backup.ts'
 
-/** Below the control port's request size limit. */
+/** The size of each uploaded piece. It must be below the control port's request size limit. */
 const pieceBytes = 192 * 1024
 /** How long to wait for deletions that the former owner started before it was fenced. */
 const settleMs = 3_000

@@ -10,7 +10,7 @@ export interface TakeoverContext {
   readonly status: ClusterStatus
   /** A backup of this cluster or a related one. */
   readonly backup: VerifiedBackup | undefined
-  /** The operator accepts that data is missing. Otherwise a plan throws TAKEOVER_REFUSED. */
+  /** Whether the operator accepts missing data. If not, planning throws TAKEOVER_REFUSED. */
   readonly acceptsLoss: boolean
 }
 
@@ -19,11 +19,11 @@ export interface StorePlan {
   /** Step descriptions for the operator, in the imperative mood. */
   readonly steps: readonly string[]
   readonly warnings: readonly string[]
-  /** Makes the cluster the owner, which fences the former one. */
+  /** Makes the cluster the store's owner, which fences the previous owner. */
   take(): Promise<void>
   /** Restores the store's missing data. Runs after all stores have been taken over. */
   refill?(): Promise<void>
 }
 
-/** Checks a store and changes nothing. Undefined if the cluster has no such store. */
+/** Inspects a store without modifying it. Returns undefined if the cluster has no such store. */
 export type PlanStore = (context: TakeoverContext) => Promise<StorePlan | undefined>

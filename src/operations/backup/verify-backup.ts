@@ -51,7 +51,7 @@ export async function verifyBackup(directory: string): Promise<VerifiedBackup> {
   }
 }
 
-/** Describes what a backup omits. Empty for a complete one. */
+/** Describes what a backup omits. Empty for a complete backup. */
 export function exclusionsOf({ files, omittedFiles, archive, omittedArchive }: Manifest): string[] {
   const counts = [
     [omittedFiles, 'excluded from this backup; back up their store yourself'],

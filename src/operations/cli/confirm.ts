@@ -57,7 +57,10 @@ export async function mustConfirm(options: ConfirmOptions, plan: string): Promis
     throw new RingsetError('PLAN_UNCONFIRMED', 'not confirmed', { remedy: 'Nothing was changed.' })
 }
 
-/** Makes a command prompt for confirmation. @param planOf receives the command's arguments. */
+/**
+ * Makes a command prompt for confirmation. @param planOf builds the plan text from the command's
+ * arguments.
+ */
 export function destructive(command: Command, planOf: (...args: string[]) => string): Command {
   return withYes(command).hook('preAction', () =>
     mustConfirm(command.opts(), planOf(...command.args))

@@ -22,9 +22,9 @@ function ownClientsFolder(dataDirectory: string): string {
 }
 
 /**
- * The first free device of a user for one command. Two terminals of one user therefore use
- * different devices and do not replace each other's connection, and the next call continues with
- * the same device.
+ * Claims the user's first free device for a command. Concurrent terminals therefore use different
+ * devices and do not replace each other's connections, while consecutive runs reuse the same
+ * device.
  */
 export function claimDevice(dataDirectory: string, uid: string, verb: string): Device {
   const name = encodeURIComponent(uid)
@@ -32,7 +32,7 @@ export function claimDevice(dataDirectory: string, uid: string, verb: string): D
   mkdirSync(folder, { recursive: true, mode: 0o700 })
   for (let number = 1; number <= maxDevices; number++) {
     const lock = join(folder, `${number}.lock`)
-    // The first try may only remove a dead process's lock.
+    // Try twice, because the first attempt may only remove a dead process's lock.
     if (!tryLock(lock) && !tryLock(lock)) continue
     return {
       storeFile: join(folder, `${number}.json`),

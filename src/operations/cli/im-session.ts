@@ -77,7 +77,10 @@ export async function asUser(
   }
 }
 
-/** An event is confirmed only once its output is written. Otherwise the next run gets it again. */
+/**
+ * Acknowledges an event only after its output is written. If the write fails, the next run receives
+ * the event again.
+ */
 function written<T>(listener: (event: T) => unknown): (event: T) => Promise<void> {
   return async event => {
     await listener(event)

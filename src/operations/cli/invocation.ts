@@ -5,7 +5,10 @@ export function registerCommandNames(names: readonly string[]): void {
   call = new RegExp(`(?<![\\w./-]|npx )ringset(?= (${names.join('|')})\\b)`, 'g')
 }
 
-/** The command that invokes this program. Neither npm nor an unpacked archive is on the PATH. */
+/**
+ * The command that invokes this program. When run through npm or from an unpacked archive,
+ * `ringset` is not on the PATH.
+ */
 export function program(): string {
   const { npm_command: npm, RINGSET_PROGRAM: path } = process.env
   return path ?? (npm === undefined ? 'ringset' : 'npx ringset')

@@ -15,8 +15,8 @@ export function withLeaseOverride(command: Command): Command {
 }
 
 /**
- * Runs a command's work under the maintenance lease. A dry run needs none. If the lease is lost,
- * the command stops as it does for a signal.
+ * Runs a command's work under the maintenance lease. A dry run does not need the lease. If the
+ * lease is lost, the command stops as it does for a signal.
  */
 export function inMaintenance<T>(
   control: ClusterControl,

@@ -23,7 +23,7 @@ export function gapText({ session, first, last }: ClientEvents['gap']): string {
 type Change = MessageUpdate | GroupEvent
 type Shown = Pick<Message, 'type' | 'body' | 'text' | 'content'>
 
-/** `body` is text, or `bodyBase64` contains bytes that are not text. */
+/** Returns text as `body`, and binary content as `bodyBase64`. */
 function bodyJson({ type, body, content }: Shown) {
   if (type === 'bytes' || type === 'other') return { type, bodyBase64: base64Of(body) }
   const { text, ...parts } = content
@@ -34,7 +34,7 @@ function base64Of(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString('base64')
 }
 
-/** The JSON form. It omits what a message does not have, such as reactions. */
+/** Converts a message to JSON. Unused fields, such as empty reactions, are omitted. */
 export function messageJson(message: Message) {
   const { session, msgid, from, deviceId, clientMsgId, atMs, editedAtMs, reactions } = message
   return {
@@ -85,7 +85,7 @@ export function bodyText(message: Shown & { readonly recalled?: boolean }): stri
   return clean(notes.length === 0 ? text : `(${notes.join(', ')}) ${text}`)
 }
 
-/** `12:03:04 #7`, and in groups `12:03:04 [team] #7`. */
+/** Formats a line prefix such as `12:03:04 #7`, or `12:03:04 [team] #7` in a group. */
 function placeText({ session, msgid, atMs }: Message | Change): string {
   const group = isGroup(session) ? `[${clean(parseSession(session).routingKey)}] ` : ''
   return `${paint(new Date(atMs).toTimeString().slice(0, 8), 'dim')} ${group}#${msgid}`
@@ -149,7 +149,7 @@ export function untilText(untilMs: number): string {
   return end.getUTCFullYear() <= 9_999 ? `until ${end.toISOString()}` : 'permanently'
 }
 
-/** As `messageJson`. */
+/** Like `messageJson`, but for a room message. */
 export function roomMessageJson({ body, text, atMs, ...message }: RoomMessage) {
   const isText = message.type === 'text' || message.type === 'url'
   const content = isText ? { body: text } : { bodyBase64: base64Of(body) }

@@ -29,7 +29,7 @@ export interface JsonOptions {
 /** Options for commands that talk to nodes; see `withCluster`. */
 export interface ClusterOptions extends TargetOptions, JsonOptions {}
 
-/** `--data`: for commands that work on this machine's processes. */
+/** Adds `--data`, for commands that work on this machine's processes. */
 export function withData(command: Command): Command {
   return command.addOption(
     new Option('--data <dir>', 'data directory of the cluster')
@@ -38,7 +38,7 @@ export function withData(command: Command): Command {
   )
 }
 
-/** `--data` for commands that also work on a deployment, which they locate automatically. */
+/** Adds `--data`, for commands that also work on a deployment, which they locate automatically. */
 export function withFoundData(command: Command): Command {
   return withData(command).hook('preAction', (_, acting) => findData(acting))
 }
@@ -60,15 +60,15 @@ function findData(command: Command): void {
   }
 }
 
-/** `--secrets`: for secrets that are mounted, as in a container. */
+/** Adds `--secrets`, for secrets that are mounted, as in a container. */
 export function withSecrets(command: Command): Command {
   const about = 'folder with `secret` and `pki/` (default: the data directory)'
   return command.addOption(new Option('--secrets <dir>', about).env('RINGSET_SECRETS'))
 }
 
 /**
- * `--data`, or `--connect` and `--credential`: for commands that only talk to nodes. Options take
- * precedence over environment variables.
+ * Adds `--data` and its alternative, `--connect` with `--credential`, for commands that only talk
+ * to nodes. Options take precedence over environment variables.
  */
 export function withTarget(command: Command): Command {
   return withFoundData(command)
@@ -94,8 +94,8 @@ export function targetOf(command: Command): TargetOptions {
 }
 
 /**
- * An option must override the environment variables of the other options: they may name another
- * cluster.
+ * Makes a command-line option override the other target options' environment variables, which may
+ * point to a different cluster.
  */
 function oneTarget(command: Command): void {
   const source = (name: string) => command.getOptionValueSource(name)
@@ -152,7 +152,10 @@ export function wholeNumber(min: number, max: number): (text: string) => number 
   }
 }
 
-/** Accepts a string that matches the pattern. @param what completes "It must be". */
+/**
+ * Accepts a string that matches the pattern. @param what describes a valid value. It follows "It
+ * must be" in the error message.
+ */
 export function matching(pattern: RegExp, what: string): (text: string) => string {
   return text => {
     if (pattern.test(text)) return text
@@ -163,8 +166,8 @@ export function matching(pattern: RegExp, what: string): (text: string) => strin
 type TimeUnit = keyof typeof timeUnits
 
 /**
- * Parses a duration into `unit`, which is also the unit of a bare number. NaN if the text is
- * neither.
+ * Parses a duration into `unit`, which is also the unit of a bare number. Returns NaN for invalid
+ * input.
  */
 function timeIn(unit: TimeUnit, text: string): number {
   if (/^\d{1,9}(\.\d{1,3})?$/.test(text)) return Number(text)
@@ -227,7 +230,7 @@ function perSecond(text: string): number {
 }
 
 /**
- * `--at-once` and `--per-second`, for commands that move slots.
+ * Adds `--at-once` and `--per-second`, for commands that move slots.
  * @param initial the displayed default for `--at-once`.
  */
 export function withPace(
@@ -240,7 +243,7 @@ export function withPace(
   command.option('--per-second <n>', rate, perSecond)
 }
 
-/** The beginning of a day, in the local time zone. */
+/** Parses a date, and returns the start of that day in the local time zone. */
 export function dayStartMs(text: string): number {
   const day = new Date(`${text}T00:00`)
   if (day.toLocaleDateString('sv-SE') === text) return Math.max(day.getTime(), 0)

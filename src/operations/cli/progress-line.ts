@@ -11,7 +11,7 @@ export class ProgressLine {
   #shown = ''
   #shownMs = Number.NEGATIVE_INFINITY
 
-  /** @param hint the effect of Ctrl-C, shown on a terminal. */
+  /** @param hint explains what Ctrl-C does. It is shown only on a terminal. */
   constructor(hint: string) {
     this.#hint = hint
   }
@@ -32,8 +32,9 @@ export class ProgressLine {
 }
 
 /**
- * Runs long-running work. The first Ctrl-C raises `stop`, the second one terminates the process.
- * @param hint as above.
+ * Runs a long task with a progress line. The first Ctrl-C aborts `stop`, and the second terminates
+ * the process.
+ * @param hint explains what Ctrl-C does. It is shown only on a terminal.
  */
 export async function withProgress<T>(
   hint: string,

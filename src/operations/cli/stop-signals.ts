@@ -22,7 +22,7 @@ export function requestStop(): boolean {
 export class StopSignals {
   readonly #stop = new AbortController()
   readonly #hurry = new AbortController()
-  /** Time of the first request; infinite if none. */
+  /** The time of the first stop request, or infinity if there has been none. */
   #askedMs = Number.POSITIVE_INFINITY
   readonly #listener = (signal: NodeJS.Signals) => {
     this.#stop.abort()

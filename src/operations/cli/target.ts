@@ -27,7 +27,7 @@ export function credentialFileOf({ credential, data }: TargetOptions): string {
   return credential ?? secretsFolder(data).credentialFile
 }
 
-/** Throws the error of the first node if none responds. */
+/** Samples the cluster. If no node responds, throws the first node's error. */
 export async function sampleOf(control: ClusterControl): Promise<ClusterSample> {
   const sample = await control.sample()
   if (sample.nodes.some(({ status }) => status !== undefined)) return sample

@@ -55,7 +55,10 @@ function write(stream: NodeJS.WriteStream, text: string, isWrapped = stream.isTT
   stream.write(`${isWrapped ? wrapLines(shown, columnsOf(stream)).join('\n') : shown}\n`)
 }
 
-/** What a shell reports after SIGPIPE. The command may be unfinished, so it must not be 0. */
+/**
+ * The exit code that a shell reports after SIGPIPE. It must not be 0, because the command may not
+ * have finished.
+ */
 const brokenPipeExitCode = 141
 
 let hasOutputFailed = false
@@ -79,8 +82,8 @@ export function outliveTerminal(): void {
 }
 
 /**
- * Writes raw text to stdout. Resolves when that and all earlier output has left this process, with
- * false if it cannot, for example because the reader has exited.
+ * Writes raw text to stdout. Resolves once this and all earlier output has been flushed. The result
+ * is false if writing fails, for example because the reader has exited.
  */
 export function writeOut(text = ''): Promise<boolean> {
   const { stdout } = process
@@ -106,7 +109,7 @@ export function tableLines(head: readonly string[], rows: readonly Cells[]): str
 }
 
 const gap = '  '
-/** With fewer columns than this, a long text in the last column is shown below its row. */
+/** If the last column would be narrower than this, long text is shown below its row instead. */
 const textColumnsMin = 30
 
 /** Like `tableLines`, with the lines of the header and of each row in separate lists. */
@@ -170,7 +173,7 @@ function cleanCell(text: string): string {
   return text.replaceAll(controls, ' ').replaceAll(hidden, ' ')
 }
 
-/** 3.2 MiB */
+/** Formats a size, such as `3.2 MiB`. */
 export function bytesText(bytes: number): string {
   const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB']
   let value = bytes
@@ -182,7 +185,7 @@ export function bytesText(bytes: number): string {
   return `${value >= 100 || unit === 0 ? Math.round(value) : value.toFixed(1)} ${units[unit]}`
 }
 
-/** 45 s, 12 min, 3.5 h, 2.1 d */
+/** Formats a duration, such as `45 s`, `12 min`, `3.5 h` or `2.1 d`. */
 export function durationText(ms: number): string {
   const seconds = ms / 1000
   if (seconds < 1) return `${Math.round(ms)} ms`

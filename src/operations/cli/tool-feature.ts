@@ -8,7 +8,7 @@ import type { FeatureProbe } from '#doctor/doctor.ts'
 
 /** A command whose code is loaded separately. */
 export interface CommandEntry {
-  /** With the names of its parents, such as `app bot`. */
+  /** The full name, including parent commands, such as `app bot`. */
   readonly name: string
   /** One line for the list of commands: lower case, without a final period. */
   readonly summary: string
@@ -26,7 +26,7 @@ export interface StatusView {
 
 /** A feature's declaration. Each part is optional. */
 export interface ToolFeature {
-  /** Each is a subcommand of a core command. */
+  /** The subcommands that the feature adds to core commands. */
   readonly commands?: readonly CommandEntry[]
   statusView?(): Promise<StatusView>
   doctor?(): Promise<FeatureProbe>

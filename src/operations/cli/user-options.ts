@@ -36,7 +36,7 @@ export function withUser(command: Command): Command {
   return command.requiredOption('--as <uid>', 'uid of the acting user')
 }
 
-/** `--as`, and either `--group` or the option that names the other user. */
+/** Adds `--as`, and either `--group` or the option that names the other user. */
 export function withConversation(command: Command, peer: 'to' | 'with' = 'with'): Command {
   return withUser(command)
     .addOption(new Option(`--${peer} <uid>`, 'uid of the other user').conflicts('group'))
@@ -52,7 +52,7 @@ export function sessionOf(options: ConversationOptions): string {
   return group === undefined ? p2pSession(as, to!) : groupSession(group)
 }
 
-/** `--mention` and `--reply`. */
+/** Adds `--mention` and `--reply`. */
 export function withContent(command: Command): Command {
   return command
     .option('--mention <uids>', 'users to mention, separated by commas', uidList)
@@ -63,7 +63,7 @@ export function bodyOf(text: string, { mention, reply }: ContentOptions): Conten
   return { text, mentions: mention, replyTo: reply }
 }
 
-/** Runs `work` with a client of the user that receives no messages. */
+/** Runs `work` with a client that acts as the user but receives no messages. */
 export async function withClient<T>(
   options: UserOptions,
   work: (client: BasicClient) => Promise<T>,

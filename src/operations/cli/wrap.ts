@@ -40,10 +40,10 @@ export function longestWord(text: string): number {
 }
 
 /**
- * Breaks a line between words. A word that is longer than `columns` is not broken. Each line ends
- * its colour, and the next one resumes it.
+ * Breaks a line between words. A word that is longer than `columns` is not broken. Colours are
+ * reset at each line break and restored on the next line.
  *
- * @param indent of all lines after the first.
+ * @param indent the prefix for continuation lines.
  */
 export function wrap(text: string, columns: number, indent = ''): string[] {
   if (text.length > wrappedLengthMax || widthOf(text) <= columns) return [text]

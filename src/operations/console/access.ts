@@ -15,10 +15,10 @@ import { LRUCache } from 'lru-cache'
 import type { Action, Issue } from './api/actions.ts'
 import { consoleHeader, type Operator } from './api/console-api.ts'
 
-/** More would only bloat the Content-Security-Policy header. */
+/** The limit on failover origins. More would only bloat the Content-Security-Policy header. */
 const originsMax = 8
 
-/** The entry points to which the page may fail over. Behind a proxy, the proxy does that. */
+/** The entry points to which the page may fail over. Behind a proxy, the proxy handles failover. */
 export function failoverOrigins(config: ClusterConfig): string[] {
   if (config.entry.publicUrl !== undefined || config.entry.trustedProxies.length > 0) return []
   const scheme = isEncrypted(config) ? 'https' : 'http'
@@ -46,7 +46,7 @@ export function pagePolicy(config: ClusterConfig): string {
 
 /**
  * Accepts calls only from pages that an entry point has served. That excludes `cluster.origins`
- * and, unlike the API of demo users, all other loopback ports.
+ * and, unlike the API for demo users, all other loopback ports.
  */
 export async function refuseOtherPages(app: FastifyInstance, config: ClusterConfig): Promise<void> {
   const isOwnPage = ({ headers, host }: FastifyRequest): boolean => {
@@ -70,12 +70,12 @@ export async function refuseOtherPages(app: FastifyInstance, config: ClusterConf
   })
 }
 
-/** How long a read waits to recheck an already known operator with their set. */
+/** How long a read waits for a cached operator to be rechecked by the set that owns the account. */
 const recheckMs = 300
 const knownMax = 256
 /** Destructive actions require a sign-in no older than this. */
 const recentSignInMs = 900_000
-/** All other actions count as destructive. */
+/** The non-destructive actions. All others count as destructive. */
 const harmless: readonly (Action | Issue)['do'][] = [
   'undrain',
   'restore',
@@ -109,7 +109,7 @@ export class Operators {
     const known = this.#known.get(bearerOf(request))
     const checked = this.#check(request)
     if (request.method !== 'POST') {
-      // The page must stay live when it matters most: while that set has no majority.
+      // Fall back to the cache, so that the console works while the operator's set has no quorum.
       return known === undefined ? checked : ((await within(recheckMs, checked)) ?? known)
     }
     const operator = await checked
@@ -125,7 +125,10 @@ export class Operators {
       throw new RingsetError('SIGN_IN_TOO_OLD')
   }
 
-  /** A proxy that adds no header makes any visitor look like a user of this machine. */
+  /**
+   * Requires the console secret, because a proxy that adds no header makes every visitor look
+   * local.
+   */
   #requireSecret(request: FastifyRequest): void {
     // Comparing hashes avoids leaking the secret through timing.
     const accepted = this.#parts.secrets.tokenKeys.value.map(consoleSecret).map(hashOfApiKey)

@@ -29,9 +29,11 @@ import { prepareSettingsAction } from './manage/settings-actions.ts'
 import type { Of, Preparation, Scene } from './scene.ts'
 import type { Prepared, Progress } from './tasks.ts'
 
-/** For changes in progress: a slow machine must not interrupt them. */
+/**
+ * The timeout for changes in progress. It is long, so that a slow machine does not interrupt them.
+ */
 const longTimeoutMs = 60_000
-/** The node that serves the console may also serve users. */
+/** The rate limit for backups, because the node that serves the console may also serve users. */
 const backupBytesPerSecond = 16 * 1024 * 1024
 
 /**
@@ -76,8 +78,8 @@ function prepareOne(scene: Scene, action: Action): Preparation {
 }
 
 /**
- * On a local cluster, `work` is mutually exclusive with `ringset set`, `roll` and drills if it
- * `changes` sets.
+ * If `changes` is true and the cluster is local, `work` never runs concurrently with `ringset set`,
+ * `roll` or a drill.
  */
 async function withSetTarget<T>(
   place: ConsoleHost,
@@ -140,7 +142,7 @@ function explainMissingSet(error: unknown): never {
 
 function removeSet({ place }: Scene, action: Of<'remove-set'>): Preparation {
   const { set } = action
-  /** An interrupted removal may have left only the nodes. */
+  /** After an interrupted removal, the set may be gone from the table while its nodes remain. */
   const isListed = async (operator: SetOperator, { local }: SetTarget): Promise<boolean> =>
     (await operator.table()).sets.some(({ id }) => id === set) ||
     !local?.config.sets.some(({ id }) => id === set)

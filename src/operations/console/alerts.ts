@@ -25,7 +25,7 @@ export class Alerts {
   readonly #past: Collection<Alert>
   #current = new Map<string, Alert>()
   #evaluatedAtMs = 0
-  /** The states of the current alerts when the records last agreed with them. */
+  /** The alert states at the time when the stored records were last up to date. */
   #storedStates: string | undefined
   #storing: Promise<void> | undefined
 
@@ -36,7 +36,10 @@ export class Alerts {
     this.#past = records.collection(operatorRecords.pastAlert)
   }
 
-  /** Returns the current alerts. `stored` resolves when the records agree, or cannot be reached. */
+  /**
+   * Returns the current alerts. `stored` resolves when the records are up to date, or turn out to
+   * be unreachable.
+   */
   evaluate({ findings }: Health, nowMs = Date.now()) {
     const isContinued = nowMs - this.#evaluatedAtMs <= gapMs
     const before = isContinued ? this.#current : new Map<string, Alert>()

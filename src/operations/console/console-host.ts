@@ -22,7 +22,7 @@ export interface PlaceOptions {
   readonly features: DoctorOptions['features']
   readonly dataDirectory: string
   readonly configFile: string
-  /** `ringset up` has started the nodes, so the console can start and stop them too. */
+  /** Whether `ringset up` started the nodes. If so, the console can also start and stop them. */
   readonly isLocal: boolean
 }
 
@@ -72,7 +72,7 @@ export class ConsoleHost {
     return await dispatcher.plan({ name, uid, via: 'console', isPerson: true }, method, request)
   }
 
-  /** For a change that is neither an action nor a server API call. */
+  /** Audits a change that is neither an action nor a server API call. */
   audited<T>(actor: string, title: string, work: () => Promise<T>): Promise<T> {
     return this.#administration.audit.record(
       { actor, via: 'console', node: this.parts.node.id, title },
@@ -81,7 +81,8 @@ export class ConsoleHost {
   }
 
   /**
-   * The file may have gained sets and nodes since this node started. An invalid file is ignored.
+   * Rereads the configuration file, which may have gained sets and nodes since this node started.
+   * An invalid file is ignored.
    */
   fileConfig(): ClusterConfig {
     const text = textOf(this.configFile)

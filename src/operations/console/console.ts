@@ -62,7 +62,7 @@ export async function startConsole(options: PlaceOptions): ReturnType<StartConso
   }
 }
 
-/** Users choose their names, so the audit log also has the uid. */
+/** Users choose their own names, so the audit log also records the uid. */
 const actorOf = ({ uid, name }: Operator): string => (name === uid ? uid : `${name} (${uid})`)
 
 class ConsoleService {

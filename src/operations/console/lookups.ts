@@ -28,7 +28,7 @@ const listedMembers = 100
 /** How long a list waits for display names, since some users' sets may be down. */
 const nameWaitMs = 1_000
 
-/** @param isFresh bypasses the profile cache. */
+/** @param isFresh if true, bypasses the profile cache. */
 export async function personOf(
   directory: Directory,
   uid: string,
@@ -44,7 +44,7 @@ export async function personOf(
 /** The uids that OpenID Connect derives from a hash. */
 const opaqueUids = /(\(?)([^\s(]{0,32}[0-9a-f]{32})\b/g
 
-/** Shows such uids as names and handles. The stored texts keep the uids. */
+/** Replaces opaque uids with names and handles for display. The stored text keeps the uids. */
 export async function withNames({ directory }: ConsoleHost, text: string): Promise<string> {
   const people = await Promise.all(
     [...text.matchAll(opaqueUids)].map(found => personOf(directory, found[2]!))
@@ -66,7 +66,7 @@ export function tasksWithNames(place: ConsoleHost, tasks: readonly Task[]): Prom
   )
 }
 
-/** The users with this uid or handle, and the listed users without a tenant who have this name. */
+/** Finds users by uid or handle. Listed users outside any tenant are also matched by name. */
 export async function findPeople({ directory }: ConsoleHost, text: string): Promise<Person[]> {
   const results = await Promise.allSettled([
     directory.profile(text),

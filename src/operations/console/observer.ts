@@ -17,12 +17,15 @@ export interface Observation {
   readonly status: ClusterStatus
   readonly health: Health
   readonly history: ClusterHistory
-  /** Set → messages per second that its gateways have acknowledged recently. */
+  /**
+   * The recent rate of acknowledged messages per second at each set's gateways, keyed by set id.
+   */
   readonly rates: ReadonlyMap<string, number>
 }
 
 /**
- * All open pages share one sample up to this age; in a large cluster, `freshPerNodeMs` per node.
+ * All open pages share a sample until it is this old. In a large cluster, the limit is
+ * `freshPerNodeMs` times the number of nodes.
  */
 const freshMs = 300
 const freshPerNodeMs = 20
@@ -45,7 +48,7 @@ export class Observer {
     this.#place = place
   }
 
-  /** Replaced when the configuration file or the certificate has changed. */
+  /** The control client. It is recreated when the configuration file or the certificate changes. */
   get control(): ClusterControl {
     const source = [this.#place.fileConfig(), this.#place.parts.secrets.credential.value]
     if (this.#connected?.source.every((one, i) => one === source[i])) return this.#connected.control

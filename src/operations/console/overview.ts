@@ -32,7 +32,7 @@ import { withoutSecrets } from './without-secrets.ts'
 
 type ClusterFacts = Omit<Overview, 'atMs' | 'servedBy' | 'operator' | 'alerts' | 'tasks' | 'lab'>
 
-/** @param knownEpoch the page has the ring of this epoch. */
+/** @param knownEpoch the epoch of the ring that the page already has. */
 export function clusterFacts(
   observation: Observation,
   config: ClusterConfig,
@@ -159,7 +159,7 @@ function dataVerdictOf(status: ClusterStatus, health: Health): Omit<Verdict, 'se
   return verdict('safe', 'No data is at risk', detail.join(' '))
 }
 
-/** `sound`: the voters that count towards the quorum. */
+/** In the result, `sound` is the number of healthy voters, which count towards the quorum. */
 function redundancyOf({ replicas }: RaftGroupView, { nodes }: ClusterStatus) {
   const voters = replicas.filter(({ voter }) => voter)
   const sound = voters.filter(({ node, role, isBehind, isolated }) => {
@@ -263,7 +263,9 @@ function ringOf(table: RoutingTable): Ring {
   return { epoch, slotCount, runs: joined, moves: moves.map(({ slot, to }) => [slot, to]) }
 }
 
-/** The points after a time as columns, with the quantiles instead of their buckets. */
+/**
+ * Converts the data points after `afterMs` to columns, replacing histogram buckets with quantiles.
+ */
 export function historyColumns(points: readonly ClusterPoint[], afterMs: number): History {
   const rows = points
     .filter(({ atMs }) => atMs > afterMs)

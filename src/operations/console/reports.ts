@@ -6,15 +6,16 @@ import type { DrillReport } from './api/console-api.ts'
 import type { ConsoleHost } from './console-host.ts'
 
 const pageName = 'report.html'
-/** A suite has a folder for each scenario, and below it one for each run. */
+/** The search depth. A suite has a folder per scenario, which contains a folder per run. */
 const depthMax = 3
 const foldersMax = 500
 const pageBytesMax = 16 * 1024 * 1024
 const linkMs = 10 * 60_000
 
 /**
- * The drill reports in the data directory. A link has a signature instead of a path: it names only
- * a file that the server has found itself, and a new tab can open it without the page's token.
+ * The drill reports in the data directory. Links carry a signature instead of a path, so they can
+ * refer only to files that the server itself found, and a new tab can open it without the page's
+ * token.
  */
 export class Reports {
   readonly #place: ConsoleHost

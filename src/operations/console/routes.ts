@@ -15,15 +15,15 @@ import { type Action, action, type Issue, issue } from './api/actions.ts'
 import type { Greeting, Operator, Reads, Writes } from './api/console-api.ts'
 
 const query = z.object({
-  /** A uid, the name of a group, or the position after a page. */
+  /** A uid, a group name or a page cursor. */
   name: z.string().max(2_048).default(''),
-  /** The epoch of the ring, or the time of the newest point, that the page has. */
+  /** What the page already has: the ring's epoch, or the time of its newest data point. */
   known: z.coerce.number().min(0).default(0)
 })
 
 const bodies = { issue, plan: action, run: action, stop: z.object({ id: z.string().max(32) }) }
 
-/** What the routes call. */
+/** The handlers behind the console routes. */
 export interface ConsoleCalls {
   readonly reads: {
     readonly [Name in Exclude<keyof Reads, 'hello'>]: (
@@ -52,7 +52,7 @@ interface RouteOptions {
 const reportPolicy =
   "sandbox; default-src 'none'; style-src 'unsafe-inline'; frame-ancestors 'none'"
 
-/** Adds everything below `/console`. */
+/** Registers all routes under `/console`. */
 export async function addConsoleRoutes(app: FastifyInstance, options: RouteOptions): Promise<void> {
   const { config, callers, calls } = options
   app.addHook('onRequest', async (_, reply) => {

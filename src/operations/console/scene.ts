@@ -10,7 +10,7 @@ export type Of<Name extends Action['do']> = Action & { readonly do: Name }
 export interface Scene {
   readonly place: ConsoleHost
   readonly observer: Observer
-  /** For the audit log. */
+  /** The name recorded in the audit log. */
   readonly actor: string
   /** Undefined in demo mode. */
   readonly uid: string | undefined

@@ -16,7 +16,7 @@ import type { ConsoleHost } from './console-host.ts'
 
 export interface Progress {
   readonly signal: AbortSignal
-  /** @param share from 0 to 1, if it is known. */
+  /** @param share the completed fraction, from 0 to 1, if known. */
   show(text: string, share?: number): void
 }
 
@@ -31,7 +31,7 @@ export type Prepared =
        */
       readonly isLong?: boolean
     }
-  /** Forwards a command. The command may kill this node, so its entry is stored first. */
+  /** Forwards a command. The command may kill this node, so its audit log entry is stored first. */
   | { send(): void }
 
 const heartbeatMs = 1_000
@@ -43,15 +43,15 @@ const pageCount = 50
 const runningMax = 16
 
 /**
- * Runs the actions of the console in this process, and shows those of all nodes. If a node stops,
- * its actions end like a command after Ctrl-C: the cluster is consistent, and they can be retried.
+ * Runs console actions in this process, and lists the actions of all nodes. If a node stops, its
+ * actions end like a command after Ctrl-C: the cluster is consistent, and they can be retried.
  */
 export class Tasks {
   readonly #place: ConsoleHost
   readonly #audit: AuditLog
-  /** The key is the id of an action that another entry point asks to stop. */
+  /** Stop requests from other entry points, keyed by action id. */
   readonly #stops: Collection<boolean>
-  /** This process's newest actions. It shows them even while the audit log is unavailable. */
+  /** This process's newest actions. They are shown even while the audit log is unavailable. */
   readonly #own = new Map<string, { entry: AuditEntry; readonly stop: AbortController }>()
   #stored: { readonly version: number; readonly entries: readonly AuditEntry[] } | undefined
   #refreshing: Promise<void> | undefined
@@ -110,7 +110,7 @@ export class Tasks {
     else await this.#stops.put(operatorsOwner, id, true, { dueAtMs: Date.now() + 6 * silenceMs })
   }
 
-  /** The newest entries, and the running ones. Does not wait for a set that is unavailable. */
+  /** Returns the most recent tasks and all running tasks. Does not wait for an unavailable set. */
   async recent(): Promise<Task[]> {
     const ageMs = performance.now() - this.#refreshedAtMs
     if (ageMs > heartbeatMs / 2 && this.#refreshing === undefined) {
@@ -146,7 +146,7 @@ export class Tasks {
         this.#stored = { version, entries: await this.#audit.ofOperators(pageCount) }
       }
     } catch {
-      // The overview reports a set that is unavailable.
+      // Ignore the error. The overview already reports unavailable sets.
     }
     this.#refreshedAtMs = performance.now()
     this.#refreshing = undefined

@@ -3,7 +3,7 @@ export function withoutSecrets(text: string): string {
   return text.replace(
     /([a-z][a-z0-9+]{1,15}:\/\/)(?:[^\s/?#"]*@)?([^\s/?#"]*)([^\s"]*)/gi,
     (_, scheme: string, host: string, rest: string) =>
-      // Before a later `@`, what looks like the host may be the start of a password.
+      // If an `@` follows, the apparent host may really be the start of a password.
       rest.includes('@') ? `${scheme}…` : `${scheme}${host}${rest.length > 1 ? '/…' : rest}`
   )
 }

@@ -81,7 +81,7 @@ export async function renewCertificate(
       const text = `no certificate for ${account.name} from ${account.server}: ${reasonOf(cause)}`
       throw new RingsetError('ACME_FAILED', text, {}, cause)
     })
-    // The unit reloads nginx until it has removed this file.
+    // This file tells the systemd unit to reload nginx. The unit removes it once that succeeds.
     write(join(dirname(installed.issued), 'changed'), '')
     write(installed.issued, pem)
   }

@@ -11,7 +11,9 @@ export const turnPort = 3478
 
 const secretPath = (directory: string): string => join(pathsOf(directory).otherSecrets, 'turn')
 
-/** `calls.turn` for a coturn on each machine behind the public name. */
+/**
+ * Returns `calls.turn` for a deployment that runs coturn on every machine behind the public name.
+ */
 export function turnFields(publicUrl: string) {
   const url = `turn:${hostPort(hostOfUrl(publicUrl), turnPort)}`
   return { urls: [url, `${url}?transport=tcp`], secretFile: `${installed.secrets}/turn` }

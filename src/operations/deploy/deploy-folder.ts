@@ -8,14 +8,14 @@ import { replaceFile } from '@ringset/server/config/whole-file.ts'
 import { stringify } from 'yaml'
 import { z } from 'zod'
 
-/** Paths in the folder of `ringset deploy init`. */
+/** The paths in a folder created by `ringset deploy init`. */
 export const pathsOf = (directory: string) => ({
   config: join(directory, 'cluster.yaml'),
   setup: join(directory, 'setup.yaml'),
   revisions: join(directory, 'revisions'),
   changedAt: join(directory, 'changed-at.json'),
   change: join(directory, 'change.json'),
-  /** Not one of the sources, so no machine gets it. */
+  /** This file is not a deployment source, so it is never copied to a machine. */
   recoveryKey: join(directory, 'recovery-key.txt'),
   certificate: join(directory, 'public', 'certificate.pem'),
   key: join(directory, 'public', 'key.pem'),
@@ -28,7 +28,7 @@ export const pathsOf = (directory: string) => ({
   machines: join(directory, 'machines')
 })
 
-/** Hosts become parts of paths, scripts and command lines. */
+/** Validates a host strictly, because it is inserted into paths, scripts and command lines. */
 export function isHost(text: string): boolean {
   return isIP(text) !== 0 || /^[a-z0-9][\w.-]{0,239}$/i.test(text)
 }
@@ -41,9 +41,9 @@ const setupSchema = z.strictObject({
   seaweedfs: z.array(z.string().refine(isHost)).length(3).optional(),
   /** The cores per machine that the set and process layout was planned for. */
   cores: z.int().min(1).optional(),
-  /** Each machine runs coturn. */
+  /** Whether each machine runs coturn. */
   coturn: z.boolean().optional(),
-  /** The operator's web server, which has the public port and the certificate. */
+  /** The operator's web server, which listens on the public port and terminates TLS. */
   behind: z.enum(webServers).optional(),
   /**
    * The public address before the last change of domain. It works while its name resolves to the
@@ -63,7 +63,7 @@ export function readSetup(directory: string): Setup {
   return parseSetup(textOf(path) ?? '{}', path)
 }
 
-/** Throws CONFIG_INVALID. @param path for messages. */
+/** Throws CONFIG_INVALID. @param path the file name to use in error messages. */
 export function parseSetup(text: string, path = 'setup.yaml'): Setup {
   return accepted(path, checkYaml<Setup>(text, { schema: setupSchema, violations: () => [] }))
 }
@@ -72,7 +72,10 @@ export function changeSetup(directory: string, change: Setup): void {
   write(pathsOf(directory).setup, stringify({ ...readSetup(directory), ...change }))
 }
 
-/** In configuration order. While a cluster grows, a machine may have only the store. */
+/**
+ * Returns the hosts in configuration order. While a cluster is being expanded, a machine may run
+ * only the file store.
+ */
 export function hostsOf({ nodes }: ClusterConfig, { seaweedfs = [] }: Setup = {}): string[] {
   return [...new Set([...nodes.map(({ host }) => host), ...seaweedfs])]
 }
@@ -81,7 +84,7 @@ export function hostOfUrl(url: string): string {
   return new URL(url).hostname.replace(/^\[|\]$/g, '')
 }
 
-/** Only the owner can read the file. */
+/** Writes a file that only its owner can read. */
 export function write(path: string, content: string | Buffer): void {
   mkdirSync(dirname(path), { recursive: true, mode: 0o700 })
   replaceFile(path, content)

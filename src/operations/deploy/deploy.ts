@@ -54,9 +54,9 @@ export interface InitOptions extends Omit<Layout, 'proxies'> {
   readonly acme?: Setup['acme']
   readonly behind?: Setup['behind']
   readonly cores?: Setup['cores']
-  /** Adds coturn. */
+  /** Whether to add coturn for calls. */
   readonly calls?: boolean | undefined
-  /** Default: the data directory, which only a single machine can use. */
+  /** The file store. Default: the data directory, which only a single machine can use. */
   readonly store?: StoreChoice | undefined
 }
 
@@ -143,7 +143,7 @@ export async function updateDeployment(directory: string): Promise<Deployment> {
       ...(await nodeCredentials(pki, nodes)),
       ...(setup.seaweedfs && (await storeFiles(directory, config, setup.seaweedfs, host))),
       ...(setup.coturn && turnFiles(directory, publicUrl, host)),
-      // These need systemd.
+      // ACME, SeaweedFS and coturn need systemd, so they rule out containers.
       ...(acme || setup.seaweedfs || setup.coturn ? {} : containerFiles(config, nodes, shared))
     })
     machines.push({ host, nodes: nodes.map(({ id }) => id), folder })
@@ -156,7 +156,7 @@ export async function updateDeployment(directory: string): Promise<Deployment> {
       write(join(folder, name), text)
     if (bundle) write(join(folder, 'secrets', 'pki', bundleName), bundle)
     chmodSync(join(folder, 'install.sh'), 0o700)
-    // The user of a container reads these files.
+    // These files must be readable by the container's user.
     for (const name of ['cluster.yaml', 'revisions']) chmodSync(join(folder, name), 0o644)
   }
   // A running Prometheus watches this folder, so it is updated in place.
@@ -177,7 +177,7 @@ export async function updateDeployment(directory: string): Promise<Deployment> {
   return { publicUrl, machines, promises: plannedVerdicts(config, setup.seaweedfs), warnings }
 }
 
-/** The configuration as the machines get it. Throws CONFIG_INVALID. */
+/** Returns the configuration in the form installed on the machines. Throws CONFIG_INVALID. */
 export function readDeployment(directory: string): {
   config: ClusterConfig
   text: string
@@ -247,7 +247,10 @@ export async function publicHostOf({
   return all.find(address => isIP(address) === 4) ?? all[0]
 }
 
-/** Empty if the name does not resolve. Debian maps the name of this machine to loopback. */
+/**
+ * Returns an empty list if the name does not resolve. Debian maps the name of this machine to
+ * loopback.
+ */
 export async function addressesOf(host: string): Promise<string[]> {
   if (isIP(host) !== 0) return [host]
   const found = (await lookup(host, { all: true }).catch(() => [])).map(({ address }) => address)

@@ -14,17 +14,17 @@ export interface ConfigEdit {
   readonly turn?: object | undefined
   /** Moves the public address, and the addresses that `deploy init` has derived from it. */
   readonly domain?: { readonly url: string; readonly origins: readonly string[] }
-  /** The nodes to add, as a YAML list. A node that exists gets the roles that it lacks. */
+  /** The nodes to add, as a YAML list. If a node already exists, its missing roles are added. */
   readonly addNodes?: string
   readonly addSet?: NonNullable<ClusterConfigInput['sets']>[number]
   /** The id of a set to remove. The set's roles are removed too. */
   readonly removeSet?: string
   /** The replicas to remove. `group` is a set, or empty for the arbiters. */
   readonly removeReplicas?: readonly { readonly node: string; readonly group: string }[]
-  /** The new site of some sets, by their id. */
+  /** New home sites, keyed by set id. */
   readonly homes?: Readonly<Record<string, string>>
   readonly removeHosts?: readonly string[]
-  /** The new host for each former one. `publicHost` is as in `Layout`. */
+  /** Maps old hosts to new hosts. For `publicHost`, see `Layout`. */
   readonly moveHosts?: {
     readonly moves: ReadonlyMap<string, string>
     readonly publicHost: string | undefined
@@ -135,8 +135,8 @@ function moveDomain(document: Document, { url, origins }: NonNullable<ConfigEdit
 }
 
 /**
- * Assigns the proxy address to each gateway without a public one, since clients cannot reach its
- * ports.
+ * Assigns the proxy address to each gateway without a public address, since clients cannot reach
+ * its ports.
  */
 export function withPublicAddresses(text: string): string {
   const document = parseDocument(text)

@@ -5,14 +5,16 @@ import { write } from './deploy-folder.ts'
 
 const certificateDays = 3_650
 
-/** An authority for one helper service, whose certificates give no access to the cluster. */
+/**
+ * A certificate authority for one helper service, whose certificates give no access to the cluster.
+ */
 export interface KeptAuthority {
   readonly certificate: string
   /** Returns the certificate and the key in the file at `path`, which it creates if necessary. */
   issue(path: string, subject: Subject): Promise<string>
 }
 
-/** Reads the authority in the file at `path`, or creates it. */
+/** Loads the CA from `path`, creating it if necessary. */
 export async function keptAuthority(path: string): Promise<KeptAuthority> {
   const library = () => import('@ringset/server/services/pki/authority.ts')
   const text = await kept(path, async () => (await library()).createAuthority())

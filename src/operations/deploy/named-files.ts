@@ -16,7 +16,7 @@ const hidden = ['/home', '/root', '/tmp', '/var/tmp', '/run/user']
 
 const isIn = (folder: string, path: string): boolean => `${path}/`.startsWith(`${folder}/`)
 
-/** The absolute paths in the fields whose names match. */
+/** Returns the absolute paths found in fields whose names match `fields`. */
 function pathsIn(value: unknown, fields: RegExp, field = ''): NamedPath[] {
   if (typeof value === 'string') {
     return value.startsWith('/') && fields.test(field)

@@ -19,27 +19,27 @@ export interface ProxyOptions extends Setup {
 /** The highest value that nginx accepts. */
 const connectionsPerAddressMax = 65_535
 
-/** The fraction of an address's requests whose bodies nginx may buffer in memory. */
+/** The fraction of one client address's requests whose bodies nginx may buffer in memory. */
 const bufferedShare = 1 / 5
-/** A low connection limit is not divided further. */
+/** The lower bound when `bufferedShare` is applied, so that a low limit is not reduced further. */
 const bufferedMin = 1_000
 
 /**
- * With several machines, nginx must give up quickly on one that has failed, and must keep no idle
- * connection to it. With one, a short timeout would only turn a busy moment into errors.
+ * With several machines, nginx must fail over quickly, and must not keep idle connections to a
+ * failed machine. With a single machine, a short timeout would only turn load spikes into errors.
  */
 const upstreamTimeouts = {
   withFailover: { connectSeconds: 2, keepaliveSeconds: 1 },
   alone: { connectSeconds: 10, keepaliveSeconds: 20 }
 } as const
 
-/** A proxy asks this many nodes of its machine for the drained zones. */
+/** The maximum number of local nodes that a proxy queries for drained zones. */
 const monitorsMax = 2
 
 /** An nginx upstream must have at least one server. */
 const noServer = '    server 127.0.0.1:7090 down;'
 
-/** On loopback, for the operator's web server. */
+/** The loopback port to which the operator's web server forwards requests. */
 const innerPort = 7070
 
 /** What the operator adds to the configuration of their web server. */
@@ -57,7 +57,10 @@ export function upstreamPorts(nginx: string): number[] {
   return [...new Set(nginx.match(/(?<=^ +server \S+:)\d+(?=[ ;])/gm)!.map(Number))]
 }
 
-/** One machine's files. Throws CONFIG_INVALID if a gateway has another public address. */
+/**
+ * Generates a machine's proxy files. Throws CONFIG_INVALID if a gateway has a different public
+ * address.
+ */
 export function proxyFiles(config: ClusterConfig, options: ProxyOptions) {
   // A machine may be unable to reach its own public address.
   const nodes = config.nodes.map(node =>
@@ -94,8 +97,8 @@ function serverLines(node: NodeConfig, port: number, isFar: boolean): string {
 }
 
 /**
- * The URL at which the machine of a node reaches the node's monitoring port; undefined if it has
- * none.
+ * Returns the node's monitoring URL as seen from its own machine, or undefined if it has no
+ * monitoring port.
  */
 export function monitorUrl({ monitorHost, monitorPort }: NodeConfig): string | undefined {
   const host = ['0.0.0.0', '::'].includes(monitorHost) ? '127.0.0.1' : monitorHost

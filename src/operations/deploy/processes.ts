@@ -1,15 +1,15 @@
 import { counted } from '@ringset/core/base/counted.ts'
 
 /**
- * How a machine divides its roles: one process, an additional one for each set, or one for the
- * router and one for the gateway of each set. One event loop uses one core, but on few cores more
- * processes only add packets and syncs.
+ * How a machine's roles are split into processes: a single process, an extra process per set, or
+ * separate router and gateway processes per set. An event loop uses only one core, but on a machine
+ * with few cores, extra processes only add packets and syncs.
  */
 export const processLayouts = ['machine', 'set', 'gateway'] as const
 export type ProcessLayout = (typeof processLayouts)[number]
 
 export interface ProcessOptions {
-  /** The cores of each target machine, which are unrelated to this computer's. */
+  /** The number of cores on each target machine, not on this computer. */
   readonly cores?: number | undefined
   readonly processes?: ProcessLayout | undefined
   readonly sets?: number | undefined
@@ -23,7 +23,7 @@ export const replicasMax = { arbiter: 5, router: 3 }
 export const furtherPortsNote =
   'Ports 7401 to 7600 must be open to the machines, this computer and your back ends.'
 
-/** The Helm chart has the same numbers. */
+/** The minimum core count for each layout. The Helm chart uses the same numbers. */
 const coresMin = { machine: 1, set: 4, gateway: 8 }
 const descriptions = {
   machine: 'one process per machine',
@@ -53,8 +53,8 @@ function layoutFor(cores: number): ProcessLayout {
 }
 
 /**
- * How many sets give a machine about one process per core. The result is a whole number, so that
- * all machines get the same number of replicas and of leaders.
+ * Returns the number of sets that gives a machine about one process per core. The result is a whole
+ * number, so that all machines get the same number of replicas and of leaders.
  */
 function setsPerMachine(machines: number, cores: number, processes: ProcessLayout): number {
   if (processes === 'machine') return 1
@@ -82,7 +82,7 @@ export function coresWarning(machine: MachineSize): string | undefined {
   const has = `it has ${counted(cores, 'core')}`
   const grow = `\`ringset set add --processes ${layout}\` puts more of them to work`
   if (plannedCores === undefined) {
-    // One process is enough for most teams, so later installations do not repeat this.
+    // One process is enough for most teams, so later installations do not repeat this warning.
     const isUnderused = isNew && layout !== 'machine' && processCount === 1
     return isUnderused ? `${has}, but runs one process: under heavy load, ${grow}` : undefined
   }

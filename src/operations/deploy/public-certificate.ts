@@ -16,7 +16,10 @@ export const isValidFor = (certificate: X509Certificate, host: string): boolean 
 
 const hasExpired = ({ validTo }: X509Certificate): boolean => Date.parse(validTo) < Date.now()
 
-/** Throws CONFIG_INVALID if the file `next` has expired, and would replace one that has not. */
+/**
+ * Throws CONFIG_INVALID if the certificate in `next` has expired and would replace a valid
+ * certificate.
+ */
 export function keepValidCertificate(next: string, present: string): void {
   const text = textOf(present)
   if (!text || hasExpired(new X509Certificate(text))) return

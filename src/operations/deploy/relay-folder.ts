@@ -20,7 +20,7 @@ export interface RelayFolderOptions {
   /** The folder with the certificate authority. */
   readonly data: string
   readonly folder: string
-  /** The certificate for the client ports. Default: the one that the folder has. */
+  /** The certificate for the client ports. Default: the certificate already in the folder. */
   readonly certificate?: CertificateFiles | undefined
 }
 
@@ -71,7 +71,7 @@ export async function writeRelayFolder(options: RelayFolderOptions): Promise<str
   return warnings
 }
 
-/** The texts of the two files. */
+/** Returns the contents of the certificate and key files. */
 function publicCertificate({ certificate: given, folder, id }: RelayFolderOptions) {
   const kept = {
     certificate: join(folder, relayFiles.certificate),

@@ -13,7 +13,9 @@ import { pathsOf, write } from './deploy-folder.ts'
  * would accept after enough edits.
  */
 
-/** All other files of a folder are derived from these, or are only of use on this computer. */
+/**
+ * The deployment's source files. All other files are derived from them or are only used locally.
+ */
 const sourceNames = 'cluster.yaml setup.yaml secret credential pki public secrets store turn'.split(
   ' '
 )
@@ -52,7 +54,7 @@ export function generatedSources(directory: string): Sources | undefined {
     : parseSources(textOf(join(machines, host, 'sources.json')) ?? '')
 }
 
-/** The changed files that the machines get, except the configuration. */
+/** Returns the changed files that are installed on machines, excluding the configuration. */
 function changedFiles(before: Sources, after: Sources): string[] {
   const isForMachines = (name: string): boolean =>
     // Node certificates are added and removed along with configuration changes.
@@ -68,7 +70,7 @@ function changedFiles(before: Sources, after: Sources): string[] {
 
 const changedAtSchema = z.record(z.string(), z.number())
 
-/** For each file that the machines get, the number of the revision that has last changed it. */
+/** Maps each installed file to the revision that last changed it. */
 function readChangedAt(directory: string): Record<string, number> {
   return changedAtSchema.safeParse(parseJson(textOf(pathsOf(directory).changedAt))).data ?? {}
 }
@@ -80,7 +82,7 @@ function editedNames(directory: string): string[] {
 }
 
 /**
- * The keys, certificates and secrets whose current content a machine is known to lack.
+ * Returns the keys, certificates and secrets that are known to be outdated on some machine.
  * @param installedRevision the lowest revision on any machine.
  */
 export function uninstalledNames(directory: string, installedRevision: number): string[] {
@@ -94,8 +96,8 @@ export const readRevisions = (directory: string): string =>
   textOf(pathsOf(directory).revisions) ?? ''
 
 /**
- * Adds a revision if the sources have changed. Returns the files for each machine, whose folders
- * must not have been written yet.
+ * Adds a revision if the sources have changed. Returns the files for each machine. Must be called
+ * before the machine folders are written.
  */
 export function recordRevision(directory: string): Record<string, string> {
   const sources = JSON.stringify(readSources(directory))
@@ -107,7 +109,7 @@ export function recordRevision(directory: string): Record<string, string> {
   return { revisions, 'sources.json': sources }
 }
 
-/** For a rebuilt folder: records the files that are different on a machine with `other` sources. */
+/** After a folder is rebuilt, records which files differ from a machine's `other` sources. */
 export function recordDifferences(directory: string, other: Sources): void {
   recordChanges(directory, changedFiles(other, readSources(directory)))
 }
@@ -120,7 +122,10 @@ function recordChanges(directory: string, names: readonly string[]): void {
   write(pathsOf(directory).changedAt, JSON.stringify(changedAt))
 }
 
-/** The changed lines of the configuration and of a plan, and only the names of other files. */
+/**
+ * Describes the differences. Lists changed lines for the configuration and the plan, and only the
+ * file name for anything else.
+ */
 export function differences(before: Sources, after: Sources): string[] {
   const linesOf = (content: string) => `${Buffer.from(content, 'base64')}`.split('\n')
   return Object.keys({ ...before, ...after }).flatMap(name => {

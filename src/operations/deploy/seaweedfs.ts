@@ -11,14 +11,18 @@ import { keptAuthority } from './kept-authority.ts'
 import { quoted, render } from './templates.ts'
 
 /**
- * As in cluster-configs/deploy/store. `proxy` is nginx's port, on loopback. Each component serves
- * gRPC on its port plus 10,000: with other numbers, the S3 server of 4.18 does not find its filer.
+ * These ports must match cluster-configs/deploy/store. `proxy` is nginx's port, on loopback. Each
+ * component serves gRPC on its port plus 10,000: with other numbers, the S3 server of 4.18 does not
+ * find its filer.
  */
 export const storePorts = { proxy: 7060, master: 7061, volume: 7062, filer: 7063, s3: 7064 }
-/** Separate processes: `weed server` 4.18 mistakes the same port on another machine for its own. */
+/**
+ * The components run as separate processes, because `weed server` 4.18 mistakes the same port on
+ * another machine for its own.
+ */
 export const storeParts = ['master', 'volume', 'filer']
 export const bucket = 'ringset-files'
-/** In `secrets`. */
+/** The name of the store's key file in `secrets`. */
 export const storeKeyName = basename(installed.storeKey)
 
 /** The command line for a component's systemd unit. */
@@ -30,8 +34,8 @@ export function storeCommand(part: string): string {
 }
 
 /**
- * One machine's files. The store has its own authority, because it accepts every certificate of
- * that authority, and relays have one from the cluster's authority.
+ * Generates a machine's store files. The store needs a dedicated CA, because it accepts any
+ * certificate from its CA, and relays hold certificates from the cluster's CA.
  */
 export async function storeFiles(
   directory: string,

@@ -114,7 +114,7 @@ it('two sites get a warning, and a proxy prefers the servers of its machine', as
   const nginx = read('machines/10.0.0.1/proxy/nginx.conf')
   expect(nginx.match(/[\d.]+(?=:7080;)/g)).toEqual(['10.0.0.1'])
   expect(nginx).toContain('10.0.0.2:7080 backup')
-  // While its own site is drained, the proxy prefers the other ones.
+  // While its own site is drained, the proxy prefers the other sites.
   const proxy = join(directory, 'machines/10.0.0.1/proxy')
   const script = 'result=$1/nginx.conf; . "$1/drains.sh"; mark_drained <"$result"'
   write(join(proxy, 'nginx.conf.drained'), 'm1 m3\n')

@@ -1,4 +1,4 @@
-/** The machines of one data centre. It becomes their zone. */
+/** The machines of one data centre. Its name becomes their zone. */
 export interface DataCentre {
   readonly name: string
   readonly hosts: readonly string[]
@@ -17,8 +17,9 @@ export function homeOf(zones: readonly string[], setIndex: number): string {
 }
 
 /**
- * The indexes of the machines with a group's replicas: one in each site, beginning at its home,
- * before any site gets a second one. Groups with the same home rotate through the machines.
+ * Returns the indexes of the machines that host a group's replicas. Starting with the home site,
+ * every site gets one replica before any site gets a second. Groups with the same home rotate
+ * through the machines.
  * @param zones each machine's site.
  */
 export function spreadOverSites(zones: readonly string[], groupIndex: number, count: number) {

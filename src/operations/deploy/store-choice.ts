@@ -51,7 +51,7 @@ export function storeFields(
 
 /**
  * Adds the store's key to the deployment. Safe to retry.
- * @param hosts SeaweedFS gets the first three.
+ * @param hosts the deployment's machines. SeaweedFS runs on the first three.
  */
 export function addStore(directory: string, choice: StoreChoice, hosts: readonly string[]): void {
   const { otherSecrets } = pathsOf(directory)

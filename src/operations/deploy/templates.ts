@@ -23,7 +23,7 @@ export interface Layout {
   readonly publicHost?: string | undefined
 }
 
-/** The place of one machine in a cluster. */
+/** A machine's part in the cluster layout. */
 export interface Machine extends Pick<Layout, 'publicUrl' | 'mqtt'> {
   readonly host: string
   /** Used in the machine's names and as its replica id. */
@@ -31,7 +31,7 @@ export interface Machine extends Pick<Layout, 'publicUrl' | 'mqtt'> {
   readonly zone?: string | undefined
   readonly hasArbiter: boolean
   readonly sets: readonly MachineSet[]
-  /** Its replicas wait until they are added to their groups. */
+  /** If true, the machine's replicas wait until they are added to their groups. */
   readonly joins?: boolean
   readonly listensEverywhere?: boolean | undefined
 }
@@ -54,7 +54,7 @@ interface PlannedNode {
 export const gatewayPath = '/gateway/'
 const publicMqttPort = 8883
 
-/** A file of cluster-configs/deploy, with a value for each `{{name}}`. */
+/** Renders a template from cluster-configs/deploy, substituting each `{{name}}`. */
 export function render(file: string, values: Readonly<Record<string, unknown>> = {}): string {
   const template = readFileSync(packagePath('cluster-configs', 'deploy', file), 'utf8')
   return template.replaceAll(/\{\{(\w+)\}\}/g, (_, name: string) => {
@@ -114,12 +114,15 @@ export function publicAddresses(publicUrl: string, gateway: string) {
   }
 }
 
-/** The ports of a machine's additional processes. @param offset below twice `setsMax`. */
+/**
+ * The ports of a machine's additional processes. @param offset the port offset, which must be less
+ * than twice `setsMax`.
+ */
 export function processPorts(offset: number): PlannedNode['ports'] {
   return { peer: 7401 + offset, control: 7501 + offset, monitor: 7601 + offset }
 }
 
-/** One machine's nodes. The first one has the same name and ports in each layout. */
+/** Plans a machine's nodes. The first node has the same name and ports in every layout. */
 function planNodes(machine: Machine): PlannedNode[] {
   const { number, sets, publicUrl, mqtt = true } = machine
   const replica = `replica: ${number}${machine.joins ? ', join: true' : ''}`
@@ -153,7 +156,7 @@ function planNodes(machine: Machine): PlannedNode[] {
   return nodes
 }
 
-/** Items of the list `nodes`. */
+/** Returns the machine's YAML entries for the `nodes` list. */
 export function nodeLines(machine: Machine): string[] {
   const { host, number, listensEverywhere, zone = `machine-${number}` } = machine
   const all = isIP(host) === 6 ? '"::"' : '0.0.0.0'

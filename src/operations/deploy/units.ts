@@ -11,7 +11,7 @@ import { listenPorts, monitorUrl, upstreamPorts } from './nginx.ts'
 import { storeCommand, storeParts, storePorts } from './seaweedfs.ts'
 import { quoted, render } from './templates.ts'
 
-/** @param index the index of the node among those of its machine. */
+/** @param index the node's index on its machine. */
 export const unitOf = ({ id }: NodeConfig, index: number): string =>
   index === 0 ? 'ringset.service' : `ringset-node-${id}.service`
 

@@ -104,9 +104,9 @@ export async function certificates(
 }
 
 interface Presented {
-  /** Undefined without a TLS connection. */
+  /** When the certificate expires. Undefined if no TLS connection was established. */
   readonly untilMs?: number
-  /** Code of the error with which a client would refuse it. */
+  /** The error code with which a client would reject the certificate. */
   readonly refusal?: string | undefined
 }
 

@@ -9,7 +9,7 @@ import { examineCluster, type Surroundings } from './cluster-checks.ts'
 import { withoutContradictions } from './finding.ts'
 
 interface Shape {
-  /** Changes a node's report; undefined: the node does not respond. */
+  /** Modifies a node's status. Return undefined to simulate an unresponsive node. */
   readonly say?: (status: NodeStatus, id: number) => NodeStatus | undefined
   readonly downInTable?: readonly number[]
   /** Makes s1 a lost set with this many slots, whose data is read from the first node. */
@@ -343,7 +343,7 @@ describe('the checks of a cluster', () => {
 describe('findings do not contradict each other', () => {
   const gapMs = 16 * 60_000
 
-  /** The leader n1 has a gap in its log. @param aheadMs of each node's clock. */
+  /** The leader n1 has a gap in its log. @param aheadMs how far ahead each node's clock is. */
   function afterGap(...aheadMs: number[]) {
     const nowMs = 1_800_000_000_000
     const { nodes, ...rest } = sampleOf({

@@ -24,7 +24,7 @@ export interface Surroundings {
   readonly checks?: readonly Check[] | undefined
   readonly config: ClusterConfig | undefined
   /**
-   * The epoch of the routing table that all nodes must have. While slots move, the newest one is
+   * The epoch of the routing table that all nodes must have. While slots move, the newest table is
    * always still propagating.
    */
   readonly dueEpoch?: number | undefined
@@ -107,7 +107,7 @@ function tables(facts: Facts, { issued, dueEpoch = facts.status.epoch }: Surroun
   return foreign ? [fail('tables', foreign, errorCodes.EPOCH_CONFLICT.remedy), ...late] : late
 }
 
-/** The peer address of a node that responds, unless it is the configured one. */
+/** Returns a responsive node's peer address if it differs from the configured address. */
 export function movedTo(
   { id, host, peerPort }: NodeConfig,
   { nodes }: ClusterSample

@@ -10,7 +10,10 @@ import type { Finding } from '@ringset/server/services/health/finding.ts'
 import { orOk, warn } from './finding.ts'
 
 const recentMinutes = 5
-/** Shorter bursts, such as the reconnects after a restart, do not call for more processes. */
+/**
+ * The minimum duration of saturation to report. Shorter bursts, such as reconnects after a restart,
+ * do not justify more processes.
+ */
 const saturatedMsMin = 30_000
 
 /**
@@ -36,7 +39,7 @@ export async function coreChecks(
   return orOk(findings.flat(), 'cores', 'no process was saturated while cores were idle')
 }
 
-/** The warning about one node, if its recent history calls for one. */
+/** Returns a warning if the node's recent history shows saturation. */
 export function saturation(
   status: NodeStatus,
   points: readonly ClusterPoint[]

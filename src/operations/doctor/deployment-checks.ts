@@ -42,7 +42,7 @@ function uninstalledFiles({ root }: DataFolder, sample: ClusterSample): Finding[
   return [fail('configuration', text, adviceFor(sample).install)]
 }
 
-/** The operator's file exists only on this computer. */
+/** Reports edits that have not been installed. The edited file exists only on this computer. */
 function uninstalledEdits({ root }: DataFolder, sample: ClusterSample): Finding[] {
   const path = pathsOf(root).config
   const text = textOf(path)
@@ -51,7 +51,7 @@ function uninstalledEdits({ root }: DataFolder, sample: ClusterSample): Finding[
   try {
     id = configurationId(withPublicAddresses(text))
   } catch {
-    // A file that is not YAML differs from all installed ones.
+    // Treat invalid YAML as different from every installed configuration.
   }
   const others = sample.nodes.filter(({ status }) => (status?.configurationId || id) !== id)
   if (others.length === 0) return []
@@ -74,7 +74,7 @@ function unfinishedChange({ changeFile, rollLockFile }: DataFolder): Finding[] {
   ]
 }
 
-/** `ringset set` needs no confirmation. */
+/** Returns the command that resumes a change. `ringset set` does not need `--yes`. */
 export function continuationOf(command: string): string {
   return command.startsWith('ringset set ') ? command : `${command} --yes`
 }

@@ -62,12 +62,12 @@ export interface DoctorOptions extends Pick<Surroundings, 'checks'> {
  * slow node in the same way.
  */
 const answerMs = defaultTimeoutMs
-/** Time within which a changed table reaches all nodes. */
+/** The time allowed for a routing table change to reach all nodes. */
 const convergeMs = 1_000
 
 /**
- * Checks this machine, the data directory and, if it is running, the cluster. It changes nothing,
- * except that it uploads and deletes a file. Throws only errors of `connect`.
+ * Checks this machine, the data directory and, if it is running, the cluster. Its only side effect
+ * is to upload and delete a test file. Throws only errors caused by `connect`.
  */
 export async function diagnose(options: DoctorOptions): Promise<Finding[]> {
   return withoutContradictions(await runChecks(options))
@@ -140,7 +140,7 @@ async function withCluster(
   }
 }
 
-/** Undefined without a credential, because no node would accept a request. */
+/** Returns undefined if there is no credential, because no node would accept a request. */
 function controlOf(config: ClusterConfig, credentialFile: string): ClusterControl | undefined {
   try {
     const nodes = config.nodes.map(({ id, host, controlPort }) => ({

@@ -12,10 +12,13 @@ import type { Finding } from '@ringset/server/services/health/finding.ts'
 import { fail, ok, orOk, warn } from './finding.ts'
 
 const check = 'files'
-/** The file is never attached to a message, so the cluster stores nothing about this user. */
+/**
+ * The user who uploads the test file. The file is never attached to a message, so the cluster
+ * stores nothing about this user.
+ */
 const uid = 'ringset-doctor'
 const session = p2pSession(uid, uid)
-/** More than nginx accepts by default. */
+/** The size of the test file. It exceeds nginx's default body size limit. */
 const probeBytes = 2 * 1024 * 1024
 const timeoutMs = 15_000
 const storeRemedy =
@@ -119,9 +122,9 @@ async function downloadProblem(
 }
 
 function uploadFindings(url: string, { code, message, facts }: RingsetError): Finding[] {
-  // The operator has disabled file uploads.
+  // There is nothing to report if the operator has disabled uploads.
   if (code === 'FILE_UPLOADS_OFF') return []
-  // The `mode` check reports it.
+  // The `mode` check already reports this case.
   if (code === 'NOT_IN_PRODUCTION') return []
   if (code === 'FILE_STORE_MISSING') return [warn(check, message, 'see docs/operate/files.md')]
   const text = `an upload through ${url} failed: ${message}`

@@ -33,7 +33,7 @@ const relatedChecks: readonly (readonly string[])[] = [
   ['config', 'configuration']
 ]
 
-/** Omits each `ok` finding of a subject about which a related check reports a problem. */
+/** Drops an `ok` finding if a related check reports a problem with the same subject. */
 export function withoutContradictions(findings: readonly Finding[]): Finding[] {
   const troubled = new Set(findings.filter(({ level }) => level !== 'ok').map(({ check }) => check))
   const isContradicted = (check: string): boolean =>

@@ -27,7 +27,7 @@ export function nodeVersion(version = process.versions.node): Finding {
   return fail('node-version', `Node.js ${version} is too old`, `install ${least} or newer`)
 }
 
-/** @param limit the limit of this process; the nodes that it starts inherit it. */
+/** @param limit this process's open file limit, which the nodes that it starts inherit. */
 export function fileLimit(config: ClusterConfig | undefined, limit = descriptorLimit()): Finding {
   const nodes = config?.nodes ?? []
   const transfers = nodes.map(({ roles }) => roles.filter(({ role }) => role === 'transfer').length)
@@ -40,7 +40,7 @@ export function fileLimit(config: ClusterConfig | undefined, limit = descriptorL
   return warn('file-limit', text, remedy)
 }
 
-/** @param freeBytes on the disk of the data directory. */
+/** @param freeBytes the free space on the disk that holds the data directory. */
 export function diskSpace(
   folder: DataFolder,
   config: ClusterConfig | undefined,
@@ -49,7 +49,7 @@ export function diskSpace(
   return spaceFinding('disk-space', folder.root, freeBytes, config?.storage.reserveBytes ?? 0)
 }
 
-/** @param where the folder or node, for the message. */
+/** @param where the folder or node to name in the message. */
 function spaceFinding(
   check: string,
   where: string,
@@ -65,7 +65,7 @@ function spaceFinding(
   return fail(check, `${text}, but ${reserve}`, remedy)
 }
 
-/** A node of `up` whose process has exited. The last line of its log may give the reason. */
+/** Reports that a node started by `up` has exited. The last line of its log may give the reason. */
 export function ended(id: string, folder: DataFolder): Finding {
   const remedy = `ringset node start ${id}`
   const last = logTail(id, folder).at(-1) ?? ''
@@ -122,7 +122,7 @@ export function drills(folder: DataFolder): Finding[] {
   ]
 }
 
-/** @returns also the configuration, if the file exists and is valid. */
+/** @returns the findings, and the configuration if the file exists and is valid. */
 export function configuration(path: string): {
   readonly config: ClusterConfig | undefined
   readonly findings: readonly Finding[]
@@ -140,7 +140,7 @@ export function configuration(path: string): {
     ...problems.slice(0, problemsShown).map(problem => {
       return fail('config', describeProblem(path, problem), remedy)
     }),
-    // The file check reports that warning.
+    // The file store check already reports the `shared-file-store` warning.
     ...warnings
       .filter(({ rule }) => rule !== 'shared-file-store')
       .map(warning =>

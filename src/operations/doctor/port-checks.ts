@@ -41,7 +41,7 @@ export async function ports(
   )
 }
 
-/** A port with an address of its own is usually reachable only on its machine. */
+/** A port that is bound to a separate address is usually reachable only from its own machine. */
 function withNode(node: NodeConfig): Port[] {
   return portsOf(node)
     .filter(({ host }) => host === undefined || isHere(node.host))
@@ -53,7 +53,7 @@ function unreachable({ node, host, port, use }: Port): Finding {
   return fail('ports', text, 'check for a firewall between the machines, and check the node log')
 }
 
-/** A paused node cannot be distinguished from another program. */
+/** Reports a port in use. Its owner could be either a paused node or another program. */
 function taken({ node, host, port, use }: Port): Finding {
   const text = `node ${node.id} is not responding, but ${hostPort(host, port)} ${use} is in use`
   const remedy = `find the process that uses it: lsof -i :${port}; the node itself may be paused or busy; stop any other program`

@@ -50,7 +50,10 @@ export async function publicReach(sample: ClusterSample): Promise<Finding[]> {
   return faults.map(fault => ({ ...fail(check, fault, remedy), impact }))
 }
 
-/** Undefined means connecting normally, which uses an HTTP proxy or surfaces the DNS error. */
+/**
+ * Resolves the URL's host. An undefined entry means "connect normally", which either uses an HTTP
+ * proxy or surfaces the DNS error.
+ */
 async function addressesOf(url: URL): Promise<(string | undefined)[]> {
   if (proxyFor(url) !== undefined || url.hostname === 'localhost') return [undefined]
   const found = await lookup(url.hostname, { all: true }).catch(() => [])

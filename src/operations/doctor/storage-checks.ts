@@ -6,8 +6,8 @@ import { mebibytes } from '@ringset/server/services/health/resource-checks.ts'
 import { orOk, warn } from './finding.ts'
 
 /**
- * A ratio is computed over at least this many reads or messages. Fewer events since the start of a
- * node say nothing about its caches.
+ * The minimum number of reads or messages for computing a ratio. A smaller sample says nothing
+ * about a node's caches.
  */
 const eventsMin = 20_000
 /**
@@ -16,7 +16,7 @@ const eventsMin = 20_000
  */
 const evictionsPerReadMax = 0.1
 const uncachedShareMax = 0.5
-/** The part of `storage.cacheBytes` that an active conversation needs with all its rows. */
+/** The cache space, out of `storage.cacheBytes`, needed for all rows of an active conversation. */
 const conversationBytes = 3_500
 /** Indexes take 2% of their tables' size, and may use a quarter of a node's memory. */
 const memoryPerTableByte = 0.02 * 4

@@ -46,7 +46,7 @@ export function terminateAtExit(child: ChildProcess): void {
 }
 
 function onSignal(signal: NodeJS.Signals): void {
-  // Another listener means that the command shuts down gracefully.
+  // If there is another listener, the command handles the signal and shuts down gracefully.
   if (process.listenerCount(signal) > 1) return
   runCleanups()
   // A shell aborts its script only if the signal itself has terminated the command.

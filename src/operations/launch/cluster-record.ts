@@ -8,7 +8,7 @@ import type { NodeProcess } from './node-process.ts'
 export interface ClusterRecord {
   readonly version: 1
   readonly cluster: string
-  /** Random for each start of the cluster. */
+  /** A random id, generated each time the cluster starts. */
   readonly startId?: string
   /** All nodes that were started and not removed by `down`. */
   readonly nodes: readonly NodeProcess[]

@@ -2,8 +2,8 @@ import { createRequire } from 'node:module'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 
 /**
- * The arguments after `process.execPath` that run this program again: the built file if this file
- * is built, otherwise the sources through tsx.
+ * Returns the arguments to `process.execPath` that run this program again. They run the built file
+ * in a build, and otherwise the sources through tsx.
  */
 export function programArguments(): string[] {
   if (!import.meta.url.endsWith('.ts')) return [process.argv[1]!]

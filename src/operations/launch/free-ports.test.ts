@@ -39,7 +39,7 @@ describe('free ports', () => {
     await new Promise<void>(resolve => server.listen(first! + 1, '127.0.0.1', resolve))
     try {
       expect(await isFree(first! + 1)).toBe(false)
-      // More than half of the range, so that it wraps around.
+      // More than half of the range is used, so allocation wraps around.
       expect(await freePorts(2)).toEqual([first, first! + 2])
     } finally {
       await new Promise(resolve => server.close(resolve))

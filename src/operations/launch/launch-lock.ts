@@ -32,7 +32,7 @@ export async function withLaunchLock<T>(folder: DataFolder, work: () => Promise<
  */
 export async function withFolderLock<T>(folder: DataFolder, work: () => Promise<T>): Promise<T> {
   const { rollLockFile } = folder
-  // The first try only removes a dead process's lock.
+  // Try twice, because the first attempt may only remove a dead process's lock.
   if (!tryLock(rollLockFile) && !tryLock(rollLockFile)) {
     const text = `another \`ringset node restart\`, \`ringset set\` or drill is working on ${folder.root}`
     throw new RingsetError('ALREADY_RUNNING', text)
@@ -45,8 +45,9 @@ export async function withFolderLock<T>(folder: DataFolder, work: () => Promise<
 }
 
 /**
- * Tries once to create the lock file `path`, atomically with its holder as content. The holder
- * removes it. The lock of a dead process is removed, so that the next try succeeds.
+ * Makes one attempt to create the lock file atomically, with this process's identity as its
+ * content. The caller must remove the file. A dead process's lock is removed, so that the next
+ * attempt succeeds.
  */
 export function tryLock(path: string): boolean {
   const draft = draftOf(path)
@@ -87,8 +88,8 @@ export function holderLives(text: string): boolean {
 }
 
 /**
- * Distinguishes processes with the same id: boot id of the machine and start time of the process.
- * Empty where the system does not provide them.
+ * Returns the machine's boot id and the process's start time, which distinguish processes with the
+ * same pid. Returns an empty string if the system does not provide them.
  */
 function birthOf(pid: number): string {
   const boot = textOf('/proc/sys/kernel/random/boot_id')?.trim()

@@ -29,7 +29,9 @@ export interface StartOptions extends WaitOptions, SpawnOptions {
   readonly dataDirectory?: string
   /** Called when the processes are started, before the wait for readiness. */
   readonly onStarted?: (cluster: RunningCluster) => void
-  /** Aborted during the cleanup after a failed start: kill the remaining processes immediately. */
+  /**
+   * Abort this signal during the cleanup of a failed start to kill the remaining processes at once.
+   */
   readonly hurry?: AbortSignal
   /** Kill any nodes that are still running when this process exits. */
   readonly isTemporary?: boolean
@@ -133,7 +135,7 @@ function notRunning({ root }: DataFolder): RingsetError {
   return new RingsetError('NOT_RUNNING', `no cluster is running from ${root}`, { folder: root })
 }
 
-/** The record may be outdated, for example after a restart of the machine. */
+/** Checks each recorded process, because the record may be outdated, for example after a reboot. */
 function livingNodes(folder: DataFolder): string[] {
   const nodes = readRecord(folder)?.nodes ?? []
   return nodes.filter(node => isRunning(node, folder)).map(({ id }) => id)
@@ -147,8 +149,8 @@ function refuseIfRunning(folder: DataFolder): void {
 }
 
 /**
- * Rejects a configuration that lacks a set with data: a set that was added later is only in the
- * copy in the data directory.
+ * Rejects a configuration that omits a set that has data. Sets added later are recorded only in the
+ * data directory's copy of the configuration.
  */
 function refuseToForget(folder: DataFolder, text: string): void {
   if (!existsSync(folder.configFile)) return

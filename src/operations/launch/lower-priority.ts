@@ -2,7 +2,7 @@ import { writeFile } from 'node:fs/promises'
 import { getPriority, setPriority } from 'node:os'
 import pRetry from 'p-retry'
 
-/** Linux accepts one unprivileged change per 100 ms. */
+/** The retry interval. Linux accepts only one unprivileged autogroup change per 100 ms. */
 const againMs = 110
 const attemptsMax = 30
 const nicenessMax = 19
@@ -10,8 +10,8 @@ const nicenessMax = 19
 /**
  * Lowers a process's priority. Needs no privileges. Has no effect where the system does not allow
  * it.
- * @param niceness added to the niceness of this process, and used for the session of the process.
- *   Each step reduces the share of a contended CPU by about a fifth.
+ * @param niceness the increment over this process's niceness. It is also applied to the target's
+ * session. Each step reduces the share of a contended CPU by about a fifth.
  */
 export async function lowerPriority(pid: number, niceness: number): Promise<void> {
   // Process id 0 means this process.

@@ -10,11 +10,11 @@ export interface NodeProcess {
   readonly pid: number
   /** Wall clock, milliseconds since 1970. */
   readonly startedAtMs: number
-  /** The data directory at the start. Its `id` survives a rename, and differs in a copy. */
+  /** The data directory at startup. Its `id` survives a rename, but changes if it is copied. */
   readonly folder?: { readonly path: string; readonly id: string }
 }
 
-/** Exit code or signal of a process that this one started. */
+/** The exit code or signal of a child process. */
 export interface ExitStatus {
   readonly code: number | null
   readonly signal: NodeJS.Signals | null
@@ -66,7 +66,8 @@ export function spawnNode(
 }
 
 /**
- * Whether the process is running and is this node of this data directory: process ids are reused.
+ * Whether the process is running and is still this data directory's node. The pid alone is not
+ * enough, because pids are reused.
  */
 export function isRunning({ id, pid, folder: atStart }: NodeProcess, folder: DataFolder): boolean {
   if (pid <= 0 || !exists(pid)) return false

@@ -6,7 +6,7 @@ import { textOf } from '@ringset/server/config/text-of.ts'
 import { replaceFile } from '@ringset/server/config/whole-file.ts'
 import { holderLives, ownHolder } from './launch-lock.ts'
 
-/** A change that a drill must undo at its end. `slot`: `home` is the original set. */
+/** A change that a drill must undo at its end. For a `slot` change, `home` is the original set. */
 export type OpenChange =
   | { readonly kind: 'node' | 'gateway' | 'zone' | 'user' | 'group'; readonly id: string }
   | { readonly kind: 'slot'; readonly id: string; readonly home: string }
@@ -21,7 +21,7 @@ export interface DrillIdentity {
 
 export interface DrillRecord extends DrillIdentity {
   readonly version: 1
-  /** In the format of a lock file. */
+  /** The identity of the drill's process, in the same format as in a lock file. */
   readonly holder: string
   readonly changes: readonly OpenChange[]
 }
@@ -36,15 +36,16 @@ export class OpenChanges {
   readonly #file: string | undefined
   readonly #drill: DrillIdentity
 
-  /**
-   * @param folder undefined if the cluster is torn down after the drill; then nothing is written.
-   */
+  /** @param folder where to record changes. Omit it if the cluster is torn down after the drill. */
   constructor(folder?: DataFolder, drill: DrillIdentity = { scenario: '' }) {
     this.#file = folder?.drillFile
     this.#drill = drill
   }
 
-  /** Call it before the change. If a slot moves again, its original set is kept. */
+  /**
+   * Records changes, and must be called before they are made. If a slot moves again, its original
+   * set is kept.
+   */
   begin(changes: readonly OpenChange[]): void {
     const before = this.#changes.size
     for (const change of changes) {
@@ -54,7 +55,7 @@ export class OpenChanges {
     if (this.#changes.size > before) this.#save()
   }
 
-  /** Call it after the change was undone. */
+  /** Removes changes from the record after they have been undone. */
   end(changes: readonly Pick<OpenChange, 'kind' | 'id'>[]): void {
     const ended = changes.filter(change => this.#changes.delete(keyOf(change)))
     if (ended.length > 0) this.#save()
@@ -104,7 +105,7 @@ export function drillLives({ holder }: DrillRecord): boolean {
   return holderLives(holder)
 }
 
-/** For messages: `nodes ended or paused: s1-a; slots moved to other sets: 12`. */
+/** Formats changes, for example `nodes ended or paused: s1-a; slots moved to other sets: 12`. */
 export function changesText(changes: readonly OpenChange[]): string {
   const ids = (kind: OpenChange['kind']): string[] =>
     changes.filter(change => change.kind === kind).map(({ id }) => id)

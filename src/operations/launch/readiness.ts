@@ -63,7 +63,7 @@ export function needsOperator({ arbiter, sets, nodes }: ClusterStatus): boolean 
 
 /**
  * Sets that are in the configuration but not in the table, because of an unfinished `set add` or
- * `set remove`. Their processes stay idle until it is finished.
+ * `set remove`. Their processes stay idle until that command completes.
  */
 export function unlistedSets({ sets }: ClusterConfig, { table }: ClusterSample): string[] {
   const known = table?.sets.map(({ id }) => id)
@@ -71,8 +71,8 @@ export function unlistedSets({ sets }: ClusterConfig, { table }: ClusterSample):
 }
 
 /**
- * The processes of a node that the table should list, with their boot id in the table (0 when the
- * table does not list them as up).
+ * Returns the node's processes that the table should list. Each comes with its boot id from the
+ * table, or 0 if the table does not list it as up.
  */
 function tableEntries(
   node: NodeConfig,

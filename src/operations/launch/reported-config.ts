@@ -18,7 +18,7 @@ export function reportedConfig({ nodes, table }: ClusterSample): ClusterConfig {
   })
 }
 
-/** The client ports are not reported, and clients need only the addresses. */
+/** A placeholder. Nodes do not report their client ports, and clients need only the addresses. */
 const anyPort = 1
 
 function nodeOf({ id, controlAddress, status }: NodeSample): NodeInput {

@@ -5,12 +5,15 @@ import { programArguments } from './entry.ts'
 
 const timeoutMs = 25_000
 
-/** The last part that was damaged. The next sample might miss it, and report a good backup. */
+/**
+ * The last part found to be damaged. It is rechecked, because the next random sample might miss it
+ * and report a good backup.
+ */
 let suspect: string | undefined
 
 /**
  * Runs `ringset backup check` for a node, and resolves with the time of the backup. A repository in
- * a network folder can block the process that reads it, so that must not be the node.
+ * a network folder can block the process that reads it, so the check runs in a separate process.
  */
 export function checkRepository(configFile: string, clusterId: string): Promise<number> {
   const words = ['backup', 'check', '--json', '--config', configFile, '--cluster-id', clusterId]

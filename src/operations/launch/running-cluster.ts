@@ -42,8 +42,8 @@ export interface StopReport {
   readonly id: string
   readonly pid: number
   /**
-   * `stopped`: after SIGTERM · `killed`: SIGKILL was needed · `gone`: it was not running · `stuck`:
-   * still running after SIGKILL.
+   * `stopped` means that the node exited after SIGTERM, `killed` that it needed SIGKILL, `gone`
+   * that it was not running, and `stuck` that it survived SIGKILL.
    */
   readonly how: 'stopped' | 'killed' | 'gone' | 'stuck'
   readonly ms: number
@@ -62,7 +62,7 @@ export interface StopOptions {
   readonly onStopped?: (report: StopReport) => void
   /** Abort to kill the remaining processes immediately. */
   readonly hurry?: AbortSignal
-  /** Stops nothing if the cluster was started by another instance. */
+  /** If true, stops nothing if the cluster was started by another instance. */
   readonly onlyOwn?: boolean
 }
 
@@ -103,11 +103,11 @@ export class RunningCluster {
   readonly control: ClusterControl
   readonly #folder: DataFolder
   readonly #spawning: SpawnOptions
-  /** The exit statuses of the processes that this one started, by process id. */
+  /** The exit statuses of child processes, keyed by pid. */
   readonly #exitStatuses = new Map<number, Promise<ExitStatus>>()
   /** Process ids that this instance has stopped or tried to stop. */
   readonly #stoppedHere = new Set<number>()
-  /** Marks the record if this instance starts the cluster. */
+  /** Written to the cluster record if this instance starts the cluster. */
   readonly #startId = randomUUID()
 
   constructor(dataDirectory: string, spawning: SpawnOptions = {}) {
@@ -123,7 +123,7 @@ export class RunningCluster {
     this.control = new ClusterControl({ nodes, credential, timeoutMs: 2000 })
   }
 
-  /** The configuration of the last `refresh`. */
+  /** The configuration as of the last `refresh`. */
   get config(): ClusterConfig {
     return this.#config
   }
@@ -175,7 +175,7 @@ export class RunningCluster {
     return known !== undefined && isRunning(known, this.#folder)
   }
 
-  /** Whether another instance has started the current cluster of the folder. */
+  /** Whether the folder's current cluster was started by another instance. */
   isStartedElsewhere(): boolean {
     return this.#record().startId !== this.#startId
   }
@@ -256,7 +256,7 @@ export class RunningCluster {
   ): Promise<void> {
     this.#nodeConfig(id)
     const started = await withLaunchLock(this.#folder, async () => {
-      // Another process has stopped the cluster. A new node would be missing in its result.
+      // If another process has stopped the cluster, its result would not include this node.
       if (readRecord(this.#folder) === undefined) {
         throw new RingsetError('NOT_RUNNING', `the cluster in ${this.#folder.root} was stopped`)
       }

@@ -39,15 +39,15 @@ export interface SetTarget {
 
 export interface SetPlan {
   readonly id: string
-  /** False if the caller has named the set. */
+  /** Whether the id was chosen automatically rather than by the caller. */
   readonly isChosen: boolean
-  /** Its nodes, if the configuration does not have them yet. */
+  /** The set's nodes, if the configuration does not have them yet. */
   readonly layout: SetLayout | undefined
 }
 
 const serveTimeoutMs = 60_000
 /**
- * Each poll asks all nodes for their status, and so takes CPU time from nodes that are starting.
+ * The poll interval. Each poll queries all nodes, which takes CPU time from those still starting.
  */
 const pollMs = 500
 
@@ -196,7 +196,7 @@ async function editConfig(cluster: RunningCluster, edit: (text: string) => strin
   cluster.refresh()
 }
 
-/** Starts a node with one more gateway of a set. Throws USAGE, NODE_FAILED, TIMEOUT. */
+/** Starts a node that runs an additional gateway for a set. Throws USAGE, NODE_FAILED, TIMEOUT. */
 export async function addGateway(cluster: RunningCluster, setId: string): Promise<void> {
   const layout = await newSetLayout(setId, 1, cluster.config, dataFolder(cluster.dataDirectory))
   const first = layout.nodes[0]!
@@ -257,7 +257,7 @@ export function chooseSetId(folder: DataFolder, setId: string): void {
   replaceFile(folder.setAddFile, `${setId}\n`)
 }
 
-/** Call it when the set is complete. A stored name for a different set is kept. */
+/** Deletes the stored name once the set is complete. A stored name for a different set is kept. */
 export function forgetSetId(folder: DataFolder, setId: string): void {
   if (chosenSetId(folder) === setId) rmSync(folder.setAddFile, { force: true })
 }

@@ -11,7 +11,7 @@ import { wholeClusterConfig } from './whole-cluster.ts'
 const folder = mkdtempSync(join(tmpdir(), 'ringset-layout-'))
 afterAll(() => rmSync(folder, { recursive: true, force: true }))
 
-/** The zones of the nodes of a new set, in a cluster whose nodes are in these zones. */
+/** Returns the zones assigned to a new set's nodes, given the zones of the existing nodes. */
 async function zonesFor(zones: readonly string[]): Promise<(string | undefined)[]> {
   const shape = await wholeClusterConfig(['s1'])
   const nodes = shape.nodes.map((node, i) => {

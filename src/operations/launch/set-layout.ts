@@ -18,12 +18,12 @@ export interface SetLayout {
 
 const firstPort = 7_101
 const loopback = '127.0.0.1'
-/** New gateways get each of these if a gateway of the cluster has it. */
+/** A new gateway gets each of these ports only if an existing gateway has it. */
 const optionalGatewayPorts = ['mqttPort', 'relayPort'] as const
 
 /**
- * A name for a new set: `s` and the number after the highest one in the configuration, the table
- * and old folders.
+ * Returns an id for a new set: `s` followed by the next number after any found in the
+ * configuration, the routing table or old folders.
  */
 export function freeSetId(
   config: ClusterConfig,
@@ -121,8 +121,8 @@ function freeName(name: string, taken: (name: string) => boolean): string {
 }
 
 /**
- * The ports after the highest one of the cluster, so that its ports stay contiguous. Random free
- * ports if the cluster uses only ports of the dynamic range.
+ * Allocates ports just above the cluster's highest port, to keep its ports contiguous. If the
+ * cluster uses only ephemeral ports, picks random free ports instead.
  */
 async function portsFor({ nodes }: ClusterConfig, count: number): Promise<number[]> {
   const used = nodes.flatMap(node => portsOf(node).map(({ port }) => port))

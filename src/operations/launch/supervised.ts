@@ -6,13 +6,16 @@ import type { NodeConfig } from '@ringset/server/config/schema/schema.ts'
 import { textOf } from '@ringset/server/config/text-of.ts'
 import { replaceFile } from '@ringset/server/config/whole-file.ts'
 
-/** Set for the nodes that `up` starts. All other nodes have a supervisor. */
+/**
+ * The environment variable that marks the nodes that `up` starts. All other nodes have a
+ * supervisor.
+ */
 export const launchedVariable = 'RINGSET_LAUNCHED'
 
 /** The exit code with which a node requests a restart: EX_TEMPFAIL from sysexits.h. */
 export const restartExitCode = 75
 
-/** A node that a supervisor runs from a data directory, or has run last. */
+/** A node that a supervisor is running, or last ran, from a data directory. */
 export interface SupervisedNode {
   readonly id: string
   readonly controlAddress: string

@@ -4,20 +4,20 @@ import { portsOf } from '@ringset/server/config/node-ports.ts'
 import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
 
 const shownMax = 3
-/** Tried in this order: as close to the configured ports as possible. */
+/** The port offsets to try, smallest first, to stay close to the configured ports. */
 const offsets = [1, 2, 5, 10, 20, 50, 100, 200, 500, 1_000, 2_000, 5_000, 10_000, 20_000]
 
 interface Port {
   readonly host: string
   readonly port: number
-  /** Its field in the configuration. */
+  /** The configuration field that defines the port. */
   readonly field: string
   readonly node: string
 }
 
 /**
  * Throws ALREADY_RUNNING if another process uses ports of the configuration, and suggests others.
- * @param file the configuration in the data directory.
+ * @param file the path of the configuration file in the data directory.
  */
 export async function refuseUsedPorts({ nodes }: ClusterConfig, file: string): Promise<void> {
   const all = nodes.flatMap(node =>

@@ -12,7 +12,7 @@ import { type Shell, send } from './shell.ts'
 /** The `archive.json` file, which `npm run pack:archive` writes (ADR 216). */
 const manifestSchema = z.object({
   version: z.string(),
-  /** As `uname -sm` prints it. */
+  /** The platform, as printed by `uname -sm`. */
   platform: z.string(),
   /** The version, and a hash of the content. */
   id: z.string().regex(/^\w[\w.-]*$/)
@@ -27,7 +27,10 @@ function archiveIn(folder: string): Archive | undefined {
   return { ...manifestSchema.parse(JSON.parse(readFileSync(path, 'utf8'))), folder }
 }
 
-/** Runs `work` with the archive in this file, or else with the one that is running, if any. */
+/**
+ * Runs `work` with the archive in `file`. Defaults to the archive that this program runs from, if
+ * any.
+ */
 export async function withArchive<T>(
   file: string | undefined,
   work: (archive: Archive | undefined) => Promise<T>
@@ -58,7 +61,7 @@ export const commandOf = ({ id }: Archive): string => `${installed.programs}/${i
 
 /**
  * Installs the archive as a machine's active version. Running nodes load files from their own
- * archive, so only those that no process uses are deleted, and never the previous one.
+ * archive, so only unused archives are deleted. The previous version is always kept.
  */
 export function installArchive(shell: Shell, host: string, archive: Archive): Promise<void> {
   const { programs, command } = installed

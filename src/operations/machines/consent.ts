@@ -31,7 +31,7 @@ type Consenting = Pick<Site, 'directory' | 'acceptsRisk' | 'onWarning'>
 /** The state of the deployment before the operator's edits. */
 export interface Former {
   readonly sources: Sources
-  /** Whether a cluster is known to have started with it. */
+  /** Whether a cluster is known to have started from these sources. */
   readonly hasData: boolean
 }
 
@@ -49,8 +49,8 @@ export function installedSources(surveys: readonly Survey[]): Former | undefined
 }
 
 /**
- * Examines the edits in the folder. Throws CHANGE_WITHOUT_EFFECT, CONFIG_INVALID, and like
- * `mustConsent`. The edits of an unfinished change were already approved.
+ * Examines the edits in the folder. Throws CHANGE_WITHOUT_EFFECT, CONFIG_INVALID, and the same
+ * errors as `mustConsent`. The edits of an unfinished change were already approved.
  */
 export async function mustKeepGuarantees(
   site: Consenting,
@@ -104,7 +104,10 @@ function abandonedFiles(before: ClusterConfig, after: ClusterConfig): string[] {
   ]
 }
 
-/** A replica's data and vote are tied to its id. One with `join` is meant to be new. */
+/**
+ * A replica's data and vote are tied to its id. Replicas with `join` are exempt, since they are
+ * meant to be new.
+ */
 function renumbered(before: ClusterConfig, after: ClusterConfig): string[] {
   const replicasOf = ({ nodes }: ClusterConfig) =>
     nodes.flatMap(({ id, roles }) =>
@@ -120,9 +123,7 @@ function renumbered(before: ClusterConfig, after: ClusterConfig): string[] {
   })
 }
 
-/**
- * Throws PROMISE_WEAKENED unless the operator accepts the weakened guarantees, or there are none.
- */
+/** Throws PROMISE_WEAKENED if any guarantee is weakened without the operator's consent. */
 export function mustConsent(
   site: Omit<Consenting, 'directory'>,
   weakened: readonly string[]
@@ -135,7 +136,7 @@ export function mustConsent(
 
 /**
  * Returns a message for each edit that would have no effect.
- * @param foundation undefined before the first start.
+ * @param foundation undefined if the cluster has never been started.
  */
 function idleEdits(
   before: ClusterConfig,

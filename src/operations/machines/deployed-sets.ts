@@ -41,7 +41,7 @@ export class DeployedSets {
     }
   }
 
-  /** Whether the folder has the set, or has not finished its removal. */
+  /** Whether the set is in the deployment's configuration, or its removal is unfinished. */
   has(id: string): boolean {
     const { directory } = this.#site
     const isConfigured = readDeployment(directory).config.sets.some(set => set.id === id)

@@ -85,7 +85,7 @@ export async function applyCertificate(
     return
   }
   const present = certificateAt(paths.certificate)
-  // With ACME, machines keep the certificate that they have until they get the new one.
+  // With ACME, machines keep their current certificate until the new one is issued.
   if (readDeployment(directory).setup.acme || isValidFor(present, hostOfUrl(url))) return
   await writeTemporaryCertificate(directory, url)
 }

@@ -58,7 +58,7 @@ export async function prepareInstall(
   return { surveys, deployment }
 }
 
-/** Checks that installing the edits of the operator preserves the data and the guarantees. */
+/** Checks that installing the operator's edits preserves the data and the guarantees. */
 export async function mustBeSafe(site: Site, surveys: readonly Survey[]): Promise<void> {
   warnAboutSizes(site, surveys)
   mustKeepData(site, surveys)
@@ -73,7 +73,8 @@ export interface Prepared {
 /**
  * Installs one machine at a time. It stops at the first failure, so a mistake does not reach all
  * machines. Throws MACHINE_FAILED.
- * @param needsCertificate throw ACME_FAILED. Otherwise the authority cannot delay a repair.
+ * @param needsCertificate if true, throws ACME_FAILED when no certificate is issued. If false, a CA
+ * failure cannot hold up a repair.
  */
 export async function installAll(
   site: Site,
@@ -102,7 +103,10 @@ export async function installAll(
   return { ...deployment, machines }
 }
 
-/** CAs limit the certificates issued per name, so new machines start with the first machine's. */
+/**
+ * CAs limit the certificates issued per name, so new machines start with the first machine's
+ * certificate.
+ */
 async function certify(site: Site, hosts: readonly string[], isNeeded: boolean): Promise<void> {
   let issued: string | undefined
   for (const host of hosts) {

@@ -31,7 +31,7 @@ import { mustBeFit, mustKeepDomain, surveyOwn, warnAboutSizes } from './survey.t
  * be recomputed, because its steps change the configuration from which it was derived.
  */
 export interface Change extends Plan {
-  /** The command that resumes it. */
+  /** The command that resumes the change. */
   readonly command: string
   /** The number of completed steps. */
   readonly done: number
@@ -39,9 +39,10 @@ export interface Change extends Plan {
 }
 
 /**
- * The unfinished change of the same request, or a new one. Makes no changes. Throws USAGE.
- * @param abandons plan from the current configuration, even if a change is unfinished.
- * @param absent from `removedReplicas`.
+ * Returns the unfinished change for this request, or plans a new change. Makes no changes. Throws
+ * USAGE.
+ * @param abandons if true, ignores an unfinished change and plans from the current configuration.
+ * @param absent the result of `removedReplicas`.
  */
 export async function openChange(
   directory: string,
@@ -122,9 +123,9 @@ export async function runChange(
 }
 
 /**
- * Throws DEPLOYMENT_DIFFERS unless the folder is as new as the machines that stay. A change also
- * installs the operator's edits, so this throws like `mustKeepGuarantees` too.
- * @param abandons as for `openChange`.
+ * Throws DEPLOYMENT_DIFFERS if the folder is older than any remaining machine. A change also
+ * installs the operator's edits, so this throws the errors of `mustKeepGuarantees` too.
+ * @param abandons see `openChange`.
  */
 export async function mustBeCurrent(site: Site, request: Request, abandons = false): Promise<void> {
   // This comes first, because the unfinished change may replace a machine that does not respond.
@@ -140,7 +141,7 @@ export async function mustBeCurrent(site: Site, request: Request, abandons = fal
   await mustKeepGuarantees(site, installedSources(surveys))
 }
 
-/** New machines copy their data from running ones. Throws USAGE if there is none. */
+/** New machines copy their data from running machines. Throws USAGE if no machine is running. */
 async function mustHaveSurvivor(site: Site): Promise<void> {
   const { nodes } = await withNodes(site, [], control => control.sample())
   if (nodes.some(({ status }) => status !== undefined)) return
@@ -260,7 +261,7 @@ function join(run: Run): Promise<void> {
         const { arbiter, sets } = clusterStatus(await control.sample())
         const view = sets.find(({ id }) => id === group)?.router ?? arbiter
         if (view.replicas.some(({ id, voter }) => id === replica && voter)) return
-        // The plan has spread the replicas. The zone check would refuse a second voter.
+        // Skip the zone check, which would refuse a second voter. The plan has spread the replicas.
         await operator.add(group, node, true)
       })
     }
@@ -297,8 +298,8 @@ function erase(run: Run, { replicas }: Extract<Step, { do: 'erase' }>): Promise<
 const storeUnits = storeParts.map(part => `ringset-store-${part}.service`).join(' ')
 
 /**
- * Whether the SeaweedFS volume server is running on a machine. It does not when the step that stops
- * it is retried.
+ * Whether the SeaweedFS volume server is running on a machine. It may already be stopped if the
+ * step that stops it is being retried.
  */
 async function hasWholeStore({ shell }: Run, host: string): Promise<boolean> {
   return (
@@ -309,7 +310,10 @@ async function hasWholeStore({ shell }: Run, host: string): Promise<boolean> {
   )
 }
 
-/** A failure must not leave the change unfinished. `doctor` reports it until the next backup. */
+/**
+ * A failed backup is only a warning, so that the change still completes. `doctor` reports it until
+ * the next backup.
+ */
 async function backUp(run: Run): Promise<void> {
   await runOnMachine(run, []).catch(({ message }: Error) => run.onWarning(message))
 }
@@ -333,7 +337,7 @@ function stop(run: Run): Promise<void> {
       // The machine may have the only copy of a file.
       if (seaweedfs.includes(host)) await replicate(run, seaweedfs)
       const roles = nodes.flatMap(node => (node.host === host ? node.roles : []))
-      // Clients that remain reconnect after the stop.
+      // Any clients left after the drain reconnect when the machine stops.
       await Promise.allSettled(
         roles.map(role => role.role === 'transfer' && operator.drain(role.id))
       )

@@ -22,8 +22,8 @@ const copiesAtOnce = 8
 const backoff = { retries: 5, minTimeout: 500, factor: 3, maxTimeout: 20_000 } as const
 
 /**
- * Moves the files from a folder to the store of a configuration: `copy` while the nodes use the
- * folder, and `finish` when they all use the store. Both are safe to retry.
+ * Moves files from a folder to the configured store. Call `copy` while the nodes still use the
+ * folder, and `finish` once they all use the store. Both are safe to retry.
  */
 export class FileMove {
   readonly #folder: string
@@ -74,7 +74,10 @@ export class FileMove {
     return count
   }
 
-  /** Empties the folder if the store has all files of the cluster. Returns the same as `copy`. */
+  /**
+   * Empties the folder if the store has all files of the cluster. Returns the number of files
+   * copied.
+   */
   async finish(control: ClusterControl): Promise<number> {
     for (const node of await entryNodes(control)) {
       const { location } = await control.node(node).calls.getFileStore({})

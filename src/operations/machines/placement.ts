@@ -14,7 +14,7 @@ import { nodeLines, processPorts } from '../deploy/templates.ts'
 import { arbiterGroup } from '../operators/replica-operator.ts'
 import { Spread } from './spread.ts'
 
-/** `group` is a set, or `arbiterGroup`. */
+/** Lists the nodes' replicas. `group` is a set id or `arbiterGroup`. */
 export function replicasOf(nodes: readonly NodeConfig[]) {
   return nodes.flatMap(({ id: node, host, roles }) =>
     roles.flatMap(role =>
@@ -52,7 +52,7 @@ function siteOfNewMachines(config: ClusterConfig, { add, remove, zone }: HostCha
 }
 
 export interface Placement {
-  /** A YAML list. */
+  /** The nodes to add, as a YAML list. */
   readonly addNodes: string
   readonly lastNumber: number
   /** The replicas that move off machines that remain in the cluster. */
@@ -66,7 +66,7 @@ export interface Placement {
 /**
  * Each group gets three replicas on different machines, or keeps five. Replicas move off a
  * remaining machine only to spread them over sites. Throws USAGE.
- * @param absent replicas of the configuration that their groups have removed.
+ * @param absent replicas that are still configured, but were removed from their groups.
  */
 export function placeNodes(
   config: ClusterConfig,
@@ -140,8 +140,9 @@ export interface SetRequest {
 }
 
 /**
- * A new set: a gateway and a logic on each machine, and replicas on the three with the fewest.
- * Its home is the site with the fewest homes. Throws USAGE.
+ * Places a new set. Every machine gets a gateway and a logic, and the three machines with the
+ * fewest replicas get a replica. The set's home is the site that is home to the fewest sets. Throws
+ * USAGE.
  */
 export function placeSet(
   config: ClusterConfig,
@@ -237,7 +238,10 @@ export function layoutOf(
   return has('') ? 'set' : 'machine'
 }
 
-/** A running node would need a restart for a new replica, which a degraded group cannot afford. */
+/**
+ * Adds a separate node for new replicas. An existing node would have to restart to host them, which
+ * a degraded group cannot afford.
+ */
 function furtherNode(
   config: ClusterConfig,
   host: string,

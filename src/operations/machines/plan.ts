@@ -71,7 +71,7 @@ const configOf = (text: string) => checkConfigText(text).config!
 
 /**
  * Reads only the deployment folder and the DNS. Throws USAGE and CONFIG_INVALID.
- * @param absent as for `placeNodes`.
+ * @param absent see `placeNodes`.
  */
 export async function planChange(
   directory: string,
@@ -161,7 +161,8 @@ function storeChange(machines: readonly Machine[], setup: Setup, remove: readonl
   if (gone.length > 1 || best.length < 3) {
     throw refusal('SeaweedFS needs three machines, and only one of them can be replaced at a time')
   }
-  // Two members hold a copy of each file. Another `deploy machine rebalance` replaces the next one.
+  // Replace one member at a time, because each file has only two copies. The next `deploy machine
+  // rebalance` replaces the next member.
   const leaving = gone[0] ?? present.findLast(host => !best.includes(host))
   const members = [...present.filter(host => host !== leaving), ...best]
   return { seaweedfs: [...new Set(members)].slice(0, 3), leaving }

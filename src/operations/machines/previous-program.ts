@@ -33,8 +33,8 @@ export class PreviousProgram {
   }
 
   /**
-   * Runs its `deploy install`, which locks the folder, and starts nodes that are down. Running
-   * nodes are not restarted. Throws MACHINE_FAILED.
+   * Runs the previous version's `deploy install`, which locks the folder, and starts nodes that are
+   * down. Running nodes are not restarted. Throws MACHINE_FAILED.
    * - `isQuiet`: show its progress only as part of an error.
    * - `isDamaged`: tolerate a timeout while it waits for a healthy cluster after the installation.
    */

@@ -22,7 +22,7 @@ async function world(edit: (write: (name: string, text: string) => void, yaml: s
   await updateDeployment(forged)
   const directory = join(parent, 'pulled')
   const onWarning = vi.fn()
-  /** @param folders the folder from which each machine that responds was installed. */
+  /** @param folders maps each responsive machine to the folder that it was installed from. */
   const pull = (folders: Record<string, string>, from: string, acceptedId?: string) => {
     const shell: Shell = async (host, script) => {
       const file = (name: string) =>

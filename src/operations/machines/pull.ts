@@ -21,7 +21,7 @@ import { type Survey, survey } from './survey.ts'
 
 /** A state of the deployment, and the machines that have it. */
 interface Copy {
-  /** A hash of everything that a pull adopts. It is computed here, so no machine can choose it. */
+  /** A hash of everything that a pull adopts. It is computed here, so a machine cannot forge it. */
   readonly id: string
   readonly hosts: string[]
   readonly sources: Sources
@@ -75,8 +75,8 @@ export async function pullDeployment(
 }
 
 /**
- * Reads the copies of the deployment on its machines, beginning with that of `host`. Only that copy
- * decides which other machines are asked.
+ * Reads the deployment's copy on each machine, starting with `host`. That first copy alone
+ * determines which other machines are queried.
  */
 async function readCopies({ shell, onWarning }: Access, host: string): Promise<Copy[]> {
   const first = copyOf(await survey(shell, host))

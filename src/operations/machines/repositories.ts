@@ -25,7 +25,7 @@ const backupSchema = z.object({ name: z.string(), clusterId: z.string(), atMs: z
 const errorSchema = z.object({ error: z.object({ text: z.string() }) })
 const listSchema = z.object({ backups: z.array(backupSchema.extend({ complete: z.boolean() })) })
 
-/** The `backup` section, with the path that its credentials have on this computer. */
+/** Returns the `backup` section, with the credentials path adjusted for this computer. */
 export function deployedSettings(directory: string): BackupSettings {
   const { backup } = readDeployment(directory).config
   if (!backup.credentialsFile?.startsWith(`${installed.secrets}/`)) return backup
@@ -49,7 +49,10 @@ function backupOn({ shell }: Access, host: string, words: readonly string[]): Pr
   })
 }
 
-/** The results of the machines on which `work` succeeds. Throws the last error if there is none. */
+/**
+ * The results of the machines on which `work` succeeds. Throws the last error if it fails on all of
+ * them.
+ */
 async function onMachines<T>(
   access: Access,
   work: (host: string) => Promise<T>,
@@ -107,7 +110,7 @@ export async function runOnMachine(access: Access, words: readonly string[]): Pr
 
 /**
  * Merges the repositories of all machines into one, by copying their indexes into `work`.
- * @param hosts default: the deployment's hosts.
+ * @param hosts the machines to read. Defaults to all of the deployment's hosts.
  */
 export async function repositoryOnMachines(
   access: Access,

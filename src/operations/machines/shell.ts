@@ -26,7 +26,7 @@ export const asNodeUser = 'setpriv --reuid ringset --regid ringset --init-groups
 const errorLinesMax = 25
 
 /**
- * @param ssh a shell command that takes a host and a command. This machine does not need it.
+ * @param ssh a shell command that takes a host and a command. It is not used for the local machine.
  * @param onWarning receives the warnings of scripts that succeed.
  */
 export function openShell(ssh: string, onWarning: (text: string) => void): Shell {

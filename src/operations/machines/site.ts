@@ -13,10 +13,12 @@ import type { Shell } from './shell.ts'
 export interface Site {
   readonly directory: string
   readonly shell: Shell
-  /** Undefined: the machines must have this version of ringset. */
+  /**
+   * The archive to install. If undefined, the machines must already have this version of ringset.
+   */
   readonly archive: Archive | undefined
   readonly mayDowngrade: boolean
-  /** The operator consents to a change that weakens a guarantee. */
+  /** Whether the operator consents to a change that weakens a guarantee. */
   readonly acceptsRisk?: boolean | undefined
   /** The timeout for each wait. */
   readonly timeoutMs: number
@@ -30,7 +32,7 @@ export type Access = Pick<Site, 'directory' | 'shell' | 'onProgress' | 'onWarnin
 
 const pollMs = 500
 
-/** Retries an attempt that throws a `RingsetError`. After the timeout, throws the last one. */
+/** Retries an attempt that throws a `RingsetError`. After the timeout, throws the last error. */
 export function persist<T>(site: Site, attempt: () => Promise<T>): Promise<T> {
   return pRetry(attempt, {
     retries: Number.POSITIVE_INFINITY,
@@ -47,8 +49,8 @@ export function persist<T>(site: Site, attempt: () => Promise<T>): Promise<T> {
 /**
  * Connects to the nodes of the configuration, and to no others: running nodes may still list a
  * machine that has left.
- * @param lost machines that would only delay each request.
- * @param options with `follow`, it also connects to the nodes that join meanwhile.
+ * @param lost the machines to skip, because they would only delay each request.
+ * @param options if `follow` is set, also connects to nodes that join later.
  */
 export async function withNodes<T>(
   { directory }: Pick<Site, 'directory'>,

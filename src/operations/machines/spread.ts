@@ -11,7 +11,7 @@ export class Spread {
   readonly #added: readonly string[]
   #replicas: Replica[]
 
-  /** @param added new machines, which are preferred: they need no additional process. */
+  /** @param added the new machines. They are preferred, because they need no additional process. */
   constructor(
     machines: readonly Machine[],
     replicas: readonly Replica[],
@@ -43,7 +43,9 @@ export class Spread {
     }
   }
 
-  /** Moves replicas that share a site to sites without one, beginning with the home. */
+  /**
+   * Moves replicas that share a site to sites that have no replica, starting with the home site.
+   */
   separate(group: string, home: string | undefined): void {
     for (;;) {
       const sites = this.sitesOf(group)

@@ -129,7 +129,7 @@ export async function eraseStore(site: Site, host: string): Promise<void> {
 
 /**
  * @param listing the output of `volume.list`.
- * @param names the files in the data directory on `host`, one in each line.
+ * @param names the names of the files in the data directory on `host`, one per line.
  */
 export function eraseFault(listing: string, host: string, names: string): string | undefined {
   if (!isComplete(listing)) return notListed

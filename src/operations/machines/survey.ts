@@ -49,7 +49,7 @@ const questions = {
 export type Survey = Record<keyof typeof questions | 'host', string>
 
 const mebibyte = 2 ** 20
-/** A machine that is sold with 1 GiB reports less. */
+/** The minimum memory. It is below 1 GiB, because a machine sold with 1 GiB reports less. */
 const memoryBytesMin = 850 * mebibyte
 /** Disk space for the program and its packages. */
 const installBytes = 400 * mebibyte
@@ -90,7 +90,7 @@ export async function surveyOwn(site: Site, hosts: readonly string[]): Promise<S
   return surveys
 }
 
-/** Why the folder must not change the machine. */
+/** Returns the reason why this folder must not be installed on the machine, if there is one. */
 export function conflictOf(directory: string, found: Survey): string | undefined {
   const { host, revisions } = found
   if (revisions !== '' && readRevisions(directory).startsWith(revisions)) return undefined
@@ -114,7 +114,10 @@ export function conflictOf(directory: string, found: Survey): string | undefined
   return undefined
 }
 
-/** Other fields and the certificate depend on the public address. Throws USAGE. */
+/**
+ * Throws USAGE if the public address was edited by hand, because other fields and the certificate
+ * depend on it.
+ */
 export function mustKeepDomain({ directory }: Site, surveys: readonly Survey[]): void {
   if (existsSync(pathsOf(directory).change)) return
   const wanted = readDeployment(directory).config.entry.publicUrl
@@ -217,7 +220,7 @@ function restartLines({ directory }: Site, { host, serviceFiles }: Survey): stri
 
 const hashOf = (bytes: Buffer): string => createHash('sha256').update(bytes).digest('hex')
 
-/** A machine that is not in the configuration yet is assumed to be like the first one. */
+/** A machine that is not in the configuration yet is assumed to resemble the first machine. */
 function modelHost(config: ClusterConfig, name: string): string {
   return hostsOf(config).includes(name) ? name : hostsOf(config)[0]!
 }

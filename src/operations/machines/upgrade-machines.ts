@@ -12,17 +12,17 @@ import { archiveFor, changeLines, changesOn, type Survey, survey } from './surve
 export interface Installation {
   /** The changes that the installation makes. */
   readonly changes: readonly string[]
-  /** Whether the machine changes, or this process on it runs from another archive. */
+  /** Whether the installation changes the machine, or the process runs from a different archive. */
   needsRestart(host: string, pid: number): boolean
   /** Installs on the machines that change, and on those whose nodes will be restarted. */
   run(restarted: readonly string[]): Promise<void>
 }
 
 /**
- * Inspects the machines without modifying them. Undefined if they keep a program that another tool
- * has installed. Throws like `prepareInstall`.
- * @param hosts default: all machines.
- * @param needsArchive a machine that ssh cannot reach is an error.
+ * Inspects the machines without modifying them. Returns undefined if their program is managed by
+ * another tool. Throws the same errors as `prepareInstall`.
+ * @param hosts the machines to inspect. Defaults to all machines.
+ * @param needsArchive if true, throws when a machine is unreachable over ssh.
  */
 export async function planInstallation(
   site: Site,

@@ -27,7 +27,7 @@ export interface CanaryReport {
   readonly changed: boolean
   /** All rules that are in effect now. */
   readonly rules: readonly RuleView[]
-  /** Logic services of versions without a rule. */
+  /** The logic services whose version has no rule. */
   readonly others: readonly CanaryLogic[]
 }
 
@@ -63,8 +63,8 @@ export class CanaryOperator {
   }
 
   /**
-   * Stores the stable versions of handlers, and removes those whose version is empty. Returns when
-   * the responsive nodes have them.
+   * Stores the handlers' stable versions. An empty version deletes the entry. Returns once all
+   * responsive nodes have the change.
    */
   async setStable(all: readonly StableVersion[]): Promise<void> {
     for (let at = 0; at < all.length; at += stableChangesMax) {

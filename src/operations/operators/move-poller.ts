@@ -10,7 +10,7 @@ const fewMoves = 4
  * the moves.
  */
 const soonMs = 20
-/** That interval as a share of the duration of the moves so far. */
+/** The poll interval, as a fraction of the time that the moves have taken so far. */
 const lateShare = 1 / 4
 /**
  * Diagnosing a stall needs the status of all nodes, which is expensive. It is read only after this
@@ -32,10 +32,10 @@ export class MovePoller {
   #seen = 0
   #begunMs = performance.now()
   #underWay = 0
-  /** Time of the last progress, or of the last status of all nodes. */
+  /** When progress was last made, or the status of all nodes was last read. */
   #stillSinceMs = performance.now()
 
-  /** @param signal aborted: do not wait between polls. */
+  /** @param signal once aborted, the poller no longer waits between polls. */
   constructor(arbiters: ArbiterCalls<unknown>, signal?: AbortSignal) {
     this.#arbiters = arbiters
     this.#signal = signal
@@ -49,8 +49,8 @@ export class MovePoller {
   }
 
   /**
-   * Waits, and returns a table that contains all started moves. Undefined when there was none or no
-   * move is in progress. Throws the errors of `ArbiterCalls.look`.
+   * Waits, and returns a table that contains all started moves. Returns undefined if no such table
+   * was found or no move is in progress. Throws the errors of `ArbiterCalls.look`.
    */
   async next(underWay: number): Promise<RoutingTable | undefined> {
     if (underWay === 0) {

@@ -9,8 +9,8 @@ export interface PlannedMove {
   readonly from: string
   readonly to: string
   /**
-   * The approximate size of the slot, without the copies that its users have of conversations in
-   * other slots. Missing if it was not measured.
+   * The approximate size of the slot, excluding its users' copies of conversations in other slots.
+   * Missing if it was not measured.
    */
   readonly sizeBytes?: number
 }
@@ -50,8 +50,8 @@ export function timeLeftMs(
 }
 
 /**
- * The moves with their sizes. A set that is lost or does not answer reports no sizes. A follower
- * measures if there is one, so that the leader's users do not wait.
+ * Adds slot sizes to the moves. Lost or unresponsive sets report no sizes. A follower does the
+ * measuring if possible, to avoid delaying the leader's users.
  */
 export async function withSizes(
   moves: readonly PlannedMove[],

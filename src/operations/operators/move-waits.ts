@@ -35,8 +35,8 @@ function silentSurvivor({ id, router }: SetView): string[] {
 }
 
 /**
- * What a set must complete for slots that have moved away. Until then it accepts only slots of lost
- * sets.
+ * Describes the work that a set still has to do for slots that moved away. Until it is done, the
+ * set accepts slots only from lost sets.
  */
 export function remainsOf({ id, leaving, outboxes }: SetView): string[] {
   if (leaving === 0) return []

@@ -21,25 +21,25 @@ export type Pinned =
 
 /** A user or a tenant, and the locations of its slots. */
 export interface PinView {
-  /** Empty for a tenant. */
+  /** The user's id, or empty if the subject is a tenant. */
   readonly uid: string
-  /** Empty for a user. */
+  /** The tenant's id, or empty if the subject is a user. */
   readonly tenant: string
   /** Prefix of the tenant's users. */
   readonly prefix: string
   /** The range covers `slots` slots, starting at `first`. */
   readonly first: number
   readonly slots: number
-  /** The set of the pin; empty if there is none. */
+  /** The set to which the slots are pinned, or empty if they are not pinned. */
   readonly set: string
   /** The slot count per set. */
   readonly owners: Readonly<Record<string, number>>
-  /** Number of the slots that are moving. */
+  /** The number of slots that are moving. */
   readonly moving: number
 }
 
 export interface PinReport extends PinView, Pick<MoveReport, 'moved' | 'aborted'> {
-  /** Number of slots of the plan. */
+  /** The number of slots in the plan. */
   readonly total: number
   /** False if the request was a no-op. */
   readonly changed: boolean
@@ -92,8 +92,9 @@ export class PinOperator {
   }
 
   /**
-   * @param now move the slots back to their sets in the ring, unless other pins hold them. Throws
-   * BAD_UID, TENANT_UNKNOWN.
+   * Removes a pin. Throws BAD_UID, TENANT_UNKNOWN.
+   * @param now if true, also moves the slots back to their sets in the ring, unless other pins
+   * apply.
    */
   async remove(pinned: Pinned, now: boolean, options: CarryOptions = {}): Promise<PinReport> {
     const startMs = performance.now()

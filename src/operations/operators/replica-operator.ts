@@ -54,7 +54,7 @@ export interface ChangeReport extends PlacedReplica, Members {
   readonly handOver: HandOverReport | null
 }
 
-/** Used instead of a set's name. */
+/** Identifies the arbiter group wherever a set id is expected. */
 export const arbiterGroup = ''
 
 const defaultTimeoutMs = 5_000
@@ -71,8 +71,8 @@ export class ReplicaOperator {
   readonly #over: AbortSignal | undefined
 
   /**
-   * @param timeoutMs for finding a leader and for another change in progress.
-   * @param over abort it to stop waiting.
+   * @param timeoutMs how long to wait for a leader, or for another change to finish.
+   * @param over a signal that cancels waiting.
    */
   constructor(cluster: OperatedCluster, timeoutMs = defaultTimeoutMs, over?: AbortSignal) {
     this.#cluster = cluster
@@ -81,8 +81,9 @@ export class ReplicaOperator {
   }
 
   /**
-   * @param set or `arbiterGroup`.
-   * @param to undefined: the leader chooses. Throws the leader's errors.
+   * Transfers leadership. Throws the leader's errors.
+   * @param set a set id, or `arbiterGroup`.
+   * @param to the new leader's replica id. If undefined, the current leader chooses.
    */
   handOver(set: string, to: number | undefined): Promise<HandOverReport> {
     return this.#atLeader(set, async (node, view) => {
@@ -102,7 +103,7 @@ export class ReplicaOperator {
    * because the leader finds the replica there. Throws NODE_UNKNOWN, SET_UNKNOWN, NOT_JOINING,
    * REPLICA_USED, ZONE_DECIDES, and the leader's errors.
    *
-   * @param force proceed even if the replica's vote would make the quorum depend on its zone
+   * @param force if true, proceeds even if the new voter would make the quorum depend on its zone.
    */
   async add(set: string, nodeId: string, force = false): Promise<ChangeReport> {
     const seen = await this.#look(set)
@@ -194,7 +195,7 @@ interface Seen {
   readonly view: RaftGroupView
   /** The ids of the replicas in the routing table. */
   readonly listed: readonly number[]
-  /** Node id → zone. */
+  /** Each node's zone, keyed by node id. */
   readonly zones: ReadonlyMap<string, string>
 }
 
@@ -226,7 +227,7 @@ function see(sample: ClusterSample, set: string): Seen {
 
 /**
  * Throws ZONE_DECIDES when a new voter would make the quorum of reachable voters depend on its
- * zone. Unreachable ones do not count: they are probably about to be replaced.
+ * zone. Unreachable voters do not count: they are probably about to be replaced.
  */
 function mustSpread({ view, zones }: Seen, set: string, { replica, node }: PlacedReplica): void {
   const zone = zones.get(node)
@@ -272,7 +273,7 @@ function replicaAt({ arbiters, routers }: NodeStatus, set: string): ReplicaStatu
 }
 
 const nameOf = (set: string): string => (set === arbiterGroup ? 'the arbiter group' : `set ${set}`)
-/** For the `set` field of reports. */
+/** Returns the group's name for the `set` field of reports. */
 const shortName = (set: string): string => (set === arbiterGroup ? 'arbiter' : set)
 
 function placeOf(view: RaftGroupView, replica: number): PlacedReplica {

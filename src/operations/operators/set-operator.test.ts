@@ -26,7 +26,7 @@ class FakeCluster implements SetCluster {
   readonly commands: RequestOf<'changeSet'>[] = []
   /** Errors to return from the next commands, one per command. */
   readonly refusals: ('SET_NOT_EMPTY' | 'BAD_PACKET' | 'SET_USED')[] = []
-  /** Slots whose moves are aborted, with the number of times. */
+  /** Maps a slot to the number of times that its move will be aborted. */
   readonly stuck = new Map<number, number>()
 
   constructor(...sets: string[]) {

@@ -35,7 +35,7 @@ export interface NewSet {
   readonly id: string
   readonly zone: string
   readonly weight: number
-  /** Founding members of its router group. */
+  /** Founding members of the set's router group. */
   readonly routers: readonly {
     readonly replica: number
     readonly node: string
@@ -50,7 +50,7 @@ export interface SetWork extends MovePace {
    * The maximum number of batches in progress, unless `atOnce` is set. Default: `batchesAtOnce`.
    */
   readonly batchesAtOnce?: number | undefined
-  /** Abort to stop waiting, and start no more moves. */
+  /** When aborted, the operator stops waiting and starts no more moves. */
   readonly signal?: AbortSignal | undefined
   readonly onMoves?: ((progress: MoveProgress) => void) | undefined
   /** Called with a description of the condition being awaited. */
@@ -67,8 +67,8 @@ export class SetOperator {
   readonly #slots: SlotOperator
 
   /**
-   * @param timeoutMs for finding a leader and a responding node.
-   * @param over abort it to stop waiting.
+   * @param timeoutMs how long to wait for a leader and a responsive node.
+   * @param over a signal that cancels waiting.
    */
   constructor(cluster: SetCluster, timeoutMs = operatorTimeoutMs, over?: AbortSignal) {
     this.#cluster = cluster
@@ -101,7 +101,7 @@ export class SetOperator {
 
   /**
    * The moves that give the set its share.
-   * @param planned the set, if the table does not contain it yet.
+   * @param planned the set's definition, if the table does not contain the set yet.
    */
   async planFill(id: string, planned?: NewSet): Promise<PlannedMove[]> {
     const table = await this.table()
@@ -140,7 +140,7 @@ export class SetOperator {
   /**
    * Marks the set as lost, permanently: data that the surviving replica lacks is lost. Then moves
    * its slots to the other sets, which read the data from that replica. Safe to retry.
-   * @param avoided the other sets that do not serve. They get no slots.
+   * @param avoided other sets that are out of service, and must not receive slots.
    */
   async retire(
     set: string,
@@ -160,10 +160,7 @@ export class SetOperator {
     return this.#carry(async () => drainOf(withClosed(await this.table(), avoided), set), work)
   }
 
-  /**
-   * Makes the gateways of a set without slots disconnect their remaining clients, and waits for it
-   * with a timeout.
-   */
+  /** Drains the remaining clients from an emptied set's gateways, and waits up to a timeout. */
   async drainGateways(id: string, { signal, onWait }: SetWork = {}): Promise<void> {
     const asked = new Set<string>()
     const look = async (isLast: boolean) => {
@@ -255,7 +252,7 @@ function withPlanned(table: RoutingTable, { id, zone, weight }: NewSet): Routing
   return { ...table, sets: [...table.sets, entry] }
 }
 
-/** The table as if these sets accepted no slots. */
+/** Returns a copy of the table in which these sets accept no slots. */
 function withClosed(table: RoutingTable, ids: readonly string[]): RoutingTable {
   const closed = (set: SetEntry): SetEntry => ({ ...set, state: 'draining' })
   return { ...table, sets: table.sets.map(set => (ids.includes(set.id) ? closed(set) : set)) }

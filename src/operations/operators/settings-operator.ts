@@ -18,9 +18,11 @@ export interface SettingsChange {
   readonly applied: readonly string[]
   /** Nodes that do not respond, or have not received the version yet. */
   readonly pending: readonly string[]
-  /** Nodes whose file or release does not allow the values. They keep their earlier ones. */
+  /**
+   * Nodes whose configuration file or release rejects the values. They keep their previous values.
+   */
   readonly refused: readonly string[]
-  /** What the change deletes, how much of it exists, and when that begins. */
+  /** Describes what the change deletes, how much, and when the deletion starts. */
   readonly deletion?: string
 }
 
@@ -50,8 +52,8 @@ const spreadMs = 3_000
 const pollMs = 50
 
 /**
- * Reads and changes the cluster-wide settings. A change that deletes data throws
- * DELETION_UNCONFIRMED with its extent, unless it `mayDelete`.
+ * Reads and changes the cluster-wide settings. Unless `mayDelete` is set, a change that deletes
+ * data throws DELETION_UNCONFIRMED, which reports how much would be deleted.
  */
 export class SettingsOperator {
   readonly #cluster: ClusterControl
@@ -100,9 +102,10 @@ export class SettingsOperator {
   }
 
   /**
-   * Creates a new version with the values of an earlier one. Throws SETTINGS_VERSION_UNKNOWN.
+   * Creates a new version with the values of an earlier version. Throws SETTINGS_VERSION_UNKNOWN.
    *
-   * @param version 0: no overrides. Default: the one before the current version.
+   * @param version the version to restore, or 0 to clear all overrides. Defaults to the previous
+   * version.
    */
   async rollback(version?: number, comment?: string, mayDelete = false): Promise<SettingsChange> {
     // Determined once, so that a retried request does not go back further.

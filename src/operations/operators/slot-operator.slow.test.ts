@@ -22,12 +22,12 @@ class FakeCluster implements SlotCluster {
   leader = 'n1'
   silent = false
   frozen = false
-  /** The node with the newest table in the last sample now has an old one. */
+  /** If true, the node that had the newest table in the last sample returns an outdated table. */
   behind = false
-  /** Requests for the table of one node: epoch and waiting time. */
+  /** The epoch and wait time of each single-node table request. */
   readonly looks: [number, number][] = []
   onLook = (): void => {}
-  /** Number of samples of all nodes. */
+  /** How many times the whole cluster was sampled. */
   samples = 0
   readonly stuck = new Set<number>()
   readonly calls: string[] = []
@@ -149,7 +149,7 @@ describe('moving slots from outside', () => {
     const report = await operator.carry(plan, { atOnce: 1, perSecond: 7 })
     expect(report).toMatchObject({ moved: 9 })
     expect(report.seconds).toBeGreaterThan(1)
-    // For the plan, and for finding the leader.
+    // One sample for the plan, and one to find the leader.
     expect(cluster.samples).toBe(2)
     cluster.frozen = true
     const enough = new AbortController()
@@ -195,8 +195,8 @@ describe('moving slots from outside', () => {
       enough.abort()
     }
     await operator.carry([{ slot: 9, from: 's1', to: 's2' }], { signal: enough.signal })
-    // The first six polls after 0, 20, 40, 60, 80 and 100 ms, then each a quarter later than the
-    // previous one: 381 ms. With a fixed interval of 20 ms: 220.
+    // The first six polls come at 0, 20, 40, 60, 80 and 100 ms. Each later poll adds a quarter of
+    // the elapsed time, for a total of 381 ms. A fixed 20 ms interval would take 220 ms.
     expect(tookMs).toBeGreaterThan(350)
   })
 
@@ -260,7 +260,7 @@ describe('moving slots from outside', () => {
     const plan = await operator.plan([1, 2, 3], 's2')
     expect(await operator.carry(plan, { atOnce: 1 })).toMatchObject({ moved: 3 })
     expect(cluster.calls).toEqual(plan.map(() => 'n1 move 1 s2'))
-    // For the plan, and for the first call.
+    // One sample for the plan, and one for the first call.
     expect(cluster.samples).toBe(2)
     cluster.leader = 'n2'
     cluster.refusals.push(new RingsetError('NOT_LEADER'))

@@ -29,7 +29,7 @@ export interface MoveProgress {
   /** Slots whose moves were aborted. */
   readonly aborted: number
   readonly total: number
-  /** The bytes moved so far, and the total. Both are 0 if none is known. */
+  /** The bytes moved so far, and the total. Both are 0 if no sizes are known. */
   readonly movedBytes: number
   readonly totalBytes: number
   /** An estimate from the speed so far. Missing until a slot has arrived. */
@@ -43,7 +43,7 @@ export interface MoveReport {
   readonly moved: number
   /** The number of slots in the plan. */
   readonly total: number
-  /** How long it took. */
+  /** How long the moves took. */
   readonly seconds: number
   /** Slots whose moves were aborted, ascending. */
   readonly aborted: readonly number[]
@@ -70,9 +70,11 @@ export interface MovePace {
 export interface CarryOptions extends MovePace {
   /** The maximum number of batches in progress, unless `atOnce` is set. Default: none. */
   readonly batchesAtOnce?: number | undefined
-  /** False: return as soon as all moves have started. */
+  /** If false, returns as soon as all moves have started. */
   readonly wait?: boolean
-  /** Abort to stop waiting, and start no more moves. Moves in progress continue. */
+  /**
+   * When aborted, the operator stops waiting and starts no more moves. Moves in progress continue.
+   */
   readonly signal?: AbortSignal | undefined
   readonly onProgress?: ((progress: MoveProgress) => void) | undefined
 }
@@ -95,8 +97,8 @@ export class SlotOperator {
   readonly #arbiters: ArbiterCalls<ReturnType<SlotCluster['node']>>
 
   /**
-   * @param timeoutMs for finding a leader and a responding node.
-   * @param over abort it to stop waiting.
+   * @param timeoutMs how long to wait for a leader and a responsive node.
+   * @param over a signal that cancels waiting.
    */
   constructor(cluster: SlotCluster, timeoutMs = operatorTimeoutMs, over?: AbortSignal) {
     this.#cluster = cluster
@@ -178,8 +180,9 @@ export class SlotOperator {
   }
 
   /**
-   * Aborts moves: the slots stay in their current sets.
-   * @param slots undefined for all. Throws SLOT_UNKNOWN, and the arbiters' errors.
+   * Aborts moves, so the slots stay in their current sets. Throws SLOT_UNKNOWN, and the arbiters'
+   * errors.
+   * @param slots the slots whose moves to abort. Defaults to all.
    */
   async abort(slots?: readonly number[]): Promise<AbortReport> {
     const before = await this.#arbiters.table()
@@ -231,8 +234,9 @@ function mustBeFree(table: RoutingTable, slots: readonly number[], to: string): 
 }
 
 /**
- * The target set of each slot: the set of its pin, or else its set in the ring of its tenant's
- * sets, or of the shared sets. A split slot has the place of its original slot in a ring.
+ * Returns each slot's target set. A pinned slot belongs in its pinned set. Any other slot follows
+ * the ring of its tenant's sets, or of the shared sets. A split slot takes its original slot's
+ * position in the ring.
  */
 export function targetsOf(table: RoutingTable): string[] {
   const { slotCount } = table

@@ -23,7 +23,8 @@ async function adoptions(control: ClusterControl, newerThan: (node: string) => n
 
 /**
  * An earlier table, from any node that has it. Throws EPOCH_NOT_KEPT.
- * @param epoch default: the table before the last operation, which is the newest stable one.
+ * @param epoch the epoch to fetch. Defaults to the newest stable table, which is the table from
+ * before the last operation.
  */
 export async function formerTable(control: ClusterControl, epoch?: number): Promise<RoutingTable> {
   const all = await adoptions(control, () => 0)
@@ -39,7 +40,10 @@ export async function formerTable(control: ClusterControl, epoch?: number): Prom
   )
 }
 
-/** A partitioned node keeps a table for a long time, so the other nodes must agree. */
+/**
+ * Finds the newest stable table. A table can look stable on a partitioned node, so the other nodes
+ * must agree.
+ */
 function beforeOperation(all: readonly Adoption[]): Adoption | undefined {
   const isStable = ({ epoch, wasStable }: Adoption): boolean => {
     if (!wasStable) return false

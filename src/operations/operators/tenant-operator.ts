@@ -32,7 +32,10 @@ import {
   targetsOf
 } from './slot-operator.ts'
 
-/** The settings whose entries can name a tenant, and would apply to a later one of that name. */
+/**
+ * The settings whose entries can name a tenant, and would apply to a future tenant with the same
+ * name.
+ */
 const tenantSettings = ['entry.rules', 'handlers.endpoints', 'handlers.services']
 
 type TenantNode = Callable<
@@ -45,7 +48,10 @@ type TenantNode = Callable<
   | 'measureSlots'
 >
 
-/** The sets for a tenant: these, or those whose home is a site. With neither, all shared sets. */
+/**
+ * Where to place a tenant: in the listed `sets`, or in the sets whose home is `site`. If neither is
+ * given, the tenant uses all shared sets.
+ */
 export interface TenantPlace {
   readonly sets?: readonly string[] | undefined
   readonly site?: string | undefined
@@ -53,7 +59,7 @@ export interface TenantPlace {
   readonly isExclusive?: boolean | undefined
 }
 
-/** What a command would do. It is empty where an earlier run has done the work. */
+/** What a command would do. Work completed by an earlier run is omitted. */
 export interface TenantPlan {
   readonly tenant: string
   readonly prefix: string
@@ -61,7 +67,7 @@ export interface TenantPlan {
   readonly commands: readonly TenantCommand[]
   /** The existing names that join or leave the tenant. Missing if that has happened already. */
   readonly names?: ChangedNames
-  /** The removed tenant with this prefix whose users, groups or invitations join the new one. */
+  /** The removed tenant with this prefix whose users, groups or invitations join the new tenant. */
   readonly formerTenant?: string
   /** The existing settings that name the new tenant or its prefix, and so apply to it. */
   readonly inheritedSettings: readonly string[]
@@ -69,9 +75,9 @@ export interface TenantPlan {
   readonly isIsolated: boolean
   /** Whether the tenant has a retention policy of its own. */
   readonly hasRetention: boolean
-  /** What these users' new retention policy would delete sooner, and when. Absent if nothing. */
+  /** Describes what the users' new retention policy would delete sooner, if anything, and when. */
   readonly deletion?: string
-  /** The settings that a removal leaves without an effect. `doctor` fails until they are gone. */
+  /** The settings that have no effect after the removal. `doctor` fails until they are deleted. */
   readonly idleSettings: readonly string[]
   /** Whether handles and search terms still need reindexing under their users' new tenant. */
   readonly reindexes: boolean
@@ -87,16 +93,16 @@ export interface ChangedNames {
   readonly examples: readonly string[]
   /** The groups that isolation would cut off from their owners. */
   readonly dividedGroups: readonly string[]
-  /** Uid → handle, for the users who would get a new one when the tenant is removed. */
+  /** The handles that would have to be replaced when the tenant is removed, keyed by uid. */
   readonly takenHandles: Readonly<Record<string, string>>
 }
 
 export interface TenantReport extends MoveReport {
-  /** Uid → new handle, for users whose handle was taken outside the removed tenant. */
+  /** The new handles, keyed by uid, of users whose handle was already in use outside the tenant. */
   readonly newHandles: Readonly<Record<string, string>>
   /**
-   * Whether the command has finished its work. False after an interruption or an aborted move. The
-   * same command then continues.
+   * Whether the command has finished its work. False after an interruption or an aborted move.
+   * Rerunning the command resumes the work.
    */
   readonly isComplete: boolean
 }
@@ -118,7 +124,7 @@ export interface TenantView {
   /** The number of the tenant's slots, by set. */
   readonly owners: Readonly<Record<string, number>>
   /**
-   * The number of slots, of the tenant or of others, that the tenant's placement requires to move.
+   * The number of slots that must move to satisfy the placement, including other tenants' slots.
    */
   readonly misplaced: number
   /**
@@ -219,7 +225,7 @@ export class TenantOperator {
     return { ...report, newHandles, isComplete: isDone && report.moved === report.total }
   }
 
-  /** All tenants, and the removed ones, whose prefixes keep their slots. */
+  /** Lists all tenants, including removed tenants, whose prefixes keep their slots. */
   async list(): Promise<TenantView[]> {
     const table = await this.#arbiters.table()
     const removed = (table.splits ?? []).filter(split => !isActive(table, split))
@@ -232,7 +238,7 @@ export class TenantOperator {
 
   /**
    * Suspends or resumes a tenant. Rejects with TENANT_UNKNOWN and FEATURE_DISABLED.
-   * @returns the nodes that have not confirmed the change.
+   * @returns the nodes that have not acknowledged the change.
    */
   async changeSuspension(tenant: string, change: 'suspend' | 'resume'): Promise<string[]> {
     const request = { change, tenant, sets: [] }
@@ -357,7 +363,7 @@ const changeNames = {
 
 const movesSlots = ({ type }: TenantCommand): boolean => type !== 'addTenant'
 
-/** @param joins the users get the tenant's policy; otherwise the cluster's. */
+/** @param joins true if the users switch to the tenant's policy, false if to the cluster's. */
 function deletionOf(retention: Retention, id: string, joins: boolean): { deletion?: string } {
   const [own, common] = [policyFor(retention, id), policyFor(retention, undefined)]
   const deleted = joins ? stricterPolicy(common, own, id) : stricterPolicy(own, common, id)

@@ -22,13 +22,16 @@ export class TraceOperator {
     this.#nodes = nodes.flatMap(({ id, status }) => (status?.transfers.length ? id : []))
   }
 
-  /** @param forMs 0 ends the trace. Throws BAD_UID, OVERLOADED, NO_GATEWAY. */
+  /**
+   * Starts or stops a trace. Throws BAD_UID, OVERLOADED, NO_GATEWAY.
+   * @param forMs how long to trace the user, or 0 to stop.
+   */
   async set(uid: string, forMs: number): Promise<void> {
     if (this.#nodes.length === 0) throw new RingsetError('NO_GATEWAY', 'no gateway is responding')
     await Promise.all(this.#nodes.map(id => this.#control.node(id).calls.setTrace({ uid, forMs })))
   }
 
-  /** Also continues the trace at gateways that have started since it began. */
+  /** Reads the trace, and enables it on any gateways that started after it began. */
   async read(uid: string): Promise<UserTrace> {
     const read = async (id: string) => {
       const { calls } = this.#control.node(id)

@@ -32,15 +32,15 @@ export interface DrainReport {
 
 export interface DrainProgress {
   readonly left: number
-  /** Remaining and closed connections. */
+  /** The sum of the remaining and the closed connections. */
   readonly total: number
-  /** No other gateway of the set accepts clients, so the connections stay open. */
+  /** True if no other gateway of the set accepts clients, so the connections stay open. */
   readonly held: boolean
 }
 
 export interface DrainOptions {
   /**
-   * Period over which the disconnections are spread. Undefined: depends on the number of clients.
+   * Period over which the disconnections are spread. The default depends on the number of clients.
    */
   readonly overMs?: number | undefined
   /** The drain is complete when at most this many connections are left. Default: 0. */
@@ -52,7 +52,7 @@ export interface DrainOptions {
 
 const pollMs = 100
 const usualWindowMs = 2_000
-/** Timeout after the last closed connection, in addition to the drain's period. */
+/** How long to wait for the next connection to close, in addition to the drain period. */
 const defaultTimeoutMs = 15_000
 /** If no connection closes for this long, the cause of the stall is diagnosed. */
 const stalledMs = 1_000
@@ -62,7 +62,10 @@ export class TransferOperator {
   readonly #cluster: DrainedCluster
   readonly #timeoutMs: number
 
-  /** @param timeoutMs for the next closed connection, in addition to the drain's period. */
+  /**
+   * @param timeoutMs how long to wait for the next connection to close, in addition to the drain
+   * period.
+   */
   constructor(cluster: DrainedCluster, timeoutMs = defaultTimeoutMs) {
     this.#cluster = cluster
     this.#timeoutMs = timeoutMs

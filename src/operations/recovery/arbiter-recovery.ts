@@ -14,16 +14,19 @@ export interface ArbiterFate {
   readonly replica: number
   readonly node: string
   /**
-   * `continues`: becomes the only voter. `kept`: gets the log of that one, then its vote again.
-   * `removed`: leaves the group permanently.
+   * With `continues`, the arbiter becomes the only voter. With `kept`, it copies that voter's log
+   * and is then promoted again. With `removed`, it leaves the group permanently.
    */
   readonly fate: 'continues' | 'kept' | 'removed'
-  /** Epoch of the newest table in its log; 0: it has none; null: it does not respond. */
+  /**
+   * The epoch of the newest table in the arbiter's log. It is 0 if the log has no table, and null
+   * if the arbiter does not respond.
+   */
   readonly epoch: number | null
 }
 
 export interface ArbiterRecoveryPlan {
-  /** `sets`: no arbiter with data is left, so only the routing table of the nodes remains. */
+  /** `sets` means that no arbiter with data is left, so only the nodes' routing table remains. */
   readonly source: 'survivor' | 'sets'
   readonly arbiters: readonly ArbiterFate[]
   /** Nodes that do not respond. They may have a newer table. */
@@ -32,7 +35,7 @@ export interface ArbiterRecoveryPlan {
   readonly table: RoutingTable
   /** The highest term of the responsive arbiters. */
   readonly term: number
-  /** The highest index in their logs. */
+  /** The highest log index among the responsive arbiters. */
   readonly lastIndex: number
 }
 
@@ -53,7 +56,8 @@ const pollMs = 200
 /**
  * Chooses the arbiter from which to rebuild a group that has lost its quorum. Throws NO_TABLE,
  * WRONG_CLUSTER, TABLE_LOST, NO_ARBITER, SURVIVOR_BEHIND.
- * @param nodeId the node of that arbiter. Default: the one with the most committed entries.
+ * @param nodeId the node of the arbiter to rebuild from. Defaults to the arbiter with the most
+ * committed entries.
  */
 export function planArbiterRecovery(sample: ClusterSample, nodeId?: string): ArbiterRecoveryPlan {
   const { table } = sample

@@ -13,7 +13,7 @@ const leader = { role: 'leader', leader: 1 }
 const healthy = [leader, {}, {}]
 const damaged = (lastIndex: number): Said => ({ lastIndex, damaged: true })
 
-/** The repairs of two sets, which have their replicas on the nodes a1 to a3 and b1 to b3. */
+/** Plans the repair of two sets, whose replicas are on nodes a1 to a3 and b1 to b3. */
 function repairs(said: Record<'a' | 'b', Said[]>, choices: Choices = {}, mayRetire = true): string {
   const base = routerTable(
     1,

@@ -18,7 +18,7 @@ import { namedNodes, planResume, type ResumePlan } from './resume-plan.ts'
 export interface Choices {
   /** The nodes whose histories are kept: see `namedNodes`. */
   readonly from?: readonly string[] | undefined
-  /** Repairs only these groups: set ids, and `arbiters`. */
+  /** The only groups to repair, given as set ids or `arbiters`. */
   readonly only?: readonly string[] | undefined
 }
 
@@ -26,7 +26,7 @@ export interface Choices {
 export interface Diagnosis {
   readonly sample: ClusterSample
   readonly table: RoutingTable
-  /** Set if the arbiters have one history, but have lost their majority. */
+  /** Set if the arbiters agree on their history, but have lost their majority. */
   readonly arbiters: ArbiterRecoveryPlan | undefined
   /** Running arbiters that are still learners after an earlier repair. */
   readonly learners: readonly number[]
@@ -38,10 +38,12 @@ export interface Diagnosis {
   readonly avoided: readonly string[]
 }
 
-/** Long enough for any group that can elect a leader to do so. */
+/** How long to wait for elections. Any group that can elect a leader does so within this time. */
 const settleMs = 5_000
 
-/** The name of a group in messages. @param set empty for the arbiters. */
+/**
+ * The name of a group in messages. @param set the set id, or an empty string for the arbiter group.
+ */
 export const groupName = (set: string): string => (set === '' ? 'the arbiters' : `set ${set}`)
 
 /** Samples the cluster when each group has a leader and a majority, or has stopped. */
@@ -141,7 +143,8 @@ function unpromotedArbiters({ nodes }: ClusterSample): number[] {
 }
 
 /**
- * For each damaged group whose history is chosen, the node whose data is kept. '' is the arbiters.
+ * Maps each damaged group with a chosen history to the node whose data is kept. The key '' stands
+ * for the arbiter group.
  */
 export function survivorsOf({ arbiters, resumed, retired }: Diagnosis): Map<string, string> {
   const survivors = new Map<string, string>()
@@ -158,7 +161,10 @@ export function isDamaged({ arbiters, resumed, retired }: Diagnosis): boolean {
   return arbiters !== undefined || resumed.length + retired.length > 0
 }
 
-/** The groups whose repair may lose revocations, and so closes them. '' is the arbiters. */
+/**
+ * Returns the groups that are closed because their repair may lose revocations. '' stands for the
+ * arbiter group.
+ */
 export function closedGroupsOf({ resumed, retired }: Diagnosis): string[] {
   const sets = resumed.filter(({ group }) => group.set !== '')
   const arbiters = resumed.find(({ group }) => group.set === '')

@@ -10,7 +10,7 @@ import { timelineKey, timelineRow } from '@ringset/core/roles/router/state/sessi
 import { expect, it } from 'vitest'
 import { compare, hasText, type Source } from './dropped-messages.ts'
 
-/** `2b` has the msgid 2 in the history b. */
+/** Builds a message from a name such as `2b`, which means msgid 2 in history b. */
 function message(name: string, header: Partial<MessageHeader> = {}, text = name): Message {
   const [msgid, atMs] = [Number(name[0]), name.charCodeAt(1)]
   const sender = { from: 'ann', deviceId: 'phone', clientMsgId: msgid }

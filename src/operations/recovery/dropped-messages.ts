@@ -31,7 +31,7 @@ import type { ResumePlan } from './resume-plan.ts'
 export interface DroppedMessage {
   readonly session: string
   readonly message: Message
-  /** False if any history has recalled or erased it, or if it has a timer. */
+  /** False if any history has recalled or erased the message, or if the message has a timer. */
   readonly mayExport: boolean
 }
 
@@ -46,7 +46,7 @@ export function hasText({ message }: DroppedMessage): boolean {
 /** One replica of a set. */
 export interface Source {
   readonly set: string
-  /** `serving`: its set needs no repair. */
+  /** `serving` means that the replica's set needs no repair. */
   readonly fate: 'serving' | 'chosen' | 'abandoned'
   /** In key order. */
   readonly rows: AsyncIterable<readonly [string, Buffer]>
@@ -105,8 +105,8 @@ export async function findDropped(
 
 /**
  * Compares each session of the sources with its home.
- * @param sources in the order in which their copies may extend a home.
- * @param homeOf the set that will be a session's home.
+ * @param sources the replicas, in the order in which their copies may extend the home's timeline.
+ * @param homeOf returns the set that will be a session's home.
  */
 export async function compare(
   sources: readonly Source[],
@@ -128,7 +128,7 @@ export async function compare(
       for (const one of current?.dropped() ?? []) dropped.push(one)
       current = new SessionComparison(session, sources, homeOf(session))
     }
-    // A row is a view of a whole chunk, which a kept message must not hold in memory.
+    // Copy the row. It is a view that would otherwise keep its whole chunk in memory.
     current.add(values.map(row => row && messageIn(Buffer.from(row))))
   }
   return [...dropped, ...(current?.dropped() ?? [])].map(one => {
@@ -138,8 +138,9 @@ export async function compare(
 }
 
 /**
- * The erasures in the rows with one key. A later message is normally from a new holder of the uid.
- * But in a history that lacks the erasure, the erased user may have kept writing.
+ * Finds the erasures in the sources' rows for one key. A later message normally comes from a new
+ * user with the same uid. But in a history that lacks the erasure, the erased user may have kept
+ * writing.
  */
 function erasuresOf(
   name: SlotRowName,
@@ -156,7 +157,7 @@ function erasuresOf(
   })
 }
 
-/** Yields each key of the sources once, with the row of each source that has it. */
+/** Merges the sources by key. Yields each key once, with every source's row for that key. */
 async function* sideBySide(sources: readonly Source[]) {
   const readers = sources.map(({ rows }) => rows[Symbol.asyncIterator]())
   const next = async (at: number) => {
@@ -180,16 +181,19 @@ async function* sideBySide(sources: readonly Source[]) {
 /** Identifies a message among all histories of its session, even after a recall. */
 const identityOf = ({ msgid, atMs }: Message): string => `${msgid}/${atMs}`
 
-/** Compares the timelines that the sources have of one session. */
+/** Compares one session's timeline across all sources. */
 export class SessionComparison {
   readonly session: string
   readonly #sources: readonly Omit<Source, 'rows'>[]
-  /** The position of the home in `#sources`. */
+  /** The index of the home replica in `#sources`. */
   readonly #home: number
   #latest = 0
-  /** For each source, its messages after the last one that it shares with the home. */
+  /** For each source, its messages after the last message that it shares with the home. */
   readonly #suffixes: Message[][]
-  /** The messages whose content must not be exported, by identity, and by msgid for their edits. */
+  /**
+   * The messages whose content must not be exported. Each is stored by identity, and also by msgid
+   * so that its edits can be matched.
+   */
   readonly #withheld = new Set<string | number>()
 
   constructor(session: string, sources: readonly Omit<Source, 'rows'>[], homeSet: string) {
@@ -202,7 +206,7 @@ export class SessionComparison {
   /** Consumes each source's message at the next msgid. */
   add(messages: readonly (Message | undefined)[]): void {
     const own = messages[this.#home]
-    // Messages older than the home set's first one have expired.
+    // Messages older than the home set's first message have expired.
     if (own !== undefined && this.#latest === 0) for (const all of this.#suffixes) all.length = 0
     this.#latest = own?.msgid ?? this.#latest
     for (const [at, message] of messages.entries()) {
@@ -221,7 +225,7 @@ export class SessionComparison {
     const isHomeServing = this.#sources[this.#home]?.fate === 'serving'
     const seen = new Set((isHomeServing ? [] : this.#extension()).map(identityOf))
     for (const [at, { fate }] of this.#sources.entries()) {
-      // Such a copy may have been read a moment later than its home.
+      // If both are serving, the copy may simply have been read a moment after the home.
       if (isHomeServing && fate === 'serving') continue
       for (const message of this.#suffixes[at]!) {
         const identity = identityOf(message)
@@ -234,7 +238,7 @@ export class SessionComparison {
     }
   }
 
-  /** The messages with which the copies of other sets extend the home. */
+  /** Returns the messages that other sets' copies add to the end of the home's timeline. */
   #extension(): readonly Message[] {
     let longest: readonly Message[] = []
     for (const [at, suffix] of this.#suffixes.entries()) {

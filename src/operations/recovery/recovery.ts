@@ -42,7 +42,7 @@ export interface RepairPlan extends Diagnosis {
 }
 
 const pollMs = 200
-/** The timeout for finding a leader during a repair. A slow machine must not interrupt it. */
+/** The timeout for finding a leader during a repair. It is long enough for slow machines. */
 const leaderTimeoutMs = 30_000
 
 /** Plans and executes the repair of one cluster. */
@@ -52,7 +52,7 @@ export class Recovery {
   readonly #work: SetWork
   readonly #arbiters: ArbiterCalls<ReturnType<ClusterControl['node']>>
 
-  /** @param work the pace of slot moves, and the callbacks for progress. */
+  /** @param work the rate limits for slot moves, and the progress callbacks. */
   constructor(control: ClusterControl, choices: Choices = {}, work: SetWork = {}) {
     this.#control = control
     this.#choices = choices
@@ -61,9 +61,9 @@ export class Recovery {
   }
 
   /**
-   * Diagnoses the cluster. If only an earlier repair is still running, it waits for that one.
-   * Throws FEATURE_DISABLED, SET_UNKNOWN, SET_ALIVE, ARBITERS_ALIVE, and the errors of `diagnose`
-   * and `findDropped`.
+   * Diagnoses the cluster. If the only problem is an earlier repair that is still running, waits
+   * for that repair. Throws FEATURE_DISABLED, SET_UNKNOWN, SET_ALIVE, ARBITERS_ALIVE, and the
+   * errors of `diagnose` and `findDropped`.
    */
   async plan(): Promise<RepairPlan> {
     let found = await this.#diagnose()
@@ -217,7 +217,7 @@ export class Recovery {
   }
 }
 
-/** What the operator has agreed to for the sets, in a form that can be compared. */
+/** Serializes the per-set decisions that the operator approved, so that plans can be compared. */
 function decisionsOf({ resumed, retired }: Diagnosis): string {
   const sets = resumed.filter(({ group }) => group.set !== '')
   return JSON.stringify([

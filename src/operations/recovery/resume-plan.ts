@@ -21,11 +21,11 @@ export interface ResumePlan {
   readonly chosen: Copy | undefined
   /** The nodes of the unresponsive replicas. */
   readonly silent: readonly string[]
-  /** Unresponsive replicas that leave the set, because it would have no majority with them. */
+  /** The unresponsive replicas that must be removed for the set to regain a majority. */
   readonly removed: readonly number[]
-  /** The chosen history lacks at least this many messages that the set has acknowledged. */
+  /** A lower bound on the number of acknowledged messages missing from the chosen history. */
   readonly lackingMessages: number
-  /** Slots of the set whose data no chosen history has. */
+  /** The set's slots whose data is not in any chosen history. */
   readonly missingSlots: readonly number[]
   /** Slots that return to the set, because its history has their newest data. */
   readonly returningSlots: readonly number[]
@@ -36,7 +36,8 @@ export interface ResumePlan {
 /**
  * The nodes that the operator has named for a group, and those named for all groups. Throws
  * NODE_UNKNOWN.
- * @param from nodes whose histories continue. `SET=NODE` and `arbiters=NODE` choose for one group.
+ * @param from the nodes whose histories are kept. The forms `SET=NODE` and `arbiters=NODE` apply to
+ * a single group.
  */
 export function namedNodes(nodes: readonly NodeHistories[], from: readonly string[], set: string) {
   const named = from.map(choice => {
@@ -106,7 +107,7 @@ export function planResume(
   })
 }
 
-/** The command for the arbiters. Each set of the plans must have a chosen copy. */
+/** The command for the arbiters. Every set in the plans must have a chosen copy. */
 export function resumeCommandOf(plans: readonly ResumePlan[], table: RoutingTable): ResumeCommand {
   return plans.flatMap(({ group: { set: setId, copies }, chosen, returningSlots }) => {
     if (setId === '') return []
@@ -187,7 +188,7 @@ function lackedBy(
   return Math.max(chosen.router?.fence?.messages ?? 0, ...witnessed, ...ofOthers)
 }
 
-/** For each slot, the set whose chosen history has owned it last. */
+/** Maps each slot to the set whose chosen history owned it most recently. */
 function slotHolders(chosen: readonly (Copy | undefined)[]) {
   const holders = new Map<number, { readonly set: string; readonly epoch: number }>()
   for (const { set, history } of chosen.flatMap(copy => copy?.router ?? [])) {

@@ -14,7 +14,7 @@ export interface BackupSource {
   /** The contents of the recovery key files. */
   readonly identities: string | undefined
   readonly acceptsLoss?: boolean | undefined
-  /** The operator's cut-off: `latest` is the newest backup before it. */
+  /** The operator's cut-off time. `latest` then means the newest backup before this time. */
   readonly untilMs?: number | undefined
   onProgress(text: string): void
 }
@@ -28,7 +28,9 @@ export function backupFolder(path: string): string {
   throw new RingsetError('USAGE', `${path} is a repository: use \`latest --repository ${path}\``)
 }
 
-/** Returns the folder of a backup, which it fetches into `work` unless `wanted` is a folder. */
+/**
+ * Returns a backup's folder. Unless `wanted` is already a folder, fetches the backup into `work`.
+ */
 export async function obtainBackup(
   source: BackupSource,
   wanted: string,
@@ -44,7 +46,7 @@ export async function obtainBackup(
 
 /**
  * Fetches the newest later backup of each related cluster, newest first, for its revocations and
- * secrets. A backup that cannot be read must not prevent the restore of an earlier one.
+ * secrets. A backup that cannot be read must not prevent the restore of an earlier backup.
  */
 export async function obtainLaterBackups(
   source: BackupSource,

@@ -21,8 +21,8 @@ const stopScript = (units: string): string =>
   done`
 
 /**
- * Each part is moved out of the upload as its last step, so a retry skips parts that are already in
- * place.
+ * The last step for each part moves it out of the upload, so a retry skips parts that are already
+ * in place.
  */
 const swapScript = (replacedName: string): string => `cd ${installed.data}
   for part in files nodes; do
@@ -32,7 +32,10 @@ const swapScript = (replacedName: string): string => `cd ${installed.data}
   done
   rm -rf ${uploaded}; sync -f .`
 
-/** A surviving SeaweedFS would still list the files whose only copies were on lost machines. */
+/**
+ * Empties the store, because a surviving SeaweedFS would still list the files whose only copies
+ * were on lost machines.
+ */
 const emptyStoreScript = (replacedName: string): string => `cd /var/lib/ringset-store || exit 0
   kept=${installed.data}/${replacedName}/store; mkdir -p $kept
   find . -mindepth 1 -maxdepth 1 -exec mv --backup=numbered -t $kept {} +`

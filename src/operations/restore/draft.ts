@@ -31,7 +31,7 @@ import { readJournal } from './journal.ts'
 
 /** What the operator has asked for. */
 export interface RestoreRequest {
-  /** A folder, a name in the repository, or `latest`. */
+  /** The backup to restore: a folder, a name in the repository, or `latest`. */
   readonly backup: string
   /** Default: the target's configuration, or else the backup's. */
   readonly configFile?: string | undefined
@@ -95,7 +95,7 @@ export async function writeDraft(
 }
 
 /**
- * The target's own files are newer than any backup's, so they win unless an option overrides that.
+ * Prefers the target's own files, which are newer than any backup, unless an option overrides them.
  */
 function chooseBundle(
   directory: string,
@@ -128,7 +128,9 @@ function editConfig(draft: string, edit: ConfigEdit): void {
   write(path, edited(readYaml(path), edit))
 }
 
-/** Reassigns the nodes of each lost machine to a new one. A machine that stays keeps its nodes. */
+/**
+ * Reassigns the nodes of each lost machine to a new machine. A machine that stays keeps its nodes.
+ */
 async function moveHosts(
   draft: string,
   wanted: readonly string[] | undefined,
@@ -166,7 +168,10 @@ async function moveHosts(
     warnings.push('Afterwards, update each relay with `ringset deploy relay init`.')
 }
 
-/** Replaces every key that ringset has generated. Later steps create the ones deleted here. */
+/**
+ * Replaces every key that ringset has generated. Later steps recreate the keys that are deleted
+ * here.
+ */
 async function replaceKeys(directory: string, draft: string, notes: PlanNotes): Promise<void> {
   const generated = ['secret', 'credential', 'pki', 'store', 'public/acme-key.pem']
   for (const name of [...generated, `secrets/${storeKeyName}`])

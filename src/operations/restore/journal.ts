@@ -43,7 +43,9 @@ export function writeJournal(directory: string, journal: Journal): void {
   write(fileOf(directory), `${JSON.stringify(journal, null, 2)}\n`)
 }
 
-/** Work directories contain decrypted data, so only that of an unfinished restore is kept. */
+/**
+ * Deletes work directories, which contain decrypted data, unless an unfinished restore needs them.
+ */
 export function removeUnusedWork(directory: string): void {
   const journal = readJournal(directory)
   const needed = journal?.step === 'done' ? undefined : journal?.workName

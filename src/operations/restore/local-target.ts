@@ -52,7 +52,7 @@ export function localTarget({ directory, timeoutMs }: Site, draft: string): Rest
         const isComplete = cluster.config.nodes.every(({ id }) => cluster.isRunning(id))
         cluster.close()
         if (isComplete) return
-        // An earlier run was interrupted while it started the nodes.
+        // An earlier run was interrupted while it was starting the nodes.
         await this.stop()
       }
       const cluster = await startCluster({ config: configFile, dataDirectory: root, timeoutMs })
@@ -70,7 +70,7 @@ export function controlFor(config: ClusterConfig, credentialFile: string): Clust
 }
 
 /**
- * Each part is moved out of the draft as its last step, so a retry skips parts that are already in
+ * The last step for each part moves it out of the draft, so a retry skips parts that are already in
  * place.
  */
 function swap(root: string, draft: string, replacedName: string): void {
@@ -78,7 +78,7 @@ function swap(root: string, draft: string, replacedName: string): void {
     if (existsSync(join(root, part))) {
       mkdirSync(join(root, replacedName), { recursive: true, mode: 0o700 })
       const kept = join(root, replacedName, part)
-      // Nodes that were started after an interruption have created the directory again.
+      // If nodes were started after an interruption, they have recreated the directory.
       renameSync(join(root, part), existsSync(kept) ? `${kept}-${Date.now()}` : kept)
     }
     renameSync(join(draft, part), join(root, part))

@@ -43,7 +43,7 @@ export interface RestoreRun {
   readonly request: RestoreRequest
   /** Identifies the replay options, to tell a repeated command from a different one. */
   readonly choices: string
-  /** Abandons an unfinished restore, or repeats a completed one. */
+  /** If true, abandons an unfinished restore, or repeats a completed restore. */
   readonly startsOver: boolean
 }
 
@@ -57,7 +57,10 @@ export interface Restore {
 export const draftOf = ({ directory }: Site, { workName }: Pick<Journal, 'workName'>): string =>
   resolve(directory, workName, 'draft')
 
-/** Plans a restore, or finds the unfinished one. Throws USAGE if it could be a mistake. */
+/**
+ * Plans a new restore, or finds an unfinished one. Throws USAGE if the request looks like a
+ * mistake.
+ */
 export async function planRestore(run: RestoreRun): Promise<Restore> {
   const { site, source, request } = run
   const targetOf = (draft: string) =>
@@ -177,7 +180,7 @@ function judgeReplacement(
     const text = `the trial would replace cluster ${clusterId}, which is not a trial: use a new --data directory, with other --hosts or another --config${isRelated ? '' : ', or add --again'}`
     throw new RingsetError('USAGE', text)
   }
-  // Once the restored cluster has made a backup, a repeated `latest` means that one.
+  // Once the restored cluster has made its own backup, a repeated `latest` refers to that backup.
   const looksRepeated =
     origin && (origin.backupAtMs === manifest.atMs || request.backup === 'latest')
   if (looksRepeated && !startsOver) {
@@ -288,7 +291,7 @@ export async function finishRestore(
   writeJournal(site.directory, { ...journal, step: 'done', choices })
 }
 
-/** What was done in a trial must not reach production. */
+/** Changes made in a trial cluster must never reach production. */
 export const trialRefusal = (): RingsetError =>
   new RingsetError('USAGE', 'a trial cannot enter production: restore the backup without --trial')
 

@@ -29,7 +29,10 @@ export interface SupervisedMachine {
   readonly credentialFile: string
 }
 
-/** Machines that were given different backups get different ids, and refuse each other. */
+/**
+ * Derives the cluster id from the backup and the label. Machines that were given different backups
+ * get different ids, and so reject each other.
+ */
 function clusterIdOf(backup: string, label: string): string {
   if (backup === 'latest') {
     const text = 'all machines need the same backup: choose one from `ringset backup list`'
@@ -41,8 +44,9 @@ function clusterIdOf(backup: string, label: string): string {
 }
 
 /**
- * Plans the first part for the machine of a node. Returns undefined once that part is complete, so
- * it can run before each start of a container. Throws ALREADY_RUNNING and NODE_UNKNOWN.
+ * Plans the first phase of a restore on a node's machine. Returns undefined once that phase is
+ * complete, so this is safe to run on every container start. Throws ALREADY_RUNNING and
+ * NODE_UNKNOWN.
  */
 export async function planMachineRestore(
   run: RestoreRun,
@@ -56,13 +60,15 @@ export async function planMachineRestore(
     throw new RingsetError('NODE_UNKNOWN', `the configuration has no node ${nodeId}`)
   const nodeIds = config.nodes.flatMap(node => (node.host === host ? node.id : []))
   const clusterId = clusterIdOf(request.backup, machine.label)
-  // It lists all earlier restores too, because a rollback of a Helm release brings back old labels.
+  // The file lists all earlier restores too, because a rollback of a Helm release brings back old
+  // labels.
   const doneFile = join(dataFolder(site.directory).root, 'restores')
   const done = textOf(doneFile) ?? ''
   if (done.includes(clusterId)) return undefined
   const control = controlFor(config, machine.credentialFile)
   const { nodes, table } = await control.sample().finally(() => control.close())
-  // This machine is new, or has lost its disk since. The other replicas have newer data.
+  // If the restored cluster is already in production, this machine is new or has lost its disk. The
+  // other replicas have newer data.
   if (table?.clusterId === clusterId && modeOf(table) === 'production') return undefined
   const running = nodes.find(({ id, status }) => nodeIds.includes(id) && status !== undefined)
   if (running !== undefined)
@@ -80,7 +86,7 @@ export async function planMachineRestore(
   }
 }
 
-/** Finds the restore that this machine has installed, for the second part. Throws USAGE. */
+/** Finds the restore that this machine has installed, for the second phase. Throws USAGE. */
 export function installedRestore(run: RestoreRun, machine: SupervisedMachine): Restore {
   const { site, request, choices } = run
   const journal = readJournal(site.directory)

@@ -39,7 +39,7 @@ interface Scene {
   readonly silent?: readonly string[]
   readonly quarantined?: string
   readonly isolated?: string
-  /** Number of missing entries of the replica on a node. */
+  /** A node, and the number of entries by which its replica lags. */
   readonly behind?: readonly [string, number]
   readonly outgoing?: readonly number[]
   readonly state?: readonly [string, string]

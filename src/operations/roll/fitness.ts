@@ -14,7 +14,7 @@ import {
 } from '@ringset/server/services/control/cluster-status.ts'
 import { readiness, unlistedSets } from '../launch/readiness.ts'
 
-/** A follower with a larger lag is not up to date. */
+/** A follower that lags by more than this many entries is not considered up to date. */
 const behindEntriesMax = 200
 
 interface Scope {
@@ -79,8 +79,8 @@ export function wholenessFault(
 }
 
 /**
- * Why a node must not stop now: a group would lose its majority, a set its last gateway or logic
- * service, or a broken link its last detour.
+ * Returns the reason why a node must not stop now, if any. Stopping it might cost a group its
+ * majority, a set its last gateway or logic service, or a broken link its last detour.
  */
 export function stopFault(
   config: ClusterConfig,
@@ -112,8 +112,8 @@ export function stopFault(
 }
 
 /**
- * Without the only node that can forward a detour, the two ends would be disconnected from each
- * other.
+ * Checks whether the node is the only detour for a broken link. If so, stopping it would disconnect
+ * the link's two ends.
  */
 function detourFault({ nodes }: ClusterSample, nodeId: string): RingsetError | undefined {
   const places = nodes.flatMap(({ status }) =>
@@ -139,7 +139,8 @@ export function lacksRedundancy(sample: ClusterSample): boolean {
 }
 
 /**
- * Covers the shutdown, the supervisor's restart delay, an election, and the clients' next retry.
+ * The time that a restart takes besides startup: the shutdown, the supervisor's restart delay, an
+ * election, and the clients' next retry.
  */
 const restartOverheadMs = 3_000
 /** After SIGTERM, a gateway waits this long for its clients and their requests. */
@@ -148,8 +149,8 @@ const departureMs = 5_000
 const usualStartMs = 2_000
 
 /**
- * How long users wait for the restart of one node without redundancy, based on recent startup
- * times.
+ * Estimates how long users must wait while a node restarts in a cluster without redundancy. The
+ * estimate is based on recent startup times.
  */
 export function expectedPauseMs({ nodes }: ClusterSample, getsSignal: boolean): number {
   const starts = nodes.map(({ status }) => status?.metrics.start_duration_ms ?? usualStartMs)
@@ -157,9 +158,8 @@ export function expectedPauseMs({ nodes }: ClusterSample, getsSignal: boolean): 
 }
 
 /**
- * The next node to restart: arbiters first, then routers, then the rest. Among equals, the node
- * that leads the fewest groups, to keep the number of elections low; then the order of the
- * configuration.
+ * The next node to restart: arbiters first, then routers, then the rest. Ties go to the node that
+ * leads the fewest groups, to minimize elections, and then follow configuration order.
  */
 export function nextNode(nodes: readonly NodeConfig[], sample: ClusterSample): NodeConfig {
   const leaders = groupsOf(sample).map(({ view }) => view.leader)

@@ -20,11 +20,14 @@ import type { RequestOf } from '@ringset/server/services/control/control-source.
 import { holderLives, ownHolder } from '../launch/launch-lock.ts'
 
 export interface LeaseOptions {
-  /** What the holder does, such as `a rolling restart`. */
+  /** What the lease is held for, such as `a rolling restart`. */
   readonly purpose: string
-  /** Continue without the lease if the arbiters are down. It never overrides another holder. */
+  /**
+   * If true, continues without the lease when the arbiters are down. This never overrides a lease
+   * held by another command.
+   */
   readonly withoutArbiters?: boolean | undefined
-  /** Must stop the work: the lease has expired, and another command has taken it. */
+  /** Called when the lease has expired and another command has taken it. Must stop the work. */
   onLost(error: Error): void
 }
 
@@ -32,14 +35,15 @@ type LeaseHolder = NonNullable<RequestOf<'changeMaintenanceLease'>['holder']>
 
 const renewEveryMs = maintenanceLeaseMs / 6
 const purposeCharactersMax = 80
-/** A child process with this variable works under the lease of its parent. */
+/** The environment variable through which a child process shares its parent's lease. */
 const leaseVariable = 'RINGSET_MAINTENANCE_LEASE'
 
 const current = new AsyncLocalStorage<MaintenanceLease>()
 
 /**
- * Runs `work` while this process holds the maintenance lease. A cluster before version 4.0 has
- * none. Throws ALREADY_RUNNING with the name of the holder, and NO_LEADER if the arbiters are down.
+ * Runs `work` while this process holds the maintenance lease. Clusters older than version 4.0 have
+ * no such lease. Throws ALREADY_RUNNING with the name of the holder, and NO_LEADER if the arbiters
+ * are down.
  */
 export async function withMaintenanceLease<T>(
   control: ClusterControl,
@@ -103,7 +107,7 @@ class MaintenanceLease {
       this.#refuseOther(holder)
     } catch (error) {
       if (!isOutage(error)) throw error
-      // The renewals take the lease as soon as the arbiters are back.
+      // The periodic renewal acquires the lease as soon as the arbiters are back.
       if (withoutArbiters) return true
       const text = `cannot take the maintenance lease: ${error.message}. Restarts, upgrades and machine changes accept --without-arbiters if nobody else is working on the cluster`
       throw new RingsetError(error.code, text, {}, error)
@@ -111,7 +115,10 @@ class MaintenanceLease {
     return true
   }
 
-  /** While the arbiters are down, nobody else can take the lease, so that is not an error. */
+  /**
+   * Renews the lease. Unreachable arbiters are not an error, because nobody else can take the lease
+   * while they are down.
+   */
   async renew(): Promise<void> {
     this.#refuseOther(await this.#change(this.holder, false).catch(() => undefined))
   }
@@ -124,7 +131,7 @@ class MaintenanceLease {
     }
   }
 
-  /** If this fails, the lease expires. */
+  /** Releases the lease. If this fails, the lease expires on its own. */
   async release(): Promise<void> {
     await this.#change(this.holder, true).catch(() => {})
   }
@@ -152,7 +159,8 @@ function pidScope(): string {
 }
 
 /**
- * A killed command can be rerun immediately on the same machine, without waiting for the expiry.
+ * Whether the lease holder was a local process that has exited. This lets a killed command be rerun
+ * without waiting for its lease to expire.
  */
 function hasExited({ process: identity }: LeaseHolder): boolean {
   const [scope, holder = ''] = identity.split('\n')

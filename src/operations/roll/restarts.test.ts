@@ -10,7 +10,7 @@ const before = statusWith({
   peerAddress: '[fd00::2]:7001'
 })
 
-/** The node has this boot id after the command. */
+/** Simulates a node that reports `bootId` after the command has run. */
 function restartsWith(command: string | undefined, bootId = 2, timeoutMs = 10_000): Restarts {
   const sample = async () => ({ nodes: [{ id: 'm2', status: { ...before, bootId } }] })
   return new Restarts({ sample } as unknown as ClusterControl, { command, timeoutMs })

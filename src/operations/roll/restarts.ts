@@ -42,7 +42,7 @@ export class Restarts {
    * Resolves with the status of the new process. Throws RESTART_FAILED, NODE_FAILED, TIMEOUT.
    * @param before the status of the running process.
    * @param onStopped called when that process has exited or was asked to stop.
-   * @param graceful false: a supervised node does not wait for others to take over its work.
+   * @param graceful if false, a supervised node does not wait for others to take over its work.
    */
   async restart(before: NodeStatus, onStopped: () => void, graceful = true): Promise<NodeStatus> {
     const { local, command } = this.#options

@@ -25,14 +25,14 @@ import { type RestartOptions, Restarts } from './restarts.ts'
 export interface RolledCluster {
   readonly control: ClusterControl
   readonly config: ClusterConfig
-  /** False: `config` has the nodes and roles of the cluster, but the defaults of all settings. */
+  /** If false, `config` has the cluster's nodes and roles, but default values for all settings. */
   readonly hasSettings: boolean
 }
 
 /**
  * Describes the cluster using the `up` configuration if that lists all nodes, and otherwise using
- * the one that the nodes report. Throws the fault of a group, or UNREACHABLE, if a node does not
- * respond.
+ * the configuration that the nodes report. Throws the fault of a group, or UNREACHABLE, if a node
+ * does not respond.
  */
 export function rolledCluster(
   control: ClusterControl,
@@ -62,7 +62,7 @@ export interface RolledNode {
 export interface RollProgress {
   readonly node: string
   readonly step: 'drain' | 'stop' | 'start' | 'level' | 'done'
-  /** Completed nodes, of `total`. */
+  /** The number of nodes restarted so far, out of `total`. */
   readonly done: number
   readonly total: number
   readonly ms: number
@@ -72,17 +72,19 @@ export interface RollProgress {
 }
 
 export interface RollOptions extends RestartOptions {
-  /** Restart only nodes with a role in these sets. Undefined: all nodes. */
+  /** Restart only nodes with a role in these sets. Defaults to all nodes. */
   readonly sets?: readonly string[] | undefined
-  /** Restart only nodes on these machines. Undefined: on all. */
+  /** Restart only nodes on these machines. Defaults to all machines. */
   readonly hosts?: readonly string[] | undefined
-  /** The version that each node must have after its restart. Undefined: any. */
+  /**
+   * The version that each node must have after its restart. By default, any version is accepted.
+   */
   readonly version?: string | undefined
   /** Also restarts a cluster without redundancy, at the cost of a brief outage. */
   readonly mayPause?: boolean
-  /** The arbiters are down, so only the sets must be healthy. */
+  /** Set if the arbiters are down. Only the sets then need to be healthy. */
   readonly withoutArbiters?: boolean | undefined
-  /** Abort to stop after the current node. */
+  /** When aborted, the rolling restart stops after the current node. */
   readonly signal?: AbortSignal
   readonly onProgress: (progress: RollProgress) => void
   /** Called after each completed node. */
@@ -90,14 +92,14 @@ export interface RollOptions extends RestartOptions {
 }
 
 const pollMs = 200
-/** Tolerates recent changes that are still in progress, such as a new table. */
+/** How long to wait for changes in progress to settle, such as a new routing table. */
 const settleMs = 10_000
 const checkMs = 1_000
 
 /**
  * Restarts the nodes of a running cluster, one at a time. A node is stopped only when all groups
  * are healthy and keep their majority without it. Its gateways are drained, and it transfers
- * leadership when it stops. The next node follows when this one is up to date again.
+ * leadership when it stops. The next node is restarted only after the previous node has caught up.
  */
 export class Roll {
   readonly #cluster: RolledCluster
@@ -134,7 +136,7 @@ export class Roll {
     this.#total = this.#left.length
   }
 
-  /** After `check`: how long users will wait for each node. 0 if they will not. */
+  /** The expected outage per restarted node, or 0 if there is none. Valid only after `check`. */
   get pauseMs(): number {
     return this.#pauseMs
   }
@@ -142,7 +144,7 @@ export class Roll {
   /**
    * Throws, with the name of the group, when the cluster is not healthy or one of the nodes must
    * not stop.
-   * @param withinMs time for the cluster to become healthy.
+   * @param withinMs how long to wait for the cluster to become healthy.
    */
   async check(withinMs = checkMs): Promise<void> {
     const getsSignal = (this.#options.local ?? this.#options.command) !== undefined

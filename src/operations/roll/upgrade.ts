@@ -28,8 +28,8 @@ export function runsThisProgram(node: Program): boolean {
 }
 
 /**
- * Whether a node runs a released version. A build between two releases has the number of the first
- * one, but knows the cluster version of the second.
+ * Whether a node runs a released version. A build between two releases has the earlier release's
+ * version number, but supports the later release's cluster version.
  */
 export function runsRelease(node: Program, release: string): boolean {
   return (
@@ -90,10 +90,10 @@ export function finalLevel(status: ClusterStatus): number {
 const pollMs = 200
 
 /**
- * Raises the feature level to the one that all nodes support. Older versions no longer start
- * afterwards. Resolves with the cluster's level, even if it was the highest already. Throws
+ * Raises the feature level to the highest level that all nodes support. Older versions no longer
+ * start afterwards. Resolves with the cluster's level, even if it was the highest already. Throws
  * TIMEOUT, and the errors of `finalLevel` and `backUp`.
- * @param backUp runs before the level rises.
+ * @param backUp called before the level is raised.
  */
 export async function finalizeUpgrade(
   control: ClusterControl,
@@ -110,7 +110,7 @@ export async function finalizeUpgrade(
       const text = `the cluster version is not ${clusterVersionOf(level)} yet: \`arbiter.finalization_waits\` in the arbiter leader's log lists the nodes that it cannot reach`
       throw new RingsetError('TIMEOUT', text)
     }
-    // The permission expires, and a new leader does not have it.
+    // Ask on every attempt, because the permission expires and is lost on a leader change.
     await arbiters.ask(({ calls }) => calls.permitLevel({ level }))
     return undefined
   }

@@ -30,12 +30,12 @@ export interface DrainPlan {
 /** The maximum allowed utilization of the remaining gateways and CPUs. */
 const usableShare = 0.9
 
-/** Whether a node is neither in the zone nor in one that is drained already. */
+/** Whether a node is outside both this zone and any zone that is already drained. */
 type Remains = (nodeId: string) => boolean
 
 /**
  * Determines whether the rest of the cluster can do without a zone. Throws ZONE_UNKNOWN.
- * @param cpuShares node id → its machine's CPU utilization, where it is known.
+ * @param cpuShares the CPU utilization of each node's machine, keyed by node id, where known.
  */
 export function planDrain(
   sample: ClusterSample,

@@ -36,7 +36,10 @@ export interface ZoneDrainOptions {
 
 const defaultTimeoutMs = 60_000
 const pollMs = 250
-/** The response timeout for nodes in the zone. The other nodes know enough without it. */
+/**
+ * The response timeout for nodes in the zone. If they do not respond, the other nodes' reports are
+ * sufficient.
+ */
 const patienceMs = 1_000
 /** After this many refusals by arbiters outside the zone, a leader inside it is asked too. */
 const replacementsMax = 4
@@ -48,7 +51,7 @@ export class ZoneOperator {
   readonly #control: ClusterControl
   readonly #timeoutMs: number
 
-  /** @param timeoutMs for a whole drain. */
+  /** @param timeoutMs the timeout for the entire drain. */
   constructor(control: ClusterControl, timeoutMs = defaultTimeoutMs) {
     this.#control = control
     this.#timeoutMs = timeoutMs
@@ -202,8 +205,8 @@ function drainOf(table: RoutingTable | undefined, zone: string) {
 }
 
 /**
- * What keeps a drain from being complete. The nodes outside the zone enforce it, so they must have
- * the table of `epoch`. Throws CANCELLED.
+ * Lists what keeps a drain from completing. The nodes outside the zone enforce the drain, so they
+ * must have the table with `epoch`. Throws CANCELLED.
  */
 function leftIn(sample: ClusterSample, zone: string, epoch: number): string[] {
   if ((sample.table?.epoch ?? 0) < epoch) return ['the nodes do not have the new table yet']

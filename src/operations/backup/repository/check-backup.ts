@@ -3,8 +3,8 @@ import { groupFileName } from '../backup-folder.ts'
 import { filesPrefix, partsOf, type Repository, type StoredBackup } from './repository.ts'
 
 /**
- * The number of attachments that a check samples. A run has checked all of them, and the next
- * one repairs them.
+ * The number of attachments that a check samples. A backup run has already verified all of them,
+ * and the next run repairs any damage.
  */
 const sampledFiles = 3
 /** A quick check stops reading messages when it reaches either limit. */
@@ -17,14 +17,14 @@ export interface CheckOptions {
   readonly setIds?: readonly string[] | undefined
   /** Reads only a few files and, for a large backup, a random sample of its parts. */
   readonly quick?: boolean | undefined
-  /** A part that belongs to the sample, because an earlier check has found it damaged. */
+  /** A part to include in the sample, because an earlier check found it damaged. */
   readonly suspect?: string | undefined
 }
 
 /**
  * Finds the newest backup, and checks that it could be restored: its objects exist and match their
  * checksums, and the configuration has all its sets. Needs no private key. Throws
- * BACKUP_INCOMPLETE, BACKUP_DAMAGED, CONFIG_INVALID, and like `Repository`.
+ * BACKUP_INCOMPLETE, BACKUP_DAMAGED, CONFIG_INVALID, and the same errors as `Repository`.
  */
 export async function checkBackup(
   repository: Repository,

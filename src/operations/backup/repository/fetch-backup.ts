@@ -18,7 +18,7 @@ interface FetchOptions {
 
 /**
  * Finds a complete backup. Throws USAGE.
- * @param wanted a name, or `latest` for the newest one that began before `untilMs`.
+ * @param wanted a backup name, or `latest` for the newest backup that started before `untilMs`.
  */
 export async function findBackup(
   repository: Pick<Repository, 'backups'>,
@@ -64,7 +64,10 @@ export function laterBackups(all: readonly StoredBackup[], chosen: DatedBackup):
   })
 }
 
-/** Extracts a backup from a repository into an ordinary folder. Throws like `Repository`. */
+/**
+ * Extracts a backup from a repository into an ordinary folder. Throws the same errors as
+ * `Repository`.
+ */
 export async function fetchBackup(
   repository: Repository,
   { name, clusterId }: StoredBackup,

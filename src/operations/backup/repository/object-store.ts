@@ -10,7 +10,7 @@ import { mustHaveRoom } from '../backup-folder.ts'
 
 /** A store for objects that fit in memory. Names consist of letters, digits and `._-/`. */
 export interface ObjectStore {
-  /** Atomic and durable. */
+  /** Stores the object atomically and durably. */
   put(name: string, content: Buffer): Promise<void>
   get(name: string): Promise<Buffer | undefined>
   /** All names below a prefix that ends with a slash. The result may include directory names. */
@@ -22,7 +22,10 @@ const backoff = { retries: 4, minTimeout: 400 } as const
 const requestMs = 300_000
 const objectBytesMax = 256 * 1024 * 1024
 
-/** @param reserveBytes a folder leaves this much of its disk free. Throws CONFIG_INVALID. */
+/**
+ * Throws CONFIG_INVALID.
+ * @param reserveBytes the disk space to keep free if the store is a folder.
+ */
 export function openObjectStore(settings: BackupSettings, reserveBytes = 0): ObjectStore {
   const { to, credentialsFile, region } = settings
   if (to === undefined) throw new RingsetError('CONFIG_INVALID', '`backup.to` is not set')
@@ -80,7 +83,10 @@ function folderStore(root: string, reserveBytes: number): ObjectStore {
   }
 }
 
-/** Running as root must not lock out the backup timer's user. Some shared folders refuse this. */
+/**
+ * Gives the object to the repository's owner, so that a run as root does not lock out the backup
+ * timer's user. Some shared folders do not allow this.
+ */
 async function giveToOwner(root: string, name: string): Promise<void> {
   const { uid, gid } = statSync(root)
   for (let at = name; at !== '.'; at = dirname(at))

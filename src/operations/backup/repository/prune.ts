@@ -8,9 +8,9 @@ const abandonedMs = 2 * dayMs
 type Policy = Pick<BackupSettings, 'keepLast' | 'keepDaily' | 'keepWeekly' | 'keepMonthly'>
 
 /**
- * The backups that a policy keeps. It counts periods that have a backup, so neither a gap in the
- * schedule nor a wrong clock deletes all older ones.
- * @param backups newest first.
+ * The backups that a policy keeps. Only periods that contain a backup are counted, so neither a gap
+ * in the schedule nor a wrong clock causes all older backups to be deleted.
+ * @param backups the candidates, sorted newest first.
  */
 export function keptOf<T extends Pick<StoredBackup, 'atMs'>>(backups: T[], policy: Policy): Set<T> {
   const kept = new Set(backups.slice(0, policy.keepLast))
@@ -29,7 +29,8 @@ export function keptOf<T extends Pick<StoredBackup, 'atMs'>>(backups: T[], polic
 /**
  * Deletes old backups of one cluster, and the files that no backup references. Returns their names.
  * @param newest the backup that was just verified.
- * @param earlierFiles the objects from before its start. Later ones may belong to another run.
+ * @param earlierFiles the file objects that existed before that backup started. Newer objects may
+ * belong to a concurrent run.
  */
 export async function prune(
   repository: Repository,

@@ -33,7 +33,10 @@ const indexSchema = z.object({
   files: z.array(z.tuple([z.string().refine(isFileId), size]))
 })
 
-/** `entries`: the sum of the log indexes of all groups. The groups change only with the epoch. */
+/**
+ * `entries` is the sum of all Raft groups' log indexes. The list of groups is fixed within an
+ * epoch.
+ */
 const positionSchema = z.object({
   epoch: size,
   entries: size,
@@ -63,7 +66,7 @@ export function filesPrefix(clusterId: string, recipients: readonly string[]): s
   return `files/${clusterId}/${recipients.length === 0 ? 'plain' : keys}/`
 }
 
-/** The objects that hold content of this size. */
+/** Returns the names of the objects into which content of this size is split. */
 export function partsOf(name: string, sizeBytes: number): string[] {
   return Array.from({ length: Math.ceil(sizeBytes / partBytes) }, (_, i) => `${name}.${i}`)
 }
@@ -163,12 +166,12 @@ export class Repository {
     return (await this.#contentOf(object)) !== undefined
   }
 
-  /** Returns the size of its content in bytes. Throws BACKUP_DAMAGED. */
+  /** Returns the size of the object's content in bytes. Throws BACKUP_DAMAGED. */
   async verify(object: string): Promise<number> {
     return (await this.#read(object)).length
   }
 
-  /** Also reads the object back. */
+  /** Writes the object, then reads it back to verify it. */
   async #write(name: string, content: Uint8Array): Promise<void> {
     await this.store.put(name, Buffer.concat([content, sumOf(name, content)]))
     this.writtenBytes += content.length
@@ -204,7 +207,7 @@ function newestFirst(backups: readonly StoredBackup[]): StoredBackup[] {
   )
 }
 
-/** @param text a file of identities, as `age-keygen` writes it. */
+/** @param text the contents of an identity file, as written by `age-keygen`. */
 export function decrypterFor(text: string): Decrypter {
   const decrypter = new Decrypter()
   try {

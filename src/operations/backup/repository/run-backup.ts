@@ -31,7 +31,7 @@ export interface RunOptions extends BackupOptions {
   readonly settings: BackupSettings
   /** The share of the files from earlier runs that is read and checked, from 0 to 1. */
   readonly checkShare: number
-  /** Does nothing if the cluster has a more recent backup in the repository. */
+  /** Skips the run if the repository has a backup of this cluster that is younger than this. */
   readonly unlessWithinMs?: number | undefined
   /** A folder for the temporary copy of the messages, if the usual folder is read-only. */
   readonly spareDirectory?: string | undefined
@@ -41,7 +41,9 @@ export interface RunOptions extends BackupOptions {
 
 export interface BackupRun extends CreatedBackup {
   readonly name: string
-  /** Attachment counts. `repaired`: copied again, because their copy was damaged. */
+  /**
+   * Attachment counts. `repaired` counts files that were copied again to replace a damaged copy.
+   */
   readonly copied: number
   readonly repaired: number
   /** Names of the deleted backups. */
@@ -49,8 +51,9 @@ export interface BackupRun extends CreatedBackup {
 }
 
 /**
- * Adds a verified backup to a repository, and then prunes it. Returns a name if that backup is
- * recent enough. Throws NOT_IN_PRODUCTION, and like `createBackup` and `Repository`.
+ * Adds a verified backup to a repository, and then prunes it. If the run is skipped because a
+ * recent backup exists, returns that backup's name. Throws NOT_IN_PRODUCTION, and the same errors
+ * as `createBackup` and `Repository`.
  */
 export async function runBackup(
   control: ClusterControl,
@@ -62,7 +65,7 @@ export async function runBackup(
   if (mode !== 'production') throw new RingsetError('NOT_IN_PRODUCTION')
   const { settings, unlessWithinMs = 0 } = options
   const atMs = Date.now()
-  // A backup that has lost a part must not prevent the next one.
+  // Ignore a damaged backup, which must not cause this run to be skipped.
   const newest =
     unlessWithinMs > 0 &&
     (await checkBackup(repository, { clusterId, quick: true }).catch(() => undefined))
@@ -134,7 +137,7 @@ class Upload {
     this.earlierFiles = await this.#storedFiles()
   }
 
-  /** The content of a file never changes. */
+  /** Files are immutable, so a file that is already in the repository need not be copied again. */
   async keepFile({ id, sizeBytes }: NamedFile, pieces: AsyncIterable<Buffer>): Promise<void> {
     const name = this.#prefix + id
     if (!(await this.#has(partsOf(name, sizeBytes)))) {
@@ -171,7 +174,9 @@ class Upload {
     await this.#repository.store.remove(`backups/${this.name}/started`)
   }
 
-  /** The copied attachments remain for the next run. */
+  /**
+   * Deletes the incomplete backup. Attachments that were already copied are kept for the next run.
+   */
   async abandon(): Promise<void> {
     const own = (await this.#repository.backups()).find(({ name }) => name === this.name)
     if (own?.isComplete === false) await this.#repository.remove(own)

@@ -19,16 +19,16 @@ import type { ResponseOf } from '@ringset/server/services/control/control-source
 
 /** The revocation logs of a running cluster, of its data directories, or of a backup. */
 export interface History {
-  /** Where it was read, for operators. */
+  /** A human-readable description of where the history was read from. */
   readonly source: string
   readonly table: RoutingTable
-  /** One for each replica that was read. Replicas may lag, or may have diverged. */
+  /** One log for each replica that was read. Replicas may lag, or may have diverged. */
   readonly logs: readonly (readonly RevocationRecord[])[]
-  /** The last Raft index of each group, by its set's id. */
+  /** The last log index of each Raft group, keyed by set id. */
   readonly indexes: Readonly<Record<string, number>>
-  /** Whether all its groups had started their revocation logs. */
+  /** Whether all Raft groups had started their revocation logs. */
   readonly isRecording: boolean
-  /** Whether it has everything that its groups had committed. */
+  /** Whether the history contains everything that the Raft groups had committed. */
   readonly isComplete: boolean
   /** The backup time, if this is a backup. The cluster kept running after that. */
   readonly backupAtMs?: number | undefined
@@ -50,7 +50,7 @@ export interface ChosenData extends History {
 
 /** The rows of one replica for which `isAccessRow` holds. */
 export interface ReplicaData {
-  /** Empty for the arbiters. */
+  /** The set id, or an empty string for the arbiter group. */
   readonly set: string
   readonly lastIndex: number
   readonly rows: ReadonlyMap<string, Buffer>
@@ -105,7 +105,7 @@ export function chosenDataOf(history: History, replicas: readonly ReplicaData[])
   return { ...history, records, groups }
 }
 
-/** @param untilMs 0 for no expiry. */
+/** @param untilMs the expiry time, or 0 for no expiry. */
 export const isUnexpired = (untilMs: number): boolean => untilMs === 0 || untilMs > Date.now()
 
 function logOf(replica: ReplicaData): RevocationRecord[] {

@@ -3,7 +3,9 @@ import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { missedRevocations } from './missed-revocations.ts'
 
-/** A history of three permissions with the levels 0 to 3. It logs like a router. */
+/**
+ * Models the history of three permissions with levels 0 to 3, and logs changes as a router does.
+ */
 class Timeline {
   levels = [3, 2, 0]
   log: RevocationRecord[] = []

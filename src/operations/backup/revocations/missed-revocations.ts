@@ -18,18 +18,24 @@ import {
 type Log = readonly RevocationRecord[]
 
 export interface Selection {
-  /** Wall clock. Older records are ignored, because the chosen history may have deleted its own. */
+  /**
+   * A wall-clock time. Older records are ignored, because the chosen history may already have
+   * deleted its records from that period.
+   */
   readonly sinceMs: number
-  /** Wall clock: the cut-off. It replaces the choices of earlier recoveries among the sources. */
+  /**
+   * The wall-clock cut-off time. It overrides the choices of earlier recoveries found in the
+   * sources.
+   */
   readonly untilMs?: number | undefined
 }
 
 export interface MissedRevocations {
-  /** One for each permission, in replay order. `to` is the level that remains. */
+  /** The revocations to replay, in order, one per permission. `to` is the resulting level. */
   readonly due: Log
   /** The revocations after the cut-off, and those that an earlier recovery has declined. */
   readonly declined: Log
-  /** All records that the chosen history lacks, as it should store them. */
+  /** All records that the chosen history lacks, in the form in which it should store them. */
   readonly copies: Log
 }
 
@@ -83,7 +89,10 @@ export function missedRevocations(
   }
 }
 
-/** By record id: the highest level of its permission since then, in any log that has it. */
+/**
+ * Maps each record id to the highest level that the permission has reached since that record, in
+ * any log that contains the record.
+ */
 function regainedLevels(logs: readonly Log[]): Map<string, number> {
   const regained = new Map<string, number>()
   for (const log of logs) {

@@ -36,11 +36,14 @@ import { isDeletion, type MissedRevocations, missedRevocations } from './missed-
 
 /** What the operator has decided. */
 export interface ReplayChoices {
-  /** Wall clock: later records are not replayed. */
+  /** The wall-clock cut-off time. Later records are not replayed. */
   readonly untilMs?: number | undefined
   /** Whether recalls, dissolutions and erasures are replayed. */
   readonly deletions?: 'replay' | 'skip' | undefined
-  /** The sources may have been forged, so they are not trusted to be complete for any period. */
+  /**
+   * If true, the sources may have been forged, so they are not trusted to be complete for any
+   * period.
+   */
   readonly isBreakIn?: boolean | undefined
   /** Whose passwords are deleted as a precaution. */
   readonly resetPasswords?: 'administrators' | 'all' | undefined
@@ -56,7 +59,7 @@ export interface ReplayInput extends ReplayChoices {
   readonly chosen: ChosenData
   readonly sources: readonly History[]
   readonly gap: Gap | undefined
-  /** Whether the data of a name has rolled back; undefined means the routing table. */
+  /** Whether the data stored under `name` was rolled back. Pass undefined for the routing table. */
   hasReverted(name: string | undefined): boolean
   /** The known values of `accessLists`. */
   readonly lists: ReadonlyMap<string, unknown>
@@ -76,7 +79,7 @@ export interface ReplayPlan extends MissedRevocations {
   readonly needLinks: readonly string[]
   /** If there is a gap, the credentials and roles that remain valid, by kind. */
   readonly remaining: Readonly<Record<string, readonly string[]>>
-  /** The settings and tenants that differ in a source. They keep their values. */
+  /** The settings and tenants that differ in a source. The replay does not change them. */
   readonly differences: readonly string[]
 }
 
@@ -121,8 +124,8 @@ export function planOf(input: ReplayInput): ReplayPlan {
 }
 
 /**
- * The period since a backup that the sources do not cover. They cover all of it only if they
- * include the last state of the backup's cluster, and of each known cluster that succeeded it.
+ * Returns the period after a backup that the sources do not cover. There is no gap only if the
+ * sources include the final state of the backup's cluster and of each known successor.
  */
 export function gapAfter(
   backup: History,
@@ -162,7 +165,7 @@ export function gapAfter(
   return untilMs === undefined ? undefined : { sinceMs: untilMs, reason: 'that is the cut-off' }
 }
 
-/** The rule that a `credential`'s collection declares for it. */
+/** Returns the rule that applies to a `credential`, as declared by its collection. */
 export const ruleOf = ({ place }: Pick<AccessChange, 'place'>) =>
   place && collections.find(({ name }) => name === place.collection)?.credentials?.[place.path]
 

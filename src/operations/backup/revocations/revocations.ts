@@ -51,7 +51,7 @@ export type ChosenHistory =
 export type Source = ClusterControl | string
 
 interface Saved {
-  /** Identifies the chosen history. The choices do not apply to another one. */
+  /** Identifies the chosen history. The choices do not apply to any other history. */
   readonly chosenId: string
   readonly choices: ReplayChoices
   readonly sources: readonly History[]
@@ -94,7 +94,7 @@ export class RevocationReplay {
 
   /**
    * Reads the chosen history, and what an interrupted run has saved.
-   * @param directory where `save` writes.
+   * @param directory the directory in which `save` stores its file.
    */
   static async begin(
     of: ChosenHistory,
@@ -120,7 +120,8 @@ export class RevocationReplay {
 
   /**
    * Reads additional sources.
-   * @param areRequired rejects if one is unreadable or unrelated, instead of ignoring it.
+   * @param areRequired if true, rejects when a source is unreadable or unrelated, instead of
+   * ignoring that source.
    */
   async read(sources: readonly Source[], areRequired = false): Promise<void> {
     const onFailure = (name: string, error: unknown): void => {
@@ -151,7 +152,7 @@ export class RevocationReplay {
   #add(history: History): boolean {
     const [own, { table, source }] = [this.chosen.table, history]
     if (!familyOf(table).some(id => familyOf(own).includes(id))) return false
-    // A trial may only repair itself.
+    // A trial cluster's history may be used only to repair that same cluster.
     const isItself = table.clusterId === own.clusterId && modeOf(own) === 'trial'
     if (modeOf(table) === 'trial' && !isItself) this.ignored.push(`${source}: it is a trial`)
     else this.sources.push(history)
@@ -194,7 +195,7 @@ export class RevocationReplay {
     }
   }
 
-  /** Keeps the sources and the choices until `forget`, for a rerun. */
+  /** Saves the sources and choices, so that the replay can be rerun. `forget` deletes them. */
   save(): void {
     const saved: Saved = { chosenId: this.#chosenId, choices: this.choices, sources: this.sources }
     mkdirSync(dirname(this.#file), { recursive: true, mode: 0o700 })
@@ -238,7 +239,7 @@ export class RevocationReplay {
       const isDone = async () => (await control.api.getErasure({ uid })).state !== 'running'
       await waitUntil(isDone, { intervalMs: pollMs })
     }
-    // A refused revocation stays missing, so that a later run can replay it.
+    // Do not record a refused revocation, so that a later run can still replay it.
     const open = new Set([...refused.keys()].map(permissionOf))
     const declines = this.choices.deletions === 'skip'
     for (const [batch] of batchesOf(plan.copies.filter(one => !open.has(permissionOf(one))))) {
@@ -297,7 +298,7 @@ async function readClosedSlots(
   )
 }
 
-/** Yields batches of one kind each, with the number of items before each. */
+/** Yields batches whose items are all of the same kind, together with each batch's offset. */
 function* batchesOf<T extends AccessChange>(items: readonly T[]): Generator<[T[], number]> {
   for (let done = 0; done < items.length; ) {
     const next = items.slice(done, done + itemsPerCall)

@@ -33,7 +33,7 @@ export async function readBackup(directory: string): Promise<HistoryWithRows> {
     const rows = new Map<string, Buffer>()
     for await (const chunk of reader.chunks(set)) {
       for (const [key, value] of reader.rows(groupFileName(set), chunk)) {
-        // The value is a view of the whole chunk.
+        // Copy the value, because it is a view that would keep the whole chunk in memory.
         if (isAccessRow(set, key)) rows.set(key, Buffer.from(value))
       }
     }
@@ -48,7 +48,7 @@ export async function readBackup(directory: string): Promise<HistoryWithRows> {
 
 /**
  * Reads one replica of each group that has a leader or a survivor. Rejects with NO_TABLE.
- * @param survivors the node to read instead of the leader, by its set's id.
+ * @param survivors maps a set id to the node to read from instead of the leader.
  */
 export async function readRunning(
   control: ClusterControl,
@@ -68,7 +68,7 @@ export async function readRunning(
     const replica = await (mayFail ? read.catch(() => undefined) : read)
     if (replica !== undefined) replicas.push(replica)
   }
-  // A slot that moves between two reads may be in neither.
+  // A slot that moves between two reads may be missed by both.
   const isComplete = replicas.length > table.sets.length && table.moves.length === 0
   const source = `the running cluster ${table.clusterId}`
   return [
@@ -133,8 +133,8 @@ export async function readNodeFolders(
   const nodes: { folder: string; clusterId: string; node: string; replicas: ReplicaData[] }[] = []
   for (const [folder, table] of cached) {
     try {
-      // A directory without a routing table can be assigned only if the others all belong to one
-      // cluster.
+      // A directory without a routing table can be attributed to a cluster only if all other
+      // directories belong to the same cluster.
       const { clusterId } = table ?? (clusterIds.size === 1 ? tables[0]! : {})
       if (clusterId === undefined)
         throw new RingsetError('NO_TABLE', `${folder} has no routing table`)
@@ -164,7 +164,8 @@ export async function readNodeFolders(
 }
 
 /**
- * Works on a copy, because opening a database modifies it and this one may be needed as evidence.
+ * Works on a copy, because opening a database modifies it and the original may be needed as
+ * evidence.
  */
 async function readDatabase(folder: string, sets: readonly string[]) {
   // /tmp is often memory-backed.
@@ -178,7 +179,7 @@ async function readDatabase(folder: string, sets: readonly string[]) {
     const open = () => openDatabase({ ...options, clusterNodeIdentity: node })
     database = await open().catch(error => {
       if (error.code !== 'WRONG_CLUSTER') throw error
-      // A database opens only for its own node, and its refusal names that node.
+      // A database opens only with its own node's id. The error reports that id, so retry with it.
       node = error.facts.found
       return open()
     })

@@ -56,7 +56,7 @@ export const action = z.discriminatedUnion('do', [
   z.strictObject({ do: z.literal('rebalance'), perSecond }),
   z.strictObject({
     do: z.literal('lead'),
-    /** Empty for the arbiters. */
+    /** The set id, or an empty string for the arbiter group. */
     set: id.or(z.literal('')),
     replica: z.int().min(1).max(255)
   }),
@@ -70,7 +70,7 @@ export const action = z.discriminatedUnion('do', [
 ])
 export type Action = z.infer<typeof action>
 
-/** A change with a secret in its request or its response. The audit log gets only a title. */
+/** A change with a secret in its request or its response. The audit log records only its title. */
 export const issue = z.discriminatedUnion('do', [
   z.strictObject({ do: z.literal('invite'), user: text, name: text, role: role.optional() }),
   z.strictObject({ do: z.literal('reset'), uid, secondFactors: z.boolean() }),
@@ -85,14 +85,14 @@ export const issue = z.discriminatedUnion('do', [
     name: keyName,
     scopes,
     tenant: text,
-    /** 0: no expiry. */
+    /** The lifetime in days, or 0 for no expiry. */
     days: z.int().min(0).max(3_650)
   }),
   z.strictObject({
     do: z.literal('sink'),
     name: id,
     isNew: z.boolean(),
-    /** Empty: an existing sink keeps its address and its secret. */
+    /** If empty, an existing sink keeps its URL and secret. */
     url: z.string().max(1_000),
     types: z.array(text).readonly(),
     prefixes: z.array(text).readonly()

@@ -30,20 +30,23 @@ export interface Greeting {
 }
 
 export interface Operator {
-  /** `demo` without sign-in. */
+  /** The operator's uid, or `demo` if sign-in is not used. */
   readonly uid: string
-  /** The uid, unless an identity provider generated an opaque one. */
+  /**
+   * The name to display. It equals the uid, unless an identity provider generated an opaque uid.
+   */
   readonly name: string
   readonly role: 'administrator' | 'viewer'
 }
 
 export interface Verdict {
   /**
-   * `degraded`: something has failed, but every set tolerates another failure. `exposed`: a set
-   * does not. `critical`: users are not served, a set has no majority, or data may be wrong.
+   * `degraded`: something has failed, but every set tolerates another failure. `exposed`: some set
+   * cannot tolerate another failure. `critical`: users are not served, a set has no majority, or
+   * data may be wrong.
    */
   readonly level: 'safe' | 'degraded' | 'exposed' | 'critical'
-  /** Whether users are served. `title` is about the data. */
+  /** Describes whether users are being served, whereas `title` describes the state of the data. */
   readonly service: string
   readonly title: string
   readonly detail: string
@@ -54,7 +57,7 @@ export interface Verdict {
 
 export interface Replica {
   readonly id: number
-  /** See `ReplicaView.role`; also `isolated`. */
+  /** A `ReplicaView.role` value, or `isolated`. */
   readonly role: string
   /** The number of committed entries that the replica is missing; null if unknown. */
   readonly lag: number | null
@@ -64,7 +67,7 @@ export interface Gateway {
   readonly id: string
   readonly state: string
   readonly connections: number
-  /** The schemes of its listeners. */
+  /** The URL schemes on which the gateway listens. */
   readonly protocols: readonly string[]
 }
 
@@ -77,7 +80,7 @@ export interface Member {
 }
 
 export interface RaftGroup {
-  /** Empty for the arbiters. */
+  /** The set id, or an empty string for the arbiter group. */
   readonly id: string
   readonly state: string
   readonly leader: string | null
@@ -102,7 +105,7 @@ export interface ClusterNode {
    * When the node adopted that epoch's table, by its own clock; 0 if that was before it started.
    */
   readonly adoptedAtMs: number
-  /** Its roles that belong to no set, such as `entry e1`. */
+  /** The node's roles that belong to no set, such as `entry e1`. */
   readonly services: readonly string[]
   readonly cores: number
   readonly rssBytes: number
@@ -192,7 +195,7 @@ export interface Task extends Omit<AuditEntry, 'updatedAtMs' | 'state' | 'action
   readonly again?: Action | undefined
 }
 
-/** The result of the checker for some messages. */
+/** The checker's result for a batch of messages. */
 export interface Checked {
   readonly messages: number
   readonly lost: number
@@ -205,7 +208,7 @@ export interface Incident {
   readonly node: string
   /** Empty unless the command has failed. */
   readonly error: string
-  /** The groups that the node led. `afterMs`: null while there is no new leader. */
+  /** The groups that the node led. `afterMs` is null until a new leader is elected. */
   readonly elections: readonly {
     readonly set: string
     readonly leader: string | null
@@ -213,7 +216,7 @@ export interface Incident {
   }[]
   /** The highest ack latency around the incident; null if there was no traffic. */
   readonly longestWaitMs: number | null
-  /** Null until the checker has seen the messages around it. */
+  /** Null until the checker has seen the messages sent around the time of the incident. */
   readonly checked: Checked | null
 }
 
@@ -227,14 +230,14 @@ export interface LabState {
   readonly waits: readonly (readonly [atMs: number, waitMs: number])[]
   /** Newest first. */
   readonly incidents: readonly Incident[]
-  /** Node → the fault that is in effect. */
+  /** The active fault of each node, keyed by node id. */
   readonly faults: Readonly<Record<string, Fault>>
 }
 
 export interface Ring {
   readonly epoch: number
   readonly slotCount: number
-  /** Consecutive slots from 0 on. */
+  /** The slot owners, run-length encoded and starting at slot 0. */
   readonly runs: readonly (readonly [count: number, set: string])[]
   readonly moves: readonly (readonly [slot: number, to: string])[]
 }
@@ -255,7 +258,7 @@ export interface Overview {
   readonly disks: readonly DiskOutlook[]
   readonly usersOnline: number
   readonly watermarks: Readonly<Record<Resource, number>>
-  /** 0 if there is no backup. */
+  /** The time of the latest backup, or 0 if there is none. */
   readonly backupAtMs: number
   readonly relays: readonly RelayView[]
   readonly handlers: readonly HandlerView[]
@@ -270,7 +273,7 @@ export interface Overview {
 export type { DiskOutlook }
 export type Statistics = ApiResponse<'getStatistics'>
 
-/** Columns of equal length. Null: no value. */
+/** Time series as columns of equal length. Null marks a missing value. */
 export interface History {
   readonly atMs: readonly number[]
   readonly columns: Readonly<Record<string, readonly (number | null)[]>>
@@ -278,7 +281,7 @@ export interface History {
 
 export interface Person {
   readonly uid: string
-  /** Both are empty for a user without a profile. */
+  /** `name` and `handle` are empty for a user without a profile. */
   readonly name: string
   readonly handle: string
   /** `invited` or `deactivated`. */
@@ -289,7 +292,7 @@ export interface UserFacts extends Person {
   readonly set: string
   readonly slot: number
   readonly movingTo: string
-  /** 0: not banned, or never signed out. */
+  /** The times of the ban and the sign-out. Each is 0 if it does not apply. */
   readonly bannedAtMs: number
   readonly signedOutAtMs: number
   readonly devices: readonly {
@@ -303,7 +306,7 @@ export interface UserFacts extends Person {
   readonly conversations: readonly {
     readonly kind: 'user' | 'group'
     readonly name: string
-    /** The name in the profile of a user, or empty. */
+    /** The user's profile name, or an empty string. */
     readonly title: string
     readonly unread: number
     readonly newestAtMs: number
@@ -329,7 +332,7 @@ export interface ListedMember extends Person {
 }
 
 export interface Trace {
-  /** 0: none. */
+  /** When the trace ends, or 0 if there is no trace. */
   readonly untilMs: number
   readonly events: readonly (TraceEvent & { readonly gateway: string })[]
 }
@@ -338,7 +341,10 @@ export type ApiKeyFacts = Pick<ApiKey, 'name' | 'scopes' | 'tenant' | 'createdAt
 
 export interface SettingsFacts {
   readonly version: number
-  /** Values are JSON or have a unit. `fileValue`: null unless a setting overrides the file. */
+  /**
+   * Values are JSON, or quantities with a unit. `fileValue` is null unless the setting overrides
+   * the configuration file.
+   */
   readonly settings: readonly {
     readonly name: string
     readonly title: string
@@ -362,7 +368,9 @@ export interface DrillReport {
   readonly atMs: number
   /** Taken from the report's title, such as `leader-kill: pass`. */
   readonly title: string
-  /** Relative to the entry point. It works for a few minutes without sign-in. */
+  /**
+   * The report's URL path, relative to the entry point. It works for a few minutes without sign-in.
+   */
   readonly path: string
 }
 
@@ -381,7 +389,7 @@ export interface Reads {
   readonly hello: Greeting
   readonly overview: Overview
   readonly history: History
-  /** The name is a query string: `days`, `set`, `tenant` and `format`. */
+  /** The `name` parameter is a query string with `days`, `set`, `tenant` and `format`. */
   readonly statistics: Statistics
   readonly 'past-alerts': readonly Alert[]
   readonly doctor: readonly Finding[]
@@ -394,7 +402,10 @@ export interface Reads {
   readonly choices: Choices
   readonly user: UserFacts
   readonly group: GroupFacts
-  /** The name is a query string: `group`, `find`, and `after` from `next`. */
+  /**
+   * The `name` parameter is a query string with `group`, `find` and `after`, which is the previous
+   * page's `next`.
+   */
   readonly 'group-members': ListPage<ListedMember>
   readonly trace: Trace
   readonly keys: readonly ApiKeyFacts[]

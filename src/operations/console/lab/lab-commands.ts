@@ -6,7 +6,7 @@ import type { Observer } from '../observer.ts'
 import type { Prepared } from '../tasks.ts'
 import { LabFiles } from './lab-files.ts'
 
-/** The response has to leave this node before a fault hits it. */
+/** The delay before a fault is injected into this node, so that the response is sent first. */
 const ownFaultDelayMs = 200
 
 const faults = {

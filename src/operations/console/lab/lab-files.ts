@@ -34,8 +34,8 @@ const commandsMax = 32
 const commandLifetimeMs = 30_000
 
 /**
- * The files through which all entry points of a local cluster reach the lab. It is a process of its
- * own, so it continues when any node is killed.
+ * The files through which all entry points of a local cluster reach the lab. The lab is a separate
+ * process, so it keeps running when any node is killed.
  */
 export class LabFiles {
   readonly #folder: DataFolder
@@ -50,15 +50,15 @@ export class LabFiles {
     this.#commands = join(folder.labFolder, 'orders')
   }
 
-  /** If no lab process is running, returns the last one's final state. */
+  /** If no lab process is running, returns the final state of the previous process. */
   state(): LabState {
     const state = parseJson<LabState>(textOf(this.#state)) ?? idleLab
     return this.#isRunning() ? state : { ...state, traffic: 'off', faults: {} }
   }
 
   /**
-   * Starts the process if there is none. Throws OVERLOADED.
-   * @param delayMs before the lab may pick up the command.
+   * Submits a command, and starts the lab process if necessary. Throws OVERLOADED.
+   * @param delayMs how long the lab must wait before it picks up the command.
    */
   submit(command: LabCommand, delayMs: number): void {
     mkdirSync(this.#commands, { recursive: true, mode: 0o700 })
@@ -78,10 +78,10 @@ export class LabFiles {
     closeSync(output)
   }
 
-  /** False if another process is the lab. */
+  /** Acquires the lab lock. Returns false if another process holds it. */
   lock(): boolean {
     mkdirSync(this.#commands, { recursive: true, mode: 0o700 })
-    // The first try only removes a dead process's lock.
+    // Try twice, because the first attempt may only remove a dead process's lock.
     return tryLock(this.#lock) || tryLock(this.#lock)
   }
 
@@ -117,7 +117,10 @@ export class LabFiles {
     return holderLives(textOf(this.#lock) ?? '')
   }
 
-  /** Atomic, but without the sync of `replaceFile`, which would delay the nodes on this disk. */
+  /**
+   * Writes atomically. Unlike `replaceFile`, it skips the fsync, which would slow down the nodes
+   * that share this disk.
+   */
   #write(path: string, value: object): void {
     const draft = join(this.#folder.labFolder, `draft-${process.pid}`)
     writeFileSync(draft, JSON.stringify(value), { mode: 0o600 })

@@ -13,7 +13,7 @@ import { pendingText, replaceWebhook, webhookOf } from './settings-actions.ts'
 
 const daySeconds = 86_400
 
-/** Makes a change, and returns its secret. No call shows that secret again. */
+/** Makes a change, and returns its secret. The secret cannot be retrieved later. */
 export async function issue(scene: Scene, asked: Issue): Promise<Issued> {
   const { place, actor, uid } = scene
   const { config } = place.parts
@@ -67,7 +67,9 @@ async function createKey(
   return { secret, note: pendingText(pending) }
 }
 
-/** A new address gets a new secret, so that it receives no signature that the old one accepts. */
+/**
+ * A new URL gets a new secret, so that it never receives a signature that the old URL would accept.
+ */
 async function saveSink(
   scene: Scene,
   { name, isNew, url, types, prefixes }: Issue & { do: 'sink' }

@@ -12,7 +12,7 @@ import type {
 import type { ConsoleHost } from '../console-host.ts'
 import { personOf } from '../lookups.ts'
 
-/** Pages of the server API may be empty, so they are joined up to about this length. */
+/** The target page size. Server API pages may be empty, so several are merged to reach it. */
 const pageItems = 100
 
 async function joined<Page extends { nextPageToken?: string | undefined; isPartial: boolean }, T>(
