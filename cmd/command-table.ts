@@ -4,7 +4,7 @@ import type { CommandEntry } from '@ringset/operations/cli/tool-feature.ts'
 interface ListedCommand extends CommandEntry {
   /** Starts a section of the help text. The following entries without a heading belong to it. */
   readonly heading?: string
-  /** Runs if its parent gets no subcommand. */
+  /** Whether the command runs when its parent is invoked without a subcommand. */
   readonly isDefault?: true
 }
 

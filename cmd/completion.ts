@@ -54,7 +54,9 @@ export function configureCompletion(command: Command): void {
 
 type Candidate = readonly [word: string, description?: string]
 
-/** The lines of `ringset __complete`. The last word is being typed, and may be empty. */
+/**
+ * Returns the output lines of `ringset __complete`. The last word is being typed, and may be empty.
+ */
 export async function completions(program: Command, words: readonly string[]): Promise<string[]> {
   const typed = words.at(-1) ?? ''
   let command = program

@@ -2,7 +2,10 @@
 
 import { RingsetError } from '@ringset/core/base/errors.ts'
 
-/** These still run, so that the units, timers and scripts written for 3.0 survive an upgrade. */
+/**
+ * Former command names. They still work, so that the units, timers and scripts written for 3.0
+ * survive an upgrade.
+ */
 export const movedCommands: Readonly<Record<string, string>> = {
   arbiter: 'node arbiter',
   archive: 'backup archive',
@@ -40,7 +43,7 @@ export const movedCommands: Readonly<Record<string, string>> = {
   zone: 'node zone'
 }
 
-/** By the command's current name. These also still work. */
+/** Former option names that still work, keyed by the command's current name. */
 export const renamedOptions: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   'app canary set': { '--users': '--uids' },
   'app key create': { '--rate': '--rate-limit' },
@@ -63,7 +66,7 @@ export const renamedOptions: Readonly<Record<string, Readonly<Record<string, str
   'user team-links': { '--revoke': '--end' }
 }
 
-/** These fail, because their replacements take different arguments. */
+/** Removed commands. They fail, because their replacements take different arguments. */
 export const removedCommands: Readonly<Record<string, readonly string[]>> = {
   'arbiter recover': ['recover'],
   'backup fetch': ['restore'],

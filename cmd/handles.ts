@@ -4,7 +4,7 @@ import type { Command } from 'commander'
 
 /** An argument or an option that names users. */
 interface UserValue {
-  /** `--as` determines the tenant of the other handles. */
+  /** True for `--as`, which determines the tenant in which the other handles are resolved. */
   readonly isActor: boolean
   readonly value: unknown
   set(value: unknown): void

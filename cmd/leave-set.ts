@@ -23,7 +23,9 @@ export interface SetScene {
   readonly deployed?: DeployedSets | undefined
   /** Used for reads before the first change. */
   readonly operator: SetOperator
-  /** For changes in progress, with longer timeouts: a slow machine must not interrupt them. */
+  /**
+   * Used once changes have begun. Its longer timeouts keep a slow machine from interrupting them.
+   */
   readonly slowOperator: SetOperator
   readonly work: SetWork & { readonly signal: AbortSignal }
   /** Called before anything is printed. */
@@ -109,7 +111,7 @@ export function movedText({ moved, total, seconds }: SetReport): string {
   return `${moved} of ${total} slots moved in ${seconds.toFixed(1)} s`
 }
 
-/** Called after an incomplete change. */
+/** Tells the operator what remains to be done after an incomplete change. */
 export function sayWhatIsLeft({ aborted }: SetReport, signal: AbortSignal, again: string): void {
   if (aborted.length > 0) note(`aborted, not moved: ${slotsText(aborted)}`)
   if (aborted.length === 0 && !signal.aborted) return

@@ -193,7 +193,7 @@ it('a handle is looked up in the deployment that the command works on', async ()
   writeFileSync(join(folder, 'connect'), '127.0.0.1:1\n')
   const own = await createProgram(['user'])
   const run = own.parseAsync(['user', 'show', '@ann', '--data', folder], { from: 'user' })
-  // Only a folder without the file `connect` is searched for local nodes, with NOT_RUNNING.
+  // Local nodes are looked for, giving NOT_RUNNING, only if the folder has no `connect` file.
   await expect(run).rejects.toMatchObject({ code: 'SECRET_MISSING' })
 })
 

@@ -9,9 +9,9 @@ import { beginsWith, currentWords } from './former-commands.ts'
 import { resolveHandles } from './handles.ts'
 
 /**
- * The command tree.
- * @param words a command line. Only its command is loaded, which keeps the start-up time short; the
- * others have a name and a summary. By default, all are loaded.
+ * Builds the command tree.
+ * @param words a command line. To keep startup fast, only the command that it invokes is loaded,
+ * and the others get just a name and a summary. If omitted, all commands are loaded.
  */
 export async function createProgram(words?: readonly string[]): Promise<Command> {
   registerCommandNames(commandTable.map(({ name }) => name))
@@ -48,7 +48,7 @@ function rootCommand(): Command {
     .configureOutput({ outputError: () => {}, getOutHelpWidth: () => columnsOf() })
     .configureHelp({
       minWidthToWrap: 20,
-      // Nearly every command has options.
+      // Omit "[options]", because nearly every command has options.
       subcommandTerm: command =>
         command.parent?.parent
           ? Help.prototype.subcommandTerm(command).replace(' [options]', '')

@@ -4,7 +4,7 @@ import { note, noteJson, outliveTerminal } from '@ringset/operations/cli/termina
 import { currentWords } from './former-commands.ts'
 import { createProgram } from './program.ts'
 
-/** A command that runs a server must not resolve before it stops. */
+/** A command that runs a server must not resolve until the server stops. */
 async function main(words: readonly string[]): Promise<void> {
   const isCompletion = words[0] === '__complete'
   if (!isCompletion) words.forEach(requireDecoded)

@@ -86,7 +86,7 @@ export function showProgress(progress: ChaosProgress): void {
     `${grouped(ackedPerSecond)}/s`,
     ...(disturbed.length === 0 ? [] : [`hit: ${disturbed.join(', ')}`])
   ]
-  // A line that the terminal has wrapped could not be erased.
+  // Truncate the line, because it could not be erased if the terminal wrapped it.
   process.stderr.write(`\r\u001b[K${cutLine(words.join(' · '), columnsOf(process.stderr) - 1)}`)
 }
 
@@ -129,7 +129,7 @@ function printChecks(report: ChaosReport, isVerbose: boolean): void {
   for (const text of notTested) printText(`not tested: ${text}`)
 }
 
-/** @param isVerbose also print the checks that passed. */
+/** @param isVerbose if true, also prints the checks that passed. */
 export function printReport(report: ChaosReport, isVerbose: boolean): void {
   const { messages, recoveryMs, impact, faults } = report
   printChecks(report, isVerbose)
@@ -218,7 +218,7 @@ function halfAndMost({ count, p50Ms, p99Ms }: Percentiles): string {
   return count === 0 ? '–' : `${Math.round(p50Ms)} / ${Math.round(p99Ms)} ms`
 }
 
-/** Without units and spaces, a table of times fits into 80 columns. */
+/** Omits units and spaces, so that the table fits into 80 columns. */
 function timeCell(time: Percentiles): string {
   return halfAndMost(time)
     .replaceAll(/ |ms/g, '')

@@ -12,7 +12,7 @@ export interface Picture {
   readonly status: ClusterStatus
   readonly health?: Health
   readonly perSecond: ReadonlyMap<string, SetRates>
-  /** Node id → CPU time in use; 1: one core. */
+  /** Each node's CPU usage in cores, keyed by node id. */
   readonly cores: ReadonlyMap<string, number>
 }
 
@@ -20,13 +20,15 @@ export interface SetRates {
   /** Messages acknowledged to clients. */
   readonly acks: number
   readonly pushes: number
-  /** Entries of the router group's log. */
+  /** Entries committed to the router group's log. */
   readonly commits: number
 }
 
 const none: SetRates = { acks: 0, pushes: 0, commits: 0 }
 
-/** @param before without it, and after a restart of a process, the rates are 0. */
+/**
+ * @param before the previous state. Rates are 0 if it is omitted, or if a process has restarted.
+ */
 export function pictureOf(sample: ClusterSample, before?: Picture): Picture {
   const status = clusterStatus(sample)
   const seconds = before === undefined ? 0 : (sample.atMs - before.atMs) / 1000
@@ -42,8 +44,8 @@ export function pictureOf(sample: ClusterSample, before?: Picture): Picture {
       })
       return rates.reduce((total, rate) => total + rate, 0)
     }
-    // Without a leader the commit index is unknown (0). The rate must not show a jump then, nor
-    // when it is known again.
+    // Without a leader the commit index is unknown (0). The rate must not jump when the leader is
+    // lost or returns.
     const commits = former?.router.commit ? rate(router.commit, former.router.commit) : 0
     perSecond.set(id, { acks: sum('acks'), pushes: sum('pushes'), commits })
   }

@@ -7,7 +7,7 @@ import { drainProgressText } from './drain-progress.ts'
 
 /**
  * Shows the progress of a rolling restart: a line for each completed node and, on a terminal, the
- * current one.
+ * node in progress.
  */
 export class RollView {
   readonly #view = canRedraw(process.stderr) ? new LiveView(process.stderr) : undefined
@@ -73,7 +73,7 @@ function stepText({ step, drain, waitingFor }: RollProgress): string {
 
 interface Restarted {
   readonly nodes: readonly RolledNode[]
-  /** Not restarted because of Ctrl-C. */
+  /** The nodes that were not restarted because of Ctrl-C. */
   readonly left: readonly string[]
   readonly seconds: number
 }
@@ -83,7 +83,7 @@ interface RollReport extends Restarted, Omit<Proof, 'ok'> {
   readonly effect: 'none' | 'delays' | 'failures'
 }
 
-/** Users notice message latency from this value up. */
+/** The latency at which users start to notice a delay. */
 const noticedMs = 1_000
 const noTraffic: Proof = {
   acked: 0,

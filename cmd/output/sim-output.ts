@@ -11,7 +11,7 @@ export interface SimFailureReport {
   readonly replay: string
 }
 
-/** Results of all seeds of a call. */
+/** The results of all seeds in one invocation. */
 export interface SimSummary {
   readonly seeds: number
   readonly failures: readonly SimFailureReport[]
@@ -46,7 +46,7 @@ export function printVerdict(verdict: SimVerdict): void {
   if (!ok) printBroken(verdict.check ?? '', verdict.text ?? '')
 }
 
-/** @param smallest the reduced run. */
+/** @param smallest the verdict of the shrunken run. */
 export function printFailure(
   { replay }: SimFailureReport,
   smallest: SimVerdict,

@@ -194,7 +194,7 @@ function nodeLines({ status, cores }: Picture, { rates, details }: ShownColumns)
   ])
 }
 
-/** The used share of the disk, and damage that the scrubber has found. */
+/** Formats disk usage, and any damage that the scrubber has found. */
 function diskText({ scrub, diskShare }: NodeView): string {
   if (scrub?.repairPending) return paint('damaged', 'red')
   const text = diskShare === undefined ? '' : `${Math.floor(diskShare * 100)} %`
@@ -241,7 +241,7 @@ export function upgradeLines(status: ClusterStatus): string[] {
   return open ? [paint(clean(open.text), 'yellow'), withProgram(clean(open.remedy))] : []
 }
 
-/** The public address of the cluster, or else those of its entry points. */
+/** Returns the cluster's public address, falling back to its entry points' addresses. */
 export function webAddresses({ publicUrl, entries }: ClusterStatus): string[] {
   return publicUrl === undefined ? entries.map(({ url }) => url) : [publicUrl]
 }
@@ -266,7 +266,7 @@ function survivorText({ replicas }: RaftGroupView): string {
   return texts.join(' ')
 }
 
-/** The lag of each replica behind the commit index of its leader. */
+/** Formats how far each replica lags behind the leader's commit index. */
 function replicasText({ replicas, commit, joint }: RaftGroupView): string {
   const texts = replicas.map(({ id, role, match, isolated }) => {
     if (role === 'unreachable') return paint(`${id}:down`, 'red')

@@ -18,7 +18,7 @@ export const fontFile = join(
 /**
  * Builds the page into `outDir`, which is emptied first. Returns the folders of its libraries.
  *
- * @param client module that replaces the SDK in tests
+ * @param client the module that replaces the SDK in tests.
  */
 export async function buildPage(outDir: string, client?: string): Promise<string[]> {
   const sources = new Set([fontFile])
@@ -42,7 +42,10 @@ export async function buildConsole(outDir: string): Promise<string[]> {
   return finish(outDir, 'ringset-console', sources)
 }
 
-/** Compresses a built page, writes its contents, and returns the folders of its libraries. */
+/**
+ * Compresses a built page, writes its licence notices and SBOM, and returns the folders of its
+ * libraries.
+ */
 function finish(outDir: string, name: string, sources: Set<string>): string[] {
   compressAssets(join(outDir, 'assets'))
   const libraries = librariesOf(sources)
@@ -117,7 +120,7 @@ async function bundle(
       // The first view is deliberately one file, and a test limits its compressed size.
       chunkSizeWarningLimit: 700,
       target: 'es2023',
-      // Browsers with the CSS function light-dark().
+      // Target browsers that support the CSS function light-dark().
       cssTarget: ['chrome123', 'firefox120', 'safari17.5'],
       modulePreload: { polyfill: false },
       rolldownOptions: {
@@ -127,7 +130,7 @@ async function bundle(
         // the page uses.
         treeshake: { moduleSideEffects: [{ test: /src\/sdk\/client\//, sideEffects: false }] },
         output: {
-          // One file for the first view: several small ones compress worse.
+          // Use one file for the first view, because several small files compress worse.
           codeSplitting: { groups: [{ name: 'page', tags: ['$initial'] }] }
         }
       }

@@ -13,12 +13,12 @@ const external = [
   // These packages locate native code relative to their own path.
   'level',
   'pg',
-  // Large, and only certificate renewal loads it.
+  // This package is large, and only certificate renewal loads it.
   'acme-client',
   ...unused
 ]
 const searching = [
-  // These modules load the sources when there is no build, or a file of the build.
+  // These modules load a file from the build, or the sources if there is no build.
   'src/operations/launch/entry.ts',
   'src/server/services/foundation/parsing/parser-thread.ts',
   // This module reads the version of the installed LevelDB binding.

@@ -24,7 +24,10 @@ export async function reactNativeBundle(): Promise<{ code: string; libraries: st
   return { code: outputFiles[0]!.text, libraries: librariesOf(sourcesOf(metafile, root)) }
 }
 
-/** Writes `react-native.cjs` and its contents into `folder`, and returns its libraries. */
+/**
+ * Writes `react-native.cjs` and its licence notices and SBOM into `folder`, and returns its
+ * libraries.
+ */
 export async function buildReactNative(folder: string): Promise<string[]> {
   const { code, libraries } = await reactNativeBundle()
   await writeFile(join(folder, 'react-native.cjs'), code)

@@ -15,7 +15,7 @@ import { updateDist } from './update-dist.ts'
 
 const root = join(import.meta.dirname, '../..')
 
-/** Also true if the list of processes is not available. */
+/** Whether a process may be running from this build. Assumes so if processes cannot be listed. */
 function mayBeRunning(): boolean {
   const { status, stdout } = spawnSync('ps', ['-A', '-ww', '-o', 'command='], { encoding: 'utf8' })
   return status !== 0 || /\/ringset(\.js)?\s/.test(stdout)
@@ -44,7 +44,7 @@ await updateDist({
       buildPage(join(folder, 'page')),
       buildConsole(join(folder, 'console'))
     ]
-    // After a failure, the folder is deleted only when no other part writes to it.
+    // Wait for all parts, so that the folder is not deleted after a failure while one is writing.
     await Promise.allSettled(parts)
     const libraries = (await Promise.all(parts)).flat()
     writeContents(folder, { name: 'ringset', libraries, installed: installedLibraries(root) })

@@ -19,7 +19,7 @@ export class CachingLoader {
   readonly #require: (id: string) => unknown
   readonly #modules = new Map<string, { exports: unknown }>()
   readonly #unsaved: { name: string; script: Script; key: number }[] = []
-  /** Compiled code is valid for one build of Node and its flags. */
+  /** The cache key. Compiled code is valid only for the same Node build and flags. */
   readonly #nodeKey = crc32(
     [
       process.version,
@@ -59,24 +59,29 @@ export class CachingLoader {
     return module.exports
   }
 
-  /** Writes the code of the files that had no cache, with all functions that have run so far. */
+  /**
+   * Writes the code cache for files that had none, including all functions that have run so far.
+   */
   save(): void {
     try {
       for (const { name, script, key } of this.#unsaved.splice(0)) {
         fs.mkdirSync(this.#cacheFolder, { recursive: true, mode: 0o755 })
         const code = script.createCachedData()
-        // Another process may have used more of this file in the meantime.
+        // Keep a larger cache entry, which another process may have written in the meantime.
         if ((this.#read(name, key)?.length ?? 0) >= code.length) continue
         const checksum = Buffer.alloc(checksumBytes)
         checksum.writeUInt32BE(crc32(code, key))
         fs.writeFileSync(this.#pathOf(name), Buffer.concat([code, checksum]), { mode: 0o644 })
       }
     } catch {
-      // The folder is read-only, or its disk is full.
+      // Ignore the error. The folder may be read-only, or its disk may be full.
     }
   }
 
-  /** V8 verifies neither the cache's content nor the source's. */
+  /**
+   * Reads a cache entry and verifies its checksum, because V8 checks neither the cache nor the
+   * source.
+   */
   #read(name: string, key: number): Buffer | undefined {
     try {
       const file = fs.readFileSync(this.#pathOf(name))

@@ -7,7 +7,7 @@ import { promisify } from 'node:util'
 const root = join(import.meta.dirname, '../..')
 const { resolve } = createRequire(import.meta.url)
 
-/** An import of a source file or an entry point by the name of its package, or by `#` inside it. */
+/** Matches an import of a source file or entry point by package name, or by a `#` subpath. */
 const importByName = /(\bfrom |\bimport ?\(?)(["'])((?:#|@ringset\/)[\w/.-]+)\2/g
 const importByPath = /(?:\bfrom |\bimport ?\(?)["'](\.[\w/.-]+)\.[jt]s["']/g
 
@@ -22,12 +22,12 @@ function sourceOf(specifier: string): string {
  * Replaces the names of workspace packages with relative paths, because these packages are not
  * installed with the compiled files.
  *
- * @param path the path of the compiled file, relative to the output folder
+ * @param path the path of the compiled file, relative to the output folder.
  */
 function withRelativeImports(path: string, code: string): string {
   const [top = '', name = ''] = path.split(sep)
   const ownFolder = top === 'src' ? join(top, name) : top
-  // The compiler also keeps the extension of the source in the relative imports of declarations.
+  // In declaration files, the compiler also keeps the `.ts` extension in relative imports.
   const extension = path.endsWith('.d.ts') ? 'ts' : 'js'
   return code.replace(importByName, (_, keyword, quote, specifier: string) => {
     const source = specifier.startsWith('#')
@@ -39,10 +39,10 @@ function withRelativeImports(path: string, code: string): string {
 }
 
 /**
- * Compiles a TypeScript project into one module for each source file, in the folders of the
- * repository. It does not check types. Throws the output of the compiler.
+ * Compiles a TypeScript project to one module per source file, mirroring the repository's layout.
+ * Does not check types. On failure, throws with the compiler's output.
  *
- * @param project path of the configuration, relative to the root
+ * @param project the path of the tsconfig file, relative to the repository root.
  */
 export async function compileModules(project: string, outDir: string): Promise<void> {
   const compiler = join(root, 'node_modules/typescript-7/bin/tsc')
@@ -59,10 +59,10 @@ export async function compileModules(project: string, outDir: string): Promise<v
 }
 
 /**
- * Deletes the compiled modules that those in `folder` do not need. The compiler also emits the
- * modules whose types only the implementations use.
+ * Deletes the compiled modules that `folder` does not depend on. These exist because the compiler
+ * also emits modules that implementations import only for their types.
  *
- * @param folder relative to `outDir`
+ * @param folder the folder with the modules to keep, relative to `outDir`.
  */
 export async function deleteUnusedModules(outDir: string, folder: string): Promise<void> {
   const moduleOf = (path: string): string => path.replace(/\.(js|js\.map|d\.ts)$/, '')

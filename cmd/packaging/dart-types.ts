@@ -32,7 +32,7 @@ interface Description {
   readonly components: { readonly schemas: Readonly<Record<string, Schema>> }
 }
 
-/** A field in Dart. `read` and `write` convert a value that is not null from and to JSON. */
+/** A field in Dart. `read` and `write` convert a non-null value from and to JSON. */
 interface Field {
   readonly name: string
   readonly description: string

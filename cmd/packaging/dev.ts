@@ -39,7 +39,7 @@ function serve(name: string, base: string, proxied: string): Promise<ViteDevServ
       middlewareMode: true,
       hmr: { server },
       proxy: { [proxied]: entryPoint },
-      // The data directory has the cluster's secrets.
+      // Do not serve the data directory, which contains the cluster's secrets.
       fs: { allow: [join(root, 'src'), join(root, 'node_modules')] }
     }
   })

@@ -45,7 +45,7 @@ function declarations(path: string, found = new Set<string>()): Set<string> {
 
 /**
  * Turns each `require` that a library leaves in the bundle into an import. `createRequire` would
- * need `import.meta.url`, which is empty when an application bundles the SDK as CommonJS.
+ * need `import.meta.url`, which is empty if an application bundles the SDK as CommonJS.
  */
 const withoutRequire: Plugin = {
   name: 'without-require',

@@ -18,7 +18,7 @@ const ownSearch = /\bcreateRequire\b|\b__dirname\b|\brequire\.resolve\b/
 export interface Outside {
   /** The packages that are installed with the program. */
   readonly installed: readonly string[]
-  /** The packages that libraries name for features which the program does not use. */
+  /** The packages that libraries import only for features that the program does not use. */
   readonly unused: readonly string[]
   /** Path fragments of the modules that may search for files themselves. */
   readonly searching: readonly string[]

@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-/** Becomes `dist/bin/ringset.js`. */
+/** The program's entry file, which is built into `dist/bin/ringset.js`. */
 import { subscribe } from 'node:diagnostics_channel'
 import { CachingLoader } from './caching-loader.ts'
 
@@ -10,7 +10,7 @@ const folder = import.meta.dirname
 const loader = new CachingLoader(folder, process.env.RINGSET_CODE_CACHE ?? `${folder}/cache`)
 const save = (): void => loader.save()
 process.once('exit', save)
-// A node may be killed, and it changes V8's flags after startup.
+// Save a node's cache early, because the node may be killed, and later changes V8's flags.
 subscribe('ringset:started', () => {
   process.off('exit', save)
   save()

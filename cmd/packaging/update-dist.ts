@@ -31,7 +31,10 @@ interface Manifest {
 }
 
 const manifestName = 'build.json'
-/** A sibling of `dist`: on the same file system, with the same relative paths to the sources. */
+/**
+ * The staging folder is a sibling of `dist`, so it is on the same file system and has the same
+ * relative paths to the sources.
+ */
 const stagingPrefix = '.ringset-build-'
 /** Entry files reference the other files, so they are replaced last. */
 const entryFile = /(^|\/)(ringset\.js|index\.html|service-worker\.js)$/
@@ -39,7 +42,7 @@ const lockRetryMs = 100
 
 /**
  * Builds `dist` unless it is current. Each file is replaced atomically, and a failed build changes
- * none. Concurrent calls build once. The next call repairs an interrupted one.
+ * nothing. Concurrent calls share one build. An interrupted build is repaired by the next call.
  */
 export async function updateDist(options: BuildOptions): Promise<void> {
   const { root, inputs } = options
@@ -119,8 +122,8 @@ function remove(path: string): void {
 }
 
 /**
- * Waits for the lock of an empty LevelDB database. Node has no file locks of its own, and the
- * system releases this one when its process exits, even after SIGKILL.
+ * Acquires a lock by opening an empty LevelDB database, because Node has no file locks. The
+ * operating system releases the lock when the process exits, even after SIGKILL.
  */
 async function lock(folder: string): Promise<AsyncDisposable> {
   const { Level } = await import('level')

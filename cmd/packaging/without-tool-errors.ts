@@ -1,6 +1,6 @@
 import type { Plugin } from 'esbuild'
 
-/** Removes the error codes that only the CLI and the console raise from an SDK bundle. */
+/** Strips an SDK bundle of the error codes that only the CLI and the console raise. */
 export const withoutToolErrors: Plugin = {
   name: 'without-tool-errors',
   setup: ({ onLoad }) =>

@@ -16,7 +16,7 @@ export function reportOf(directory: string, manifest: Manifest, folder?: DataFol
   return { directory, ...manifest, lacks: exclusionsOf(manifest), keep }
 }
 
-/** The folder with the cluster's secrets; undefined if the options name a remote one. */
+/** The folder with the cluster's secrets; undefined if the options name a remote cluster. */
 export function clusterFolderOf({ connect, data }: TargetOptions): DataFolder | undefined {
   return connect === undefined ? secretsFolder(data) : undefined
 }

@@ -140,7 +140,10 @@ async function confirm(
   await replay.confirm()
 }
 
-/** An earlier export is never overwritten, because its messages may exist nowhere else. */
+/**
+ * Chooses the export file. An earlier export is never overwritten, because its messages may exist
+ * nowhere else.
+ */
 function exportFile(options: RecoverOptions): string {
   const time = new Date().toISOString().replace(/[-:.]/g, '')
   if (options.export === undefined) {

@@ -20,7 +20,7 @@ type Lists = Readonly<Record<string, readonly string[]>>
 /** A longer list is truncated. The JSON output has all items. */
 const shownItemsMax = 30
 
-/** The heading and the item with which a plan lists a change. */
+/** Returns the heading and the item text under which a plan lists each kind of change. */
 const descriptions: Record<RevocationKind, (change: AccessChange) => [string, string]> = {
   apiKey: ({ name }) => ['API keys', name],
   keyScope: ({ name, subject }) => ['API key scopes', `${subject.split(' ')[1]} of ${name}`],

@@ -43,14 +43,14 @@ export interface ReplayOptions
 
 /** The last step of `restore` and `recover`: it replays revocations, and admits users again. */
 export interface Replay {
-  /** Its part of the plan, as text and as JSON. */
+  /** The replay's part of the plan, as text and as JSON. */
   readonly lines: readonly string[]
   readonly report: ReplayReport
   /** Call this after the operator has confirmed the plan, and before anything is changed. */
   confirm(): Promise<void>
   /**
    * Call this when all groups are serving. It may be retried after a failure.
-   * @param stopped the data directories of a cluster that was still running during the plan.
+   * @param stopped the data directories of a cluster that was still running during planning.
    */
   run(control: ClusterControl, stopped?: readonly string[]): Promise<void>
 }
@@ -89,7 +89,7 @@ function parseTime(text: string): number {
 
 /**
  * Plans the replay without making changes.
- * @param found sources that the command has found itself. Unusable ones are ignored.
+ * @param found the sources that the command discovered by itself. They are ignored if unusable.
  */
 export async function planReplay(
   chosen: ChosenHistory,
@@ -113,12 +113,12 @@ export async function planReplay(
   const confirm = async (of: ReplayPlan): Promise<void> => {
     await decideDeletions(replay, of, options)
     replay.save()
-    // A wrong path must not leave users without their links.
+    // Create the file now, so that a wrong path cannot leave users without their links.
     if (links !== undefined && !textOf(links)) appendFileSync(links, linksHeader, { mode: 0o600 })
   }
   const run: Replay['run'] = async (control, stopped = []) => {
     await replay.read(stopped)
-    // The plan has their records already, so only the newest ones are lost if this fails.
+    // The plan already has these sources' records, so a failure loses only the newest records.
     await readNamed(replay, running, options).catch(() => {})
     const onRefused = (refused: ReadonlyMap<AccessChange, string>) =>
       reportRefused(refused, options)
@@ -164,7 +164,7 @@ async function openSource(
   }
   const control = await openTarget({ data: name }).catch(() => undefined)
   const id = (await control?.sample().catch(() => undefined))?.table?.clusterId
-  // The cluster at those ports may be a later one, or the one that runs on an older copy.
+  // Those ports may now belong to a later cluster, or to one running on an older copy.
   const isChosen = id === chosen.table.clusterId && chosen.backupAtMs === undefined
   const isOwner = nodeFoldersIn(name).every(
     folder => (cachedTableIn(folder)?.clusterId ?? id) === id

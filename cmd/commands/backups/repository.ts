@@ -68,7 +68,10 @@ interface RunOptions extends CreateOptions, RepositoryOptions {
   readonly every?: number
 }
 
-/** The intervals for `--every`. A late backup must not reach `doctor`'s age threshold. */
+/**
+ * The intervals for `--every`. They are short enough that a delayed backup stays within `doctor`'s
+ * age threshold.
+ */
 const pauseMs = { usual: 1_800_000, clusterDown: 10_000 }
 
 /** Adds the options for a repository in S3. */
@@ -78,7 +81,7 @@ export function withBucket(command: Command): Command {
     .option('--s3-region <name>', 'overrides `backup.region`')
 }
 
-/** The `ringset backup` subcommands for a repository. */
+/** Adds the `ringset backup` subcommands for a repository. */
 export function addRepositoryCommands(command: Command): void {
   const add = (name: string, about: string): Command =>
     withBucket(command.command(name).description(about))
@@ -129,7 +132,7 @@ export function machinesOf(options: RepositoryOptions) {
   return isThere ? accessTo(options.data, options) : undefined
 }
 
-/** The configuration that the options name, or that of their data directory. */
+/** Returns the configuration file given in the options, or else the data directory's. */
 export function configFileOf({ data, config }: RepositoryOptions): string | undefined {
   const folder = dataFolder(data)
   const supervised = supervisedNodes(folder).map(({ configFile }) => configFile)
@@ -137,7 +140,7 @@ export function configFileOf({ data, config }: RepositoryOptions): string | unde
   return config ?? usual.find(file => existsSync(file))
 }
 
-/** The `backup` section of the configuration, with the values that options override. */
+/** Returns the configuration's `backup` section, with command-line overrides applied. */
 export function settingsOf(options: RepositoryOptions) {
   const { data, repository, s3Credentials, s3Region } = options
   const path = configFileOf(options)
@@ -159,7 +162,7 @@ function openRepository(options: RepositoryOptions, mayCreate = false) {
       'specify a repository with --repository, or with `backup.to` in --config'
     )
   }
-  // Any other folder may be missing because its disk is not mounted.
+  // Create only the default folder. Any other may be missing because its disk is not mounted.
   if (
     mayCreate &&
     settings.to === join(dataFolder(data).root, 'repository') &&
@@ -181,7 +184,7 @@ async function repeat(options: RunOptions, everyMs: number): Promise<void> {
       await runHere({ ...options, unlessWithin: everyMs })
     } catch (error) {
       if (stop.aborted) return
-      // The nodes may be starting. If they stay down, the backup becomes late, which is reported.
+      // The nodes may be starting. If they stay down, the backup is reported as overdue.
       if (error instanceof RingsetError && exitCodeOf(error.code) === exitCodes.unreachable) {
         note(`waiting for the cluster: ${clean(error.message)}`)
         waitMs = pauseMs.clusterDown

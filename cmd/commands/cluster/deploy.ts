@@ -170,7 +170,7 @@ function withDataCentre(text: string, earlier: readonly DataCentre[] = []): Data
   throw new InvalidArgumentError(`The site ${name} is specified twice.`)
 }
 
-/** The first machines host the file store, so they are in different sites. */
+/** The first machines host the file store, so the order puts them in different sites. */
 function machinesOf({ hosts, site: sites = [] }: InitCommandOptions) {
   if (hosts !== undefined) return { hosts, zones: undefined }
   if (sites.length < 2) {

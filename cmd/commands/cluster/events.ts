@@ -38,7 +38,7 @@ type Start = { readonly fromMs: number; readonly eventId: string }
 
 const followMs = 200
 const times = 'oldest, now, an age such as 15m, or a time such as 2026-03-01T12:00Z'
-/** `--follow` continues after these errors, which an election or a restart causes. */
+/** `--follow` continues after these transient errors, which elections and restarts cause. */
 const passingErrors = /^(TIMEOUT|UNREACHABLE|NO_LEADER|NOT_LEADER|SET_UNAVAILABLE|CANCELLED)$/
 
 export function configureEvents(command: Command): void {

@@ -29,7 +29,7 @@ function explain(word: string | undefined, { json, markdown }: ExplainOptions): 
   }
 }
 
-/** Accepts the name in any case, or the number that packets carry. */
+/** Looks up an error code by its case-insensitive name, or by its number in the protocol. */
 function codeNamed(word: string): ErrorCode {
   const wanted = word.toUpperCase().replaceAll('-', '_')
   const code = codes.find(known => known === wanted || String(errorCodes[known].number) === word)

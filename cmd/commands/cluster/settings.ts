@@ -28,7 +28,7 @@ interface ChangeOptions extends ClusterOptions {
   readonly yes?: boolean
 }
 
-/** Adds the `ringset config` subcommands for cluster-wide settings. */
+/** Adds the `ringset config` subcommands that manage cluster-wide settings. */
 export function addSettingsCommands(config: Command): void {
   const changing = (usage: string, summary: string, ...examples: string[]): Command => {
     const command = config.command(usage).description(summary)

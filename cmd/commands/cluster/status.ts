@@ -17,7 +17,7 @@ import type { Command } from 'commander'
 import { pictureOf } from '../../output/rates.ts'
 import { statusLines } from '../../output/status-lines.ts'
 
-/** Time for an election, or for a new leader to reach its followers. */
+/** The time allowed for an election, or for a new leader to reach its followers. */
 const settleMs = 1_000
 
 /** Loads the views that features add, and returns the function that configures the command. */

@@ -25,7 +25,7 @@ interface InstallOptions extends SiteOptions {
   readonly dryRun?: true
 }
 
-/** The `ringset deploy` subcommands that change machines. */
+/** Adds the `ringset deploy` subcommands that change machines. */
 export function addInstallCommands(command: Command): void {
   const install = command
     .command('install')

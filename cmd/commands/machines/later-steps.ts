@@ -29,7 +29,7 @@ interface UninstallOptions extends ChangeOptions {
 
 const unchanged = 'Nothing was changed. Add --yes to proceed.'
 
-/** The `ringset deploy` subcommands for a deployment that is installed. */
+/** Adds the `ringset deploy` subcommands for an installed deployment. */
 export function addLaterCommands(command: Command): void {
   const pulling = command
     .command('pull')

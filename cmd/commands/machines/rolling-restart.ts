@@ -61,7 +61,7 @@ export function withRestartOptions(command: Command): Command {
 /** The cluster on which the command works. */
 export interface Target {
   readonly control: ClusterControl
-  /** The processes of `up`, if any. */
+  /** The processes started by `ringset up`, if any. */
   readonly local: RunningCluster | undefined
   /** Whether `--data` is a deployment's folder. */
   readonly isDeployment: boolean
@@ -119,10 +119,11 @@ export class RollingRestart {
   }
 
   /**
-   * Shows the plan. Without `--dry-run`, then restarts the nodes, prints the report, and sets the
-   * exit code. `roll.check` must have passed.
-   * @param changes the plan's first lines.
-   * @param install runs before the first restart, under test traffic because users may notice it.
+   * Shows the plan. Unless this is a dry run, it then restarts the nodes, prints the report, and
+   * sets the exit code. `roll.check` must have passed.
+   * @param changes the lines to show at the start of the plan.
+   * @param install called before the first restart. Test traffic is already running by then,
+   * because the installation may affect users.
    */
   async run(changes: readonly string[], install?: () => Promise<void>): Promise<void> {
     const { json, dryRun } = this.#options

@@ -30,7 +30,7 @@ export interface StoreOptions {
 }
 
 const hostsMax = 100
-/** A wait is reported when it has lasted this long, and then at this interval. */
+/** A wait is reported once it has lasted this long, and then repeatedly at the same interval. */
 const waitNoteMs = 5_000
 
 export function hostList(text: string): string[] {

@@ -49,9 +49,12 @@ interface UpgradeOptions extends RestartOptions, SiteOptions {
   readonly finalize?: true
 }
 
-/** After an installation, nodes may still be reconnecting or catching up. */
+/** How long to wait after an installation, while nodes reconnect or catch up. */
 const settleMs = 30_000
-/** A cluster that is unhealthy for longer than an election or a restart takes counts as damaged. */
+/**
+ * A cluster that stays unhealthy for this long is considered damaged. Elections and restarts take
+ * less time.
+ */
 const damagedAfterMs = 10_000
 
 export function configureUpgrade(command: Command): void {
@@ -132,7 +135,7 @@ async function rollBack(
   const { version } = previous
   await sampleOf(control)
   await mustBeUnfinalized(control, version)
-  // This precedes the health check, because it repairs a node that the new version cannot start.
+  // Install before the health check, because this repairs nodes that the new version cannot start.
   if (isDeployment && !options.exec) await installPrevious(target, options, previous)
   await target.exclusively(async () => {
     const damage = await permanentDamage(control, isDeployment ? settleMs : damagedAfterMs)

@@ -43,7 +43,7 @@ export class SendTrace {
     await this.#read(traceMs)
   }
 
-  /** Oldest first, by the clocks of the receivers. */
+  /** Ends the trace and returns its hops, oldest first according to the receivers' clocks. */
   async end(): Promise<Hop[]> {
     let count = -1
     const isQuiet = async (): Promise<boolean> => {
@@ -55,7 +55,7 @@ export class SendTrace {
     return [...(await this.#read(0)), ...this.#own.hops].sort((a, b) => a.atMs - b.atMs)
   }
 
-  /** Sends as a back end that has the table from before the last operation. */
+  /** Sends as a back end with a stale routing table, from before the last operation. */
   async sendStale(
     options: TargetOptions & { readonly json?: boolean | undefined },
     message: AppendOptions

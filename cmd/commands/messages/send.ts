@@ -102,7 +102,7 @@ function sendAsUser(session: string, content: Content, options: SendOptions): Pr
   return withClient(options, work, { usesEntry: paths.length > 0 || preview !== undefined })
 }
 
-/** Also prints the hops of a message that was refused. */
+/** Sends a message and prints its hops, even if the message is refused. */
 function sendTraced(session: string, body: Content, options: SendOptions): Promise<void> {
   return withControl(options, async control => {
     const { printHops, SendTrace } = await import('./send-trace.ts')

@@ -27,7 +27,10 @@ import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import type { Command } from 'commander'
 import { stopText } from '../../output/stop-text.ts'
 
-/** By then a node has joined its cluster, so the code cache includes the code for that. */
+/**
+ * The delay before the code cache is saved. The node has joined its cluster by then, so the cache
+ * includes the code for joining.
+ */
 const warmUpMs = 5_000
 
 type NodeOptions = DataOptions & JsonOptions
@@ -106,7 +109,7 @@ function ended(report: StopReport): Outcome {
 
 /**
  * Returns the options with absolute paths. A node may outlive the folder in which it was started,
- * and Node.js starts no thread in a process whose working folder was deleted.
+ * and Node.js cannot start threads in a process whose working folder was deleted.
  */
 function leaveWorkingFolder({ data, config, secrets }: RunOptions): RunOptions {
   const paths = { data: resolve(data), config: resolve(config) }

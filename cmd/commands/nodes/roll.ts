@@ -56,7 +56,7 @@ async function roll(
   )
   if (other === undefined || options.exec) return restart.run([])
   const text = `node ${other.id} has version ${other.version}, and this command only restarts: \`ringset upgrade\` upgrades it to ${version}`
-  // The nodes of `up` would start with this program.
+  // Nodes started by `up` would restart with this program's version.
   if (target.local) throw new RingsetError('USAGE', text)
   await restart.run([text])
 }

@@ -54,7 +54,10 @@ class Autoscaler {
   readonly #options: Options
   readonly #history = new ClusterHistory()
   readonly #signals = new StopSignals()
-  /** A step that has failed, or a command, may leave the routing table unchanged. */
+  /**
+   * The end of the cool-down. It is tracked here, because a failed step or an external command may
+   * leave the routing table unchanged.
+   */
   #restsUntilMs = 0
   #shown = ''
 

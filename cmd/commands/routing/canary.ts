@@ -100,7 +100,7 @@ async function runPromote(
     }
     const operator = new CanaryOperator(control)
     await operator.setStable(chosen)
-    // Logic services and other handlers of this version still depend on the rule.
+    // Keep the rule if logic services or other handlers of this version still depend on it.
     const rule = (await operator.list()).rules.find(rule => rule.version === version)
     const isNeeded = running.some(row => !chosen.includes(row) && !row.isStable)
     if (rule?.logics.length === 0 && !isNeeded) await operator.undo(version)
@@ -280,7 +280,7 @@ async function handlersOf(control: ClusterControl): Promise<HandlerView[]> {
   return handlerViews(await control.sample())
 }
 
-/** Sets in which a rule has no effect because logic services are missing. */
+/** Warns about sets in which a rule has no effect because logic services are missing. */
 function warnings(
   report: Pick<CanaryReport, 'rules' | 'others'> & { readonly handlers: readonly HandlerView[] }
 ): string[] {

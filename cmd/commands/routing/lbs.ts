@@ -43,7 +43,7 @@ async function run(options: ExplainOptions): Promise<void> {
   else describe(uid, answer)
 }
 
-/** The free connections of a gateway. */
+/** Formats a gateway's spare connection capacity. */
 function freeOf({ connections, capacity }: ChosenGateway): string {
   return capacity === 0 ? 'unknown' : `${capacity - connections} of ${capacity}`
 }

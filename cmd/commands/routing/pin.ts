@@ -68,7 +68,7 @@ function withPinned(command: Command): void {
     .option('--prefix <prefix>', 'prefix of a tenant, instead of a user')
 }
 
-/** Throws USAGE unless exactly one is given. */
+/** Throws USAGE unless exactly one of the uid, group, tenant and prefix is given. */
 function pinnedOf(uid: string | undefined, { group, tenant, prefix }: PinOptions): Pinned {
   const named = [uid, group, tenant, prefix].filter(name => name !== undefined)
   if (named.length !== 1) {

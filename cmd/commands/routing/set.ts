@@ -108,7 +108,10 @@ function isDeployment({ data, config }: SetOptions): boolean {
   return config === undefined && existsSync(dataFolder(data).connectFile)
 }
 
-/** @param prepare runs before `change`, on a deployment only. False: the command is complete. */
+/**
+ * @param prepare called before `change`, and only for a deployment. If it resolves with false, the
+ * command is complete.
+ */
 async function run(
   options: SetOptions,
   change: Change,
@@ -324,7 +327,7 @@ const setId = matching(
   '1 to 64 characters from A-Z a-z 0-9 . _ - and start with a letter or digit'
 )
 
-/** Shorter than other set names, because the names of its nodes begin with it. */
+/** A new set's id has a lower length limit than other set ids, because it prefixes node names. */
 const newSetId = matching(
   /^[A-Za-z0-9][A-Za-z0-9_-]{0,59}$/,
   '1 to 60 characters from A-Z a-z 0-9 _ - and start with a letter or digit'

@@ -85,7 +85,7 @@ async function watch(
   const end = signalWithTimeout(signals.stop, seconds && seconds * 1_000)
   if (!json) note(`watching the tables after epoch ${first.epoch}`)
   let table = first
-  /** Epoch → its first adoption. */
+  /** When each epoch was first adopted by any node. */
   const startsMs = new Map<number, number>()
   try {
     for await (const adoption of watchAdoptions(control, first.epoch, end)) {

@@ -35,7 +35,7 @@ interface PopulationFlags extends Omit<PopulationOptions, 'shape'> {
   readonly online: number
 }
 
-/** A load generator needs one local port per connection. */
+/** The limit on online users. A load generator needs one local port per connection. */
 export const onlineMax = 25_000
 
 export function configureBench(command: Command): void {
@@ -197,7 +197,7 @@ async function bench<O extends BenchOptions>(
   })
   signals.hurry.addEventListener('abort', () => process.exit(exitCodes.unreachable))
   const report = await suite({ ...options, onProgress }).finally(async () => {
-    // A stopped cluster causes errors, which are not shown.
+    // Suppress the errors that stopping the cluster causes.
     await stopping
     signals.release()
   })
@@ -263,7 +263,7 @@ function ms(value: number): string {
   return value.toFixed(value < 10 ? 2 : 1)
 }
 
-/** syncsPerOperation → syncs per operation, connectedMiB → connected MiB */
+/** Splits a camel-case name into words: `syncsPerOperation` becomes "syncs per operation". */
 function words(name: string): string {
   return name
     .replace(/MiB$/, ' MiB')

@@ -26,7 +26,7 @@ export class PendingJunit {
     this.#write(`The drill is still running, or was killed. Its last phase was: ${stage}`)
   }
 
-  /** The file now has results, which later errors must not replace. */
+  /** Marks the file as containing results, so that later errors do not overwrite it. */
   keep(): void {
     this.#hasVerdict = true
   }

@@ -37,7 +37,7 @@ function run(...words: string[]): void {
   command.parse(words, { from: 'user' })
 }
 
-/** More than one chunk of the reader. */
+/** A history that is longer than one read chunk. */
 const good = makeHistory({ seed: 1, operations: 3_000, users: 6, sessions: 6 })
 
 describe('ringset chaos check', () => {

@@ -6,7 +6,8 @@ import type { Command } from 'commander'
 export function configureLab(command: Command): void {
   withExample(withFoundData(command), 'ringset chaos lab')
   command.action(async ({ data }: DataOptions) => {
-    // Test users may still wait for a cluster that has stopped. The delay lets an error be printed.
+    // Force an exit, because test users may still be waiting for a stopped cluster. The delay
+    // leaves time to print an error.
     const exitSoon = () => setTimeout(() => process.exit(), 100).unref()
     await runLab(data, new StopSignals({ exitsOnHurry: false }).stop).finally(exitSoon)
   })

@@ -27,7 +27,7 @@ export function configureConsole(command: Command): void {
   })
 }
 
-/** The console's URLs. For an `up` cluster in demo mode, they contain its secret. */
+/** The console's URLs. For an `up` cluster in demo mode, they contain the console secret. */
 export function consoleLinks(local: RunningCluster | undefined, status: ClusterStatus): string[] {
   if (!status.entries.some(entry => entry.console)) return []
   const isDemo = local?.config.entry.signIn === 'demo'

@@ -24,7 +24,7 @@ interface DownloadOptions extends ConversationOptions {
   readonly output: string
 }
 
-/** Throws USAGE unless a message can have these files. */
+/** Throws USAGE unless these files can be attached to a message. */
 export function checkPaths(paths: readonly string[]): void {
   if (paths.length > fileLimits.filesPerMessage) {
     throw new RingsetError(
@@ -52,7 +52,7 @@ export async function withUploads<T>(
     for (const path of paths) uploaded.push(await upload(files, session, path))
     return await send(uploaded)
   } catch (error) {
-    // The cluster refuses this for a file whose message was stored after all.
+    // If the message was stored after all, the cluster refuses to discard its files.
     await Promise.allSettled(uploaded.map(file => files.discard(session, file)))
     throw error
   }
@@ -105,7 +105,7 @@ async function download(client: BasicClient, session: string, msgid: number, dir
 export async function saveFile(directory: string, name: string, body: ReadableStream) {
   const { path, handle } = await createFile(directory, name)
   const output = handle.createWriteStream()
-  // A partial file would look like a complete one.
+  // Delete a partial download at exit, because it would look like a complete file.
   const cancelRemoval = atExit(() => rmSync(path))
   await pipeline(body, output)
     .finally(cancelRemoval)
@@ -118,7 +118,7 @@ export async function saveFile(directory: string, name: string, body: ReadableSt
 
 /**
  * The sender chooses the name, so it must not escape the directory, create a hidden file or
- * overwrite one.
+ * overwrite an existing file.
  */
 async function createFile(directory: string, name: string) {
   const plain = safeName(name).replace(/^[.-]/, '_')

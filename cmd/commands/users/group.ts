@@ -55,7 +55,7 @@ type MembersOptions = GroupOptions & Pick<MemberQuery, 'only'> & { readonly limi
 type Target = ReturnType<typeof operatorGroup>
 type Change = (group: Target, operand: string[], options: GroupOptions) => Promise<GroupResult>
 
-/** The subcommands that take only users. */
+/** The subcommands whose arguments are just a list of users. */
 const userChanges = {
   add: 'add users, or approve their requests to join',
   remove: 'remove members',
@@ -182,7 +182,7 @@ function configureJoining(command: Command): void {
   onChange(leaving, group => group.leave())
 }
 
-/** A subcommand for users and operators. */
+/** Adds a subcommand that both users and operators can run. */
 function subcommand(parent: Command, usage: string, about: string, example: string): Command {
   const command = parent.command(usage).description(about)
   command.option('--as <uid>', 'uid of the acting user (default: act with all permissions)')

@@ -78,7 +78,10 @@ async function search(words: string, options: SearchOptions): Promise<void> {
     note('the archive, its index or a set is not available, so messages may be missing')
 }
 
-/** `2026-03-01 12:03 [team] #7 ann: hello`, or `[with bob]` for a direct conversation. */
+/**
+ * Formats a result as `2026-03-01 12:03 [team] #7 ann: hello`. A direct conversation is shown as
+ * `[with bob]`.
+ */
 function resultLine(message: Message, uid: string): string {
   const id = parseSession(message.session)
   const place = id.type === 'group' ? id.routingKey : `with ${peerOf(id, uid)}`

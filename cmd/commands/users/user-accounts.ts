@@ -30,7 +30,7 @@ interface LinkOptions extends ClusterOptions {
 
 const roles = ['administrator', 'viewer', 'none']
 
-/** The `ringset user` subcommands for accounts and their sign-ins. */
+/** Adds the `ringset user` subcommands for accounts and their sign-ins. */
 export function addAccountCommands(command: Command): void {
   const lifetime = (field: string): Option =>
     new Option('--hours <n>', `lifetime of the link (default: entry.accounts.${field})`).argParser(
@@ -130,7 +130,7 @@ async function createLink(
   print(link)
 }
 
-/** Empty while no entry point is running and none is configured. */
+/** Returns the chat page's URL, or an empty string if no entry point is running or configured. */
 export async function pageOf(control: ClusterControl): Promise<string> {
   const { nodes } = await control.sample()
   const urls = [

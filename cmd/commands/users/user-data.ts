@@ -31,7 +31,7 @@ interface EraseOptions extends UidOptions {
 const pollMs = 250
 const progressMs = 5_000
 
-/** `user export` and `user erase`. */
+/** Adds `user export` and `user erase`. */
 export function addUserDataCommands(user: Command): void {
   const exporting = user.command('export <uid>').description('print the data of a user as JSON')
   exporting.option('--save-files <dir>', 'also save the attachments there')
@@ -88,7 +88,10 @@ interface ExportedMessage {
   readonly files?: { readonly id: string; readonly name: string; path?: string | null }[]
 }
 
-/** Adds `path` to each file; null if it no longer exists. The user may be banned. */
+/**
+ * Downloads the attachments and sets each file's `path`, which is null if the file no longer
+ * exists. Works even if the user is banned.
+ */
 async function saveFiles(
   api: ApiCalls,
   messages: readonly object[],

@@ -14,7 +14,10 @@ interface GuestOptions extends ClusterOptions {
 
 const dayMs = 86_400_000
 
-/** Parses the end of a guest's access into ms since 1970. A date alone includes that day in UTC. */
+/**
+ * Parses the end of a guest's access into ms since 1970. A date without a time means the end of
+ * that day in UTC.
+ */
 function expiryMs(text: string): number {
   if (text === 'never') return 0
   const date = /^\d{4}-\d\d-\d\d/.exec(text)?.[0]
@@ -31,7 +34,9 @@ function expiryMs(text: string): number {
 export const untilOption = (): Option =>
   new Option('--until <date>', 'last day of access in UTC, a time, or never').argParser(expiryMs)
 
-/** The `ringset user` subcommands for guests. `ringset user invite --guest` creates one. */
+/**
+ * Adds the `ringset user` subcommands for guests, who are created by `ringset user invite --guest`.
+ */
 export function addGuestCommands(command: Command): void {
   const listing = command.command('guests').description('list the guests, with their groups')
   withCluster(listing, 'ringset user guests').action(listGuests)

@@ -23,7 +23,7 @@ const changes = {
   reactivate: 'undo a deactivation'
 }
 
-/** The `ringset user` subcommands for team links and deactivation. */
+/** Adds the `ringset user` subcommands for team links and deactivation. */
 export function addTeamCommands(command: Command): void {
   const creating = command
     .command('team-link')

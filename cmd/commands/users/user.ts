@@ -62,8 +62,8 @@ export function configureUser(command: Command): void {
 }
 
 /**
- * The cluster refuses a change for a mistyped uid. This adds a warning for an unknown one, and
- * covers the commands that only read. Rejects with USER_UNKNOWN.
+ * The cluster already refuses changes for a mistyped uid. This extends the check to read-only
+ * commands, and warns about unknown uids. Rejects with USER_UNKNOWN.
  */
 async function checkUser(uid: string | undefined, options: UidOptions) {
   if (options.exact || uid === undefined) return

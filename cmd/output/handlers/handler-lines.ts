@@ -13,7 +13,7 @@ export const runningText = ({ pending, concurrency }: HandlerView): string =>
 
 /**
  * A table with the rate, the errors and the latency of each handler and version in the last 30 s.
- * @param whomOf the text of an extra column, which says whom a version serves.
+ * @param whomOf returns the text for an extra column that shows which users a version serves.
  */
 export function statsLines(
   stats: readonly HandlerStatsView[],

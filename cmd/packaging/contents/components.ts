@@ -13,7 +13,7 @@ export interface Component {
   readonly version: string
   /** The licence, as an SPDX expression. */
   readonly license: string
-  /** The texts that must accompany a copy. */
+  /** The notices that must accompany a redistributed copy. */
   readonly notice: string
   /** The package URL (ECMA-427), by which scanners find advisories. */
   readonly purl: string
@@ -23,7 +23,7 @@ export interface Component {
   readonly folder?: string
 }
 
-/** The licences under which ringset may ship a library. Any other one needs a review first. */
+/** The licences under which ringset may ship a library. Any other licence needs a review first. */
 const accepted = new Set([
   ...['0BSD', 'Apache-2.0', 'BlueOak-1.0.0', 'BSD-2-Clause', 'BSD-3-Clause', 'CC0-1.0', 'ISC'],
   ...['MIT', 'MIT-0', 'MPL-2.0', 'OFL-1.1', 'Python-2.0', 'Unlicense', 'Zlib']
@@ -99,7 +99,10 @@ export function nodeComponent(licensePath: string): Component {
   }
 }
 
-/** Some libraries have their licence in the README. The others get the standard text. */
+/**
+ * Finds the licence text of a library without a licence file. Uses the README if it contains the
+ * licence, and the standard text otherwise.
+ */
 function textsWithoutFile({ author }: Manifest, ids: string[], readme: string): string[] {
   const section = /^#* *licen[cs]e\s*\n[\s\S]*/im.exec(readme)?.[0]
   if (section?.includes('Permission is hereby granted')) return [section]

@@ -19,14 +19,16 @@ export interface Artefact {
   readonly libraries: readonly string[]
   /** The components of the artefact that are not from npm. */
   readonly others?: readonly Component[]
-  /** The folders of the libraries that npm installs beside it. They get only a notice. */
+  /**
+   * The folders of the libraries that npm installs alongside the artefact. They get only a notice.
+   */
   readonly installed?: readonly string[]
 }
 
 /**
  * Writes both files into `folder`.
  *
- * @param prefix is prepended to their names, if the artefact shares its folder with others
+ * @param prefix a prefix for both file names, for artefacts that share a folder.
  */
 export function writeContents(folder: string, artefact: Artefact, prefix = ''): void {
   const { name, libraries, others = [], installed = [] } = artefact
@@ -46,7 +48,7 @@ export function listedLibraries(folder: string, prefix = ''): string[] {
     .flatMap(({ name, value }) => (name === folderProperty ? join(root, value) : []))
 }
 
-/** npm may install one version of a library in several folders. */
+/** Removes duplicates, because npm may install the same library version in several folders. */
 function distinct(components: readonly Component[]): Component[] {
   const byPurl = new Map(components.map(component => [component.purl, component]))
   return [...byPurl.keys()].sort().map(purl => byPurl.get(purl)!)

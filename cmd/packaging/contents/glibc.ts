@@ -5,9 +5,9 @@ import { join } from 'node:path'
 const machineOf = (binary: Buffer): number => binary.readUInt16LE(18)
 
 /**
- * The oldest glibc on which the archive in `folder` runs, such as `2.28`: the highest version of a
- * symbol that its Node.js or a native module for the same CPU needs. Undefined if they do not use
- * glibc.
+ * Returns the oldest glibc version that can run the archive in `folder`, such as `2.28`. This is
+ * the highest symbol version required by its Node.js binary or its native modules for the same CPU.
+ * Returns undefined if they do not use glibc.
  */
 export function neededGlibc(folder: string): string | undefined {
   const node = readFileSync(join(folder, 'node'))

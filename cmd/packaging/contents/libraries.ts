@@ -34,7 +34,7 @@ export function librariesOf(paths: Iterable<string>): string[] {
  * A Rolldown and Vite plugin that adds the sources of the output to `paths`. The sources of assets
  * are included, because a font or a data file has a licence too.
  *
- * @param base the folder to which the bundler's paths of assets are relative
+ * @param base the folder against which the bundler's asset paths are resolved.
  */
 export function recordSources(paths: Set<string>, base: string): Plugin {
   return {
@@ -49,7 +49,9 @@ export function recordSources(paths: Set<string>, base: string): Plugin {
   }
 }
 
-/** The sources that have code in the output of esbuild, which ran in the folder `base`. */
+/**
+ * Returns the sources that contributed code to esbuild's output. `base` is its working directory.
+ */
 export function sourcesOf({ outputs }: Metafile, base: string): string[] {
   return Object.values(outputs)
     .flatMap(output => Object.entries(output.inputs))

@@ -54,7 +54,9 @@ ${rows.join('')}]
 `
 }
 
-/** A feature that reused a name would replace the other's error or access rules. */
+/**
+ * Rejects duplicate names, which would let one feature replace another's errors or access rules.
+ */
 function refuseDuplicates(features: readonly NodeFeature[]): void {
   const core = {
     name: 'the core',
