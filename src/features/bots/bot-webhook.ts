@@ -39,7 +39,7 @@ const skippingStatuses = [400, 413, 422]
 const blankSync = { share: 0, cursors: [], fromNewest: false, position: undefined, skip: 0 }
 
 interface Backlog {
-  /** The conversation has changed since its last read began. */
+  /** Whether the conversation has changed since its last read began. */
   isChanged: boolean
   isActive: boolean
   failures: number
@@ -66,7 +66,10 @@ export class BotWebhook {
   #error: string | undefined
   #leasedUntilMs = 0
   #activeCount = 0
-  /** A drained node gets a lease only if no other node has taken it, and then keeps it. */
+  /**
+   * Whether this node was already drained when it took the lease. A drained node acquires a lease
+   * only if no other node has taken it, but then keeps the lease.
+   */
   readonly #isLastResort: boolean
 
   constructor(context: ServiceContext, uid: string, closing: AbortSignal) {
@@ -79,7 +82,7 @@ export class BotWebhook {
     this.#cursors = context.records.collection(botRecords.cursor)
   }
 
-  /** Takes a lease that is due, and continues in the background. */
+  /** Acquires a lease that is due, and starts delivering in the background. */
   async start({ value, version }: Item<BotDelivery>): Promise<void> {
     const { clock } = this.#context
     this.#position = value.position
@@ -102,7 +105,7 @@ export class BotWebhook {
 
   async #repeat(pauseMs: number, step: () => Promise<void>): Promise<void> {
     while (this.#hasLease) {
-      // The health checks report an unresponsive set.
+      // Ignore errors, because the health checks already report unresponsive sets.
       await step().catch(() => {})
       await pause(pauseMs, this.#closing)
     }
@@ -184,7 +187,7 @@ export class BotWebhook {
     if (backlog.failures === 0) this.#serveDue()
   }
 
-  /** False if there was nothing to read. */
+  /** Sends the next page. Returns false if there was nothing to read. */
   async #sendPage(session: string): Promise<boolean> {
     const uid = this.#uid
     const { sinceMs } = this.#webhook!
@@ -273,7 +276,9 @@ function eventFor(
   }
 }
 
-/** A second copy of a long text would make the event too large. */
+/**
+ * Truncates the command text, because a second copy of a long text would make the event too large.
+ */
 function commandText(text: string): { text: string; truncated?: true } {
   if (text.length <= commandCharacters) return { text }
   return { text: text.slice(0, commandCharacters).replace(/\p{Cs}$/u, ''), truncated: true }

@@ -35,7 +35,7 @@ const botKeyPrefix = 'rsb_'
 
 export interface BotChange {
   readonly newKey: boolean
-  /** Empty removes the webhook. */
+  /** An empty string removes the webhook. */
   readonly webhookUrl?: string | undefined
   readonly isTrusted: boolean
 }
@@ -54,7 +54,7 @@ export class Bots {
     this.#deliveries = context.records.collection(botRecords.delivery)
   }
 
-  /** Also returns undefined for a banned or deactivated bot. */
+  /** Returns the bot, or undefined if it does not exist, is banned or is deactivated. */
   async active(uid: string): Promise<StoredBot | undefined> {
     requireOpen(this.#context.table().table, uid)
     const bot = await this.#bots.get(uid, uid)
@@ -88,8 +88,8 @@ export class Bots {
   }
 
   /**
-   * Revokes the key, which serves as the bot's sign-in. Rejects with BAD_REQUEST for the member of
-   * an incoming webhook, whose URL is invalidated only by removal or a ban.
+   * Revokes the key, which serves as the bot's sign-in. Rejects with BAD_REQUEST for an incoming
+   * webhook's bot, because a webhook URL is invalidated only by removal or a ban.
    */
   async signOut(uid: string): Promise<void> {
     if (/hook:[^:]+:bot$/.test(uid)) {
@@ -114,7 +114,10 @@ export class Bots {
     await records.write(uid, [this.#bots.deleting(uid), this.#commands.deleting('')])
   }
 
-  /** Sorted by uid. @param prefix a tenant prefix. */
+  /**
+   * Lists bots, sorted by uid.
+   * @param prefix restricts the list to the tenant with this prefix.
+   */
   async list(after: string | undefined, prefix = '') {
     const { items, ...page } = await this.#bots.find({
       after,
@@ -125,7 +128,7 @@ export class Bots {
     const bots = items.map(async ({ owner: uid, value }) => ({
       uid,
       createdAtMs: value.createdAtMs,
-      // The rest of an address may be a secret.
+      // Show only the origin, because the rest of the URL may be secret.
       webhookOrigin: value.webhook && new URL(value.webhook.url).origin,
       webhookError: (await this.#deliveries.get(uid))?.value.error,
       commands: await this.commands(uid)
@@ -138,8 +141,8 @@ export class Bots {
   }
 
   /**
-   * Rejects with BAD_REQUEST and ACCOUNT_NOT_FOUND. @param author the bot, unless the caller is a
-   * back end.
+   * Rejects with BAD_REQUEST and ACCOUNT_NOT_FOUND. @param author makes calls as the bot. Omitted
+   * if the caller is a back end.
    */
   async setCommands(
     uid: string,
@@ -165,7 +168,7 @@ export class Bots {
       place: p2pSession(uid, uid),
       text
     })
-    // A rewritten text cannot be split back into commands.
+    // Refuse if the hook rewrote the text, because it cannot be split back into commands.
     if ((allowed ?? text) !== text) throw new RingsetError('MESSAGE_REFUSED')
     await this.#commands.put(uid, '', cleaned)
   }
@@ -206,7 +209,7 @@ export class Bots {
   }
 }
 
-/** The bot that a key names. The key is not checked. */
+/** Extracts the bot's uid from a key, without verifying the key. */
 function uidOfBotKey(key: string): string | undefined {
   const uid = Buffer.from(key.slice(botKeyPrefix.length).split('.')[0]!, 'base64url').toString()
   return isUid(uid) && isBotUid(uid) ? uid : undefined

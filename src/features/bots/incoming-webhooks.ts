@@ -24,7 +24,10 @@ export const webhookLimits = {
 
 const idOf = (secretHash: string): string => secretHash.slice(0, 12)
 
-/** Secret URLs that post to one group. Each has its own member, a bot without a key. */
+/**
+ * Secret URLs that post to one group. Each webhook posts as a dedicated group member, which is a
+ * bot without a key.
+ */
 export class IncomingWebhooks {
   readonly #context: ServiceContext
   readonly #webhooks: Collection<StoredWebhook>
@@ -112,7 +115,7 @@ export class IncomingWebhooks {
   }
 
   /**
-   * @param request is parsed only for a valid address.
+   * @param request the request body. It is parsed only if the webhook URL is valid.
    * @returns the mentions that notify no one. The message is stored without them.
    */
   async post(
@@ -163,7 +166,7 @@ export class IncomingWebhooks {
     return unreached
   }
 
-  /** The member with this handle, or else this uid. An alert must not fail because of a mention. */
+  /** Finds a member by handle, or else by uid. A bad mention must not cause the post to fail. */
   async #member(group: string, name: string, viewer: string): Promise<string | undefined> {
     const { asUser, directory } = this.#context
     const uid = (await directory.resolve(name, viewer).catch(() => undefined))?.uid ?? name
@@ -180,7 +183,7 @@ export class IncomingWebhooks {
     const { directory } = this.#context
     const view = this.#context.table()
     const prefix = directory.prefixOf(admin)
-    // No bot with a key can have a uid with two colons.
+    // The two colons avoid collisions, because ordinary bots cannot have such a uid.
     const uidOf = (id: string): string => `${prefix}hook:${id}${botSuffix}`
     const wanted = view.slotOf(directory.prefixOf(group) === prefix ? group : admin)
     return uidOf(placedId(view.table!.slotCount, id => view.slotOf(uidOf(id)) === wanted))
@@ -188,7 +191,7 @@ export class IncomingWebhooks {
 
   /**
    * The member with whose permissions the webhook posts: its creator, or the admin who has taken it
-   * over. Undefined while it is suspended. It stores what has changed.
+   * over. Returns undefined while the webhook is suspended. Any changes are saved to the record.
    */
   async #managerOf({ owner: group, key, value, version }: Item<StoredWebhook>) {
     const { uid, createdBy, managedBy = createdBy, isBanned: wasBanned = false } = value
@@ -207,7 +210,7 @@ export class IncomingWebhooks {
       const isActive = ofManager === 'active' || ofManager === 'unknown'
       const mayPost = isActive && !this.#isSeparated(managedBy, group)
       if (mayPost && (await this.#context.asUser(managedBy).roleIn(group))) manager = managedBy
-      // The creator knows the address. It must not outlast a ban, or the creator's membership.
+      // The creator knows the URL, so it must stop working after a ban or when the creator leaves.
       else if (!isActive || managedBy !== createdBy) manager = await this.#activeAdmin(group)
     }
     if (hasBan !== wasBanned || (manager ?? managedBy) !== managedBy) {
@@ -217,7 +220,7 @@ export class IncomingWebhooks {
     return manager
   }
 
-  /** Prefers the owner. */
+  /** Finds an active admin, preferring the group's owner. */
   async #activeAdmin(group: string): Promise<string | undefined> {
     const { asBackend } = this.#context
     for (const { uid } of await asBackend().group(group).members({ only: 'admins' })) {
@@ -228,8 +231,8 @@ export class IncomingWebhooks {
   }
 
   /**
-   * `revoked`: the user is banned, is a guest now, or was erased. A deactivation also bans the
-   * user, but not for abuse.
+   * `revoked` means that the user is banned, is a guest now, or was erased. A deactivation also
+   * bans the user, but not for abuse.
    * @param sinceMs an erasure since this time counts even if version 3.0 has reused the uid.
    */
   async #stateOf(
@@ -254,7 +257,9 @@ export class IncomingWebhooks {
     }
   }
 
-  /** A member can belong to another tenant, if that tenant or its isolation is newer. */
+  /**
+   * A member can belong to another tenant, if the membership predates that tenant or its isolation.
+   */
   #isSeparated(uid: string, group: string): boolean {
     const { config, directory } = this.#context
     return config.cluster.isolateTenants && directory.prefixOf(uid) !== directory.prefixOf(group)

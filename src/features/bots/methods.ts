@@ -25,7 +25,7 @@ const botsMax = 50
 
 const names = ({ uid }: { readonly uid: string }): string[] => [uid]
 
-/** The suffix may be omitted. */
+/** Resolves a bot's uid, in which the bot suffix may be omitted. */
 function resolve<Request extends { readonly uid: string }>(request: Request): Request {
   const name = isBotUid(request.uid) ? request.uid.slice(0, -botSuffix.length) : request.uid
   return { ...request, uid: name + botSuffix }

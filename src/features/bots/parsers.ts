@@ -8,5 +8,5 @@ export const parsers = { slackPostText }
 
 export type PostParser = ParserThread<typeof parsers>
 
-// The user of the first job must not be charged for this.
+// Load the emoji up front, so that the first job's user is not charged for it.
 void slackEmoji().then(() => serveParsers(parsers))

@@ -7,7 +7,7 @@ export type BotCommand = z.output<typeof botCommand>
 const bot = z.looseObject({
   keyHash: z.string(),
   createdAtMs: z.number(),
-  /** `isTrusted`: an operator has given the address, so it may be a private one. */
+  /** `isTrusted` means that an operator supplied the URL, so it may point to a private address. */
   webhook: z
     .object({ url: z.string(), secret: z.string(), sinceMs: z.number(), isTrusted: z.boolean() })
     .optional()
@@ -15,9 +15,9 @@ const bot = z.looseObject({
 export type StoredBot = z.output<typeof bot>
 
 const delivery = z.object({
-  /** Random for each holder of the lease. */
+  /** A random id that identifies the lease holder. */
   holder: z.string(),
-  /** All earlier changes to the bot's conversations are delivered. */
+  /** The position up to which all changes to the bot's conversations have been delivered. */
   position: z.object({ slotEpoch: z.number(), index: z.number() }).optional(),
   error: z.string().optional()
 })
@@ -29,9 +29,9 @@ const incomingWebhook = z.looseObject({
   secretHash: z.string(),
   createdBy: z.string(),
   createdAtMs: z.number(),
-  /** The admin who has taken it over from its creator. */
+  /** The admin who has taken the webhook over from its creator. */
   managedBy: z.string().optional(),
-  /** The result of the last ban check. It applies while a user's set is down. */
+  /** The result of the last ban check. It is used as a fallback while the user's set is down. */
   isBanned: z.boolean().optional()
 })
 export type StoredWebhook = z.output<typeof incomingWebhook>
@@ -43,7 +43,7 @@ export type PieceHashes = z.output<typeof pieceHashes>
 const stream = z.looseObject({
   session: z.string(),
   from: z.string(),
-  /** Random. The sender may reuse its own id later. */
+  /** A random id. The sender's own id is not unique, because the sender may reuse it later. */
   id: z.string(),
   beganAtMs: z.number(),
   replyTo: z.number().optional(),
@@ -81,7 +81,7 @@ export const botRecords = {
   bot: collection({
     name: 'local-bot',
     credentials: {
-      // It changes only when the bot is deleted, so a restore deletes the record again.
+      // This field changes only when the bot is deleted, so a restore deletes the record again.
       createdAtMs: { title: 'deleted bots', deletes: 'record' },
       keyHash: { title: 'bot keys', deletes: 'text', isListed: true },
       'webhook.secret': { title: 'bot webhooks', deletes: 'field', isListed: true }
@@ -97,7 +97,7 @@ export const botRecords = {
     erasure: 'owner',
     export: 'operational'
   }),
-  /** One record: the lease of the entry point that calls the bot's webhook. */
+  /** A single record with the lease held by the entry point that calls the bot's webhook. */
   delivery: collection({
     name: 'bot-delivery',
     schema: delivery,
@@ -105,7 +105,7 @@ export const botRecords = {
     erasure: 'owner',
     export: 'operational'
   }),
-  /** By session: the last msgid that the webhook has received. */
+  /** The last msgid delivered to the webhook, keyed by session. */
   cursor: collection({
     name: 'bot-cursor',
     // There is one cursor for each conversation. Hitting a quota would stop deliveries.
@@ -123,7 +123,10 @@ export const botRecords = {
     erasure: 'kept',
     export: 'secret'
   }),
-  /** The owner is the session's routing key. A stream that is due is interrupted. */
+  /**
+   * The owner is the session's routing key. If the record becomes due, the stream is ended as
+   * interrupted.
+   */
   stream: collection({
     name: 'stream',
     schema: stream,

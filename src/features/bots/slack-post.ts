@@ -11,7 +11,7 @@ import { asFields, cutToBytes, slackMessageText } from '#slack-format/slack-text
  * same length.
  */
 export const postLimits = { characters: 40_000, values: 5_000, depth: 32, mentions: 20 } as const
-/** Upper bounds of what mentions add to the text of a structured message. */
+/** Upper bounds on the bytes that mentions add to a structured message. */
 const structureBytes = 64
 const mentionBytes = 66
 
@@ -69,7 +69,7 @@ async function payloadOf(request: Buffer, contentType: string): Promise<unknown>
   throw new RingsetError('BAD_REQUEST', 'a string contains an unpaired surrogate')
 }
 
-/** Some senders encode their form as JSON, so that the message is in its field `payload`. */
+/** Unwraps the message from a `payload` field, for senders that encode their form as JSON. */
 function unwrapped(body: unknown): unknown {
   const { payload, text, blocks, attachments } = asFields(body)
   if (!payload || text || blocks || attachments) return body
@@ -87,7 +87,9 @@ async function multipartPayload(request: Buffer, contentType: string): Promise<B
   throw new RingsetError('BAD_REQUEST', 'the form field `payload` is not UTF-8')
 }
 
-/** The bytes of the `payload` field of a form. `URLSearchParams` would read them as UTF-8. */
+/**
+ * Extracts the raw bytes of a form's `payload` field. `URLSearchParams` would decode them as UTF-8.
+ */
 function formPayload(request: Buffer): Buffer | undefined {
   const bytes = request.toString('latin1')
   if (/^(?:\xef\xbb\xbf)?\s*\{/.test(bytes)) return undefined
@@ -113,7 +115,7 @@ function bounded(whole: unknown): { value: unknown; isCut: boolean } {
     if (typeof value !== 'object' || value === null) return value
     const entries: [string | number, unknown][] = []
     for (const [key, item] of Array.isArray(value) ? value.entries() : Object.entries(value)) {
-      // The type may follow the text that has reached the limit.
+      // Always keep `type`, because it may come after the text that reached the limit.
       if (key === 'type' && typeof item === 'string') entries.push([key, item])
       else if (values-- > 0 && depth < postLimits.depth) entries.push([key, copy(item, depth + 1)])
       else {

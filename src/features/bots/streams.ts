@@ -27,10 +27,10 @@ export const streamLimits = {
   endedMs: 3_600_000
 } as const
 
-/** A chunk fits into a record even if JSON escapes each character. */
+/** The chunk length. A chunk fits into a record even if JSON escapes every character. */
 const chunkLength = 400
 const hashesPerBlock = 32
-/** The part of a message's body that is not its text. */
+/** The bytes reserved for everything in a message body except its text. */
 const envelopeBytes = 128
 
 export interface Piece {
@@ -57,8 +57,9 @@ function hashOf(streamId: string, { index, text, last, replyTo, thread }: Piece)
 }
 
 /**
- * The text that a piece adds, and the first half of a surrogate pair at its end, which waits for
- * the next piece. Throws BAD_REQUEST for a half that no piece can complete.
+ * Returns the text that a piece adds. A trailing high surrogate is returned separately as `half`,
+ * and held back for the next piece. Throws BAD_REQUEST for a lone surrogate that no piece can
+ * complete.
  */
 function wholeCharacters(before: StoredStream, piece: Piece): { text: string; half?: string } {
   const joined = (before.half ?? '') + piece.text
@@ -88,7 +89,7 @@ export class Streams {
     this.#ends = context.records.collection(botRecords.streamEnd)
   }
 
-  /** Makes this process end the streams whose sender has stopped. */
+  /** Registers the task that ends streams whose sender has stopped. */
   handleTasks(): void {
     this.#context.records.onDue(this.#streams, async ({ owner, key, value, version, dueAtMs }) => {
       const ended = {
@@ -102,8 +103,8 @@ export class Streams {
 
   /**
    * Adds a piece; a retry has no effect. Returns the message after the last piece. Rejects with
-   * IDEMPOTENCY_KEY_REUSED, STREAM_ENDED, BAD_REQUEST, BODY_TOO_LARGE, and the refusals of a
-   * message.
+   * IDEMPOTENCY_KEY_REUSED, STREAM_ENDED, BAD_REQUEST, BODY_TOO_LARGE, and any error with which a
+   * message can be refused.
    * @param onSignal receives the number of members to whom the piece is sent.
    */
   async add(piece: Piece, onSignal: (memberCount: number) => void): Promise<StreamEnd['sent']> {
@@ -176,7 +177,9 @@ export class Streams {
     throw new RingsetError('IDEMPOTENCY_KEY_REUSED', text)
   }
 
-  /** Adds the hash of a piece to the stream. Returns the write of a block that is now complete. */
+  /**
+   * Adds a piece's hash to the stream. If a block of hashes is complete, returns the write for it.
+   */
   #addHash(stream: StoredStream, piece: Piece): RecordChange[] {
     const { id, digests = {} } = stream
     const block = blockOf(Number(Object.keys(digests)[0] ?? piece.index))
@@ -250,7 +253,7 @@ export class Streams {
     )
     if (!(await records.write(owner, changes))) return conflict
     if (this.#isWithheld(stream)) this.#signal(stream, 0, '')
-    // After a larger piece, readers find a gap and request the text.
+    // A piece too large for a signal is omitted. Readers notice the gap and fetch the text.
     else if (addedBytes > signalPieceBytes) this.#signal(stream, lengthOf(stream), '')
     else this.#signal(stream, lengthOf(before), text)
     return stream
@@ -259,7 +262,7 @@ export class Streams {
   /** Each step is idempotent. The stream's record remains a task until the last step. */
   async #end({ owner, key }: Place, stream: StoredStream): Promise<StreamEnd> {
     const { clock, records } = this.#context
-    // Chunks are deleted only after the end is stored, so without it this text is complete.
+    // Chunks are deleted only after the end is stored, so until then this text is complete.
     const text = await this.#textOf(owner, stream)
     const { id, pieces, digests } = stream
     const end = await this.#ends.update(

@@ -30,7 +30,8 @@ export class ActiveCalls {
   }
 
   /**
-   * Call it before the device joins. Rejects with CALL_NOT_ALLOWED if the call limit is reached.
+   * Records the call for the user, and must be called before the device joins. Rejects with
+   * CALL_NOT_ALLOWED if the call limit is reached.
    */
   take({ uid, leg }: Device, { id }: CallTarget): Promise<void> {
     return compareAndSet<void>(async () => {

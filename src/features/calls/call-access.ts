@@ -83,7 +83,7 @@ export class CallAccess {
     return undefined
   }
 
-  /** Rejects with the refusal that a message would get. */
+  /** Rejects with the same error that sending a message would cause. */
   async checkMember(uid: string, place: CallTarget): Promise<void> {
     const { config, asBackend } = this.#context
     await this.checkReader(uid, place)
@@ -127,7 +127,8 @@ export class CallAccess {
   }
 
   /**
-   * Returns the members who have lost permission to take part. Rejects if the home does not answer.
+   * Returns the members who have lost permission to take part. Rejects if the home set does not
+   * respond.
    */
   async findExcluded(uids: readonly string[], place: CallTarget): Promise<string[]> {
     const isRefused = (error: unknown): true => {

@@ -82,8 +82,9 @@ export function noticesOf(call: StoredCall): Notice[] {
   if (end === undefined) return notices
   const { reason, sipStatus } = end
   const { durationMs } = infoOf(call, 0)
-  // The user who has started a conference may have left its group. A message from the callee would
-  // make the caller a contact, so the caller also reports that the call was declined.
+  // A conference's notice has no sender, because its initiator may have left the group. A message
+  // from the callee would make the caller a contact, so the caller also reports that the call was
+  // declined.
   const sender = callee === undefined ? '' : from
   const step = reason === 'missed' || reason === 'busy' ? 'missed' : 'ended'
   const last = notice(step, sender, endText(reason, durationMs), {

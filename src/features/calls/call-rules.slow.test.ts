@@ -9,7 +9,7 @@ import type { StoredCall } from './records.ts'
 const types = ['start', 'answer', 'decline', 'leave', 'report', 'remove', 'check'] as const
 const media = { isMuted: false, video: 'camera', feed: 9_999 } as const
 
-/** One place. A device is named `UID:N`. */
+/** Simulates the calls in one place. Devices are named `UID:N`. */
 class CallTarget {
   call: StoredCall | undefined
   nowMs = 1_800_000_000_000
@@ -44,7 +44,7 @@ class CallTarget {
     }
   }
 
-  /** The task runs, and these devices report. */
+  /** Advances time, while the task runs and these devices send heartbeats. */
   pass(timeMs: number, ...devices: string[]): void {
     for (const endMs = this.nowMs + timeMs; this.nowMs < endMs; ) {
       this.nowMs += checkMs

@@ -31,7 +31,7 @@ const outageMs = 20_000
  * call.
  */
 const doubtMs = 15_000
-/** After this long, a device can no longer declare that the call has never connected. */
+/** After this long, a device can no longer declare that the call never connected. */
 const connectingMs = 75_000
 const formerLegsMax = 16
 
@@ -54,7 +54,7 @@ export type CallEvent =
       readonly call: NewCall
       readonly isPeerBusy: boolean
     } & SignedInDevice)
-  /** Starts `call`, unless the place already has one. */
+  /** Starts `call`, unless the place already has a call. */
   | { readonly type: 'dial-out'; readonly call: DialOut }
   | PollEvent
   | ({ readonly type: 'answer'; readonly id: string } & SignedInDevice)
@@ -68,7 +68,7 @@ export type CallEvent =
       readonly reason: EndReason
       readonly sipStatus?: number | undefined
     }
-  /** `picked-up`: by a phone. `check`: the task runs. */
+  /** `picked-up` means that a phone answered. `check` is a run of the call's task. */
   | { readonly type: 'picked-up' | 'check'; readonly id: string }
 
 export const memberOf = (call: StoredCall, { uid, leg }: Device): StoredMember | undefined =>
@@ -140,7 +140,7 @@ function start(
   nowMs: number
 ): StoredCall {
   if (before?.formerLegs.includes(event.leg)) {
-    // The response to the first attempt was lost.
+    // This is a retry, because the response to the first attempt was lost.
     if (before.end) return before
     throw new RingsetError('CALL_OVER')
   }

@@ -18,7 +18,7 @@ import { callRecords, type StoredCall, type StoredMember } from './records.ts'
 import { type DialOut, isDialOut, leaseMs } from './telephones/dial-out-rules.ts'
 import { TrunkRefusals } from './telephones/trunk-refusals.ts'
 
-/** Whether a sign-in has ended, or its user is banned. */
+/** Whether a sign-in has been revoked or has expired, or its user is banned. */
 type HasEnded = (caller: Caller) => Promise<boolean>
 
 /** How long an ended call is kept for devices that query it late. */
@@ -51,7 +51,8 @@ export class CallStore {
   }
 
   /**
-   * @param takeOver receives a running dial-out whose lease has expired. It must write the record.
+   * @param takeOver called for a running dial-out whose lease has expired. It must write the call's
+   * record.
    */
   runTasks(hasEnded: HasEnded, takeOver: (call: DialOut) => Promise<void>): void {
     this.#context.records.onDue(this.#calls, ({ value }) => {
@@ -79,7 +80,8 @@ export class CallStore {
 
   /**
    * Rejects with the errors of `applyEvent`.
-   * @param withNew a change at the owner of the place, which is written together with a new call.
+   * @param withNew an extra change to write together with a new call. Its record must have the same
+   * owner as the place.
    */
   async apply(place: CallTarget, event: CallEvent, withNew?: RecordChange): Promise<StoredCall> {
     let hasEffects = false
@@ -121,8 +123,8 @@ export class CallStore {
   }
 
   /**
-   * The link on which a device sends, or receives another leg. A restored cluster uses different
-   * link names.
+   * Returns the media link on which a device sends its own media or receives another leg's. A
+   * restored cluster uses different link names.
    */
   linkOf({ id, generation }: StoredCall, leg: string, source = leg): MediaLink {
     const room = `${this.#context.table().table!.clusterId}/${id}/${generation}`
@@ -210,7 +212,7 @@ export class CallStore {
     if (end && call.kind !== 'phone') await server.closeRoom(room)
   }
 
-  /** The record is deleted afterwards, unless this writes it. */
+  /** Runs the call's task. The record is deleted afterwards, unless the task rewrites it. */
   async #check(due: StoredCall, hasEnded: HasEnded): Promise<void> {
     const { id } = due
     const place = callTargetOf(due.place)
@@ -220,7 +222,7 @@ export class CallStore {
       call.kind === 'phone' &&
       this.nowMs() - call.startedAtMs > this.#context.config.calls.phone.maxDurationMs
     if (isTooLong) await this.apply(place, { type: 'end', id, reason: 'stopped' })
-    // These may wait for a server that is down. The next run retries them.
+    // Do not await these, because they may hang on a failed server. The next run retries them.
     void Promise.allSettled([
       this.#removeSignedOut(place, call, hasEnded),
       this.#silenceIfRefused(place, call),
@@ -240,7 +242,7 @@ export class CallStore {
     await Promise.allSettled(members.map(remove))
   }
 
-  /** The callee may block the caller while it rings. */
+  /** Stops the ringing if the callee has blocked the caller since the call started. */
   async #silenceIfRefused(place: CallTarget, call: StoredCall): Promise<void> {
     const rings = (one: StoredCall) => !one.end && !one.isSilent && one.answeredAtMs === undefined
     if (call.kind !== 'pair' || !rings(call) || (await this.access.mayRing(call.from, place)))
@@ -250,7 +252,7 @@ export class CallStore {
 
   async #replaceServer(place: CallTarget, call: StoredCall): Promise<void> {
     if (call.end || !call.server || !(await this.servers.problemOf(call.server))) return
-    // Another server would have to dial again.
+    // A phone call cannot fail over, because another server would have to dial again.
     if (call.kind === 'phone')
       return void (await this.apply(place, { type: 'end', id: call.id, reason: 'lost' }))
     const server = await this.servers.choose(call)

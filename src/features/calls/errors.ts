@@ -1,6 +1,6 @@
 import { refusal } from '@ringset/core/base/error-codes/error-code-entry.ts'
 
-/** Errors of calls. */
+/** The error codes for calls. */
 export const errors = {
   CALL_NOT_ALLOWED: {
     ...refusal(

@@ -114,6 +114,6 @@ export const callApi: ApiExtension<CallState> = {
     const calls = new CallStore(context)
     return { calls, dialOuts: new DialOuts(context, calls) }
   },
-  // Other nodes take the dial-outs over.
+  // Other nodes will take over the running dial-outs.
   close: ({ dialOuts }) => dialOuts.close()
 }

@@ -29,7 +29,7 @@ const telephone = z.object({
   /** The handles of the phone at the media server. They are missing until the number is dialed. */
   handles: z.object({ phone: z.number(), mixer: z.number() }).optional(),
   answeredAtMs: z.number().optional(),
-  /** How often the trunk has refused the session timer as too short. */
+  /** How many times the trunk has refused the session timer as too short. */
   timerRefusals: z.number().optional(),
   /** Whether the phone's audio has reached the mixer. */
   isMixed: z.boolean().optional(),
@@ -46,7 +46,9 @@ const dialOut = z.object({
   limitAtMs: z.number(),
   /** The media server hangs up this long after the last request for a phone. */
   linkTimeoutMs: z.number(),
-  /** The loop that has the lease to poll the media server. It renews `checkedAtMs`. */
+  /**
+   * The id of the loop that holds the lease for polling the media server. It renews `checkedAtMs`.
+   */
   poller: z.string()
 })
 
@@ -60,27 +62,29 @@ const call = z.object({
   answeredAtMs: z.number().optional(),
   end: end.optional(),
   members: z.array(member),
-  /** The newest legs that have left this place. A late request cannot bring them back. */
+  /**
+   * The legs that left most recently. They are kept so that a delayed request cannot re-add them.
+   */
   formerLegs: z.array(z.string()),
   /** Legs that have left, and may still have connections to the media server. */
   unrevoked: z.array(z.string()),
   /** How many of the call's notices have been posted to the conversation. */
   announced: z.number(),
-  /** The last run of its task, and the end of the cluster's last outage. */
+  /** When the call's task last ran, and when the cluster's last outage ended. */
   checkedAtMs: z.number(),
   resumedAtMs: z.number(),
-  /** The callee's devices do not ring, because of a block or a privacy setting. */
+  /** If true, the callee's devices do not ring, because of a block or a privacy setting. */
   isSilent: z.boolean().optional(),
   /** The id of the media server. */
   server: z.string().optional(),
   generation: z.number(),
-  /** The version of the group for which all members were checked. */
+  /** The group version at which all members were last checked. */
   groupVersion: z.number().optional(),
-  /** The stream comes from an encoder, over SRTP. */
+  /** Whether the stream comes from an encoder, over SRTP. */
   hasEncoder: z.boolean().optional(),
   number: z.string().optional(),
   isDialed: z.boolean().optional(),
-  /** A phone conference, which has no members. */
+  /** Set for a phone conference, which has no members. */
   dialOut: dialOut.optional()
 })
 export type StoredCall = z.output<typeof call>
@@ -98,7 +102,8 @@ export const callRecords = {
     ...passing
   }),
   /**
-   * One record: the calls that a user has joined. Each is valid only while the call confirms it.
+   * A single record listing the calls that a user has joined. An entry is valid only while the
+   * call's own record agrees.
    */
   active: collection({
     name: 'call-line',
@@ -106,7 +111,9 @@ export const callRecords = {
     erasure: 'owner',
     export: 'operational'
   }),
-  /** By SIP status: when the trunk last refused a call with it. It expires after an hour. */
+  /**
+   * The time of the trunk's last refusal, keyed by SIP status. Each record expires after an hour.
+   */
   trunkRefusal: collection({ name: 'trunk-refusal', schema: z.number(), ...passing }),
   /**
    * A dial-out of the user, without its numbers. It is kept for a day, under the hash of its

@@ -4,13 +4,16 @@ import type { Records } from '@ringset/server/services/foundation/records/record
 import { callTargetOf } from './call-access.ts'
 import { callRecords, type StoredCall } from './records.ts'
 
-/** Longer than a device can stay silent, even with an outage of several minutes. */
+/**
+ * How long a chunk is kept. This exceeds the time that a device may stay silent, even with an
+ * outage of several minutes.
+ */
 const keptMs = 600_000
 const readChunks = 60
 
 /**
  * Carries offers and candidates from one device to another. A chunk is stored until its receiver
- * acknowledges it. The pieces of one sender share a ring of keys, which limits their number.
+ * acknowledges it. Each sender's chunks share a ring of keys, which limits their number.
  */
 export class SignallingChannel {
   readonly #records: Records
@@ -21,7 +24,10 @@ export class SignallingChannel {
     this.#pieces = records.collection(callRecords.chunk)
   }
 
-  /** False while the ring is full. @param chunk names its receiver. */
+  /**
+   * Stores a chunk. Returns false if the ring is full.
+   * @param chunk the chunk, whose `leg` identifies the receiver.
+   */
   async put({ id, place }: StoredCall, from: string, chunk: SignallingChunk): Promise<boolean> {
     const { owner } = callTargetOf(place)
     const key = `${id}/${chunk.leg}/${from}/${chunk.number % callLimits.waitingChunks}`
@@ -30,7 +36,7 @@ export class SignallingChannel {
     return (await this.#pieces.get(owner, key))?.value.number === chunk.number
   }
 
-  /** Deletes the pieces that a device has received, and returns the others. */
+  /** Deletes the chunks that a device has received, and returns the others. */
   async take(
     { id, place }: StoredCall,
     leg: string,

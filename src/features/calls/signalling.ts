@@ -126,7 +126,7 @@ export class Signalling {
     await this.#store.apply(place, { ...request, type, uid })
   }
 
-  /** A device's heartbeat. It also sends, receives and acknowledges pieces. */
+  /** Handles a device's heartbeat, which also sends, receives and acknowledges chunks. */
   async sync({ uid, signInId }: Caller, request: CallRequest<'sync'>): Promise<CallUpdate> {
     const store = this.#store
     const place = callTargetOf(request.place)

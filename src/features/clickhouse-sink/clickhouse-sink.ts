@@ -78,7 +78,10 @@ export class ClickHouseSink implements Sink {
     this.#tables.add(table)
   }
 
-  /** @param expected a late error, or another web server, also has the status 200. */
+  /**
+   * @param expected the pattern that the response must match. Status 200 is not enough, because
+   * late errors and unrelated web servers return it too.
+   */
   async #query(query: string, expected: RegExp): Promise<string> {
     const { timeoutMs } = this.#config
     const request = { method: 'POST', body: Buffer.from(query), timeoutMs, answerBytes: 1 << 20 }

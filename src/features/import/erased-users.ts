@@ -21,7 +21,7 @@ export class ErasedUsers {
     this.#uids = [...new Set(uids)]
   }
 
-  /** Whether the erasure of the user had begun at the last check. */
+  /** Whether the user's erasure had started as of the last check. */
   has(uid: string): boolean {
     return this.#erased.has(uid)
   }
@@ -38,8 +38,9 @@ export class ErasedUsers {
 
   /**
    * Runs a write that leaves out erased users. An erasure that begins meanwhile may miss what is
-   * written, so it is restarted afterwards. Tasks do that if this process exits first, or if the
-   * write fails: a request without a response may take effect later.
+   * written, so it is restarted afterwards. A background task restarts it if this process exits
+   * first. The same applies if the write fails, because an unanswered request may still take effect
+   * later.
    */
   async around<T>(write: () => Promise<T>): Promise<T> {
     const { records, asBackend } = this.#context
@@ -67,7 +68,7 @@ export class ErasedUsers {
   }
 }
 
-/** Makes this process complete the writes of imports that have failed. */
+/** Registers the task that cleans up after the writes of failed imports. */
 export function handleImportTasks(context: ServiceContext): void {
   const { records, asBackend } = context
   records.onDue(records.collection(importRecords.write), async ({ value: uids }) => {

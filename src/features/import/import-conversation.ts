@@ -14,7 +14,7 @@ import { importRecords, type ImportedConversation as Stored } from './records.ts
 type Request = ApiRequest<'importConversation'>
 type Answer = ApiResponse<'importConversation'>
 
-/** Gaps beyond this limit are merged into the last one. */
+/** Gaps beyond this limit are merged into the last gap. */
 const gapsMax = 50
 
 /** Chooses the session for the next messages, and prepares it. See `ImportConversation`. */
@@ -51,7 +51,7 @@ class Preparation {
   readonly #context: ServiceContext
   readonly #request: Request
   readonly #origin: string
-  /** Excludes erased users. */
+  /** The conversation's members, excluding erased users. */
   readonly #members: readonly string[]
   readonly #former: readonly string[]
 
@@ -128,7 +128,7 @@ class Preparation {
     const present = await part.present()
     if (!isGroup(session)) return this.#members.every(uid => present.includes(uid))
     if (!isComplete) return true
-    // The new messages would have to be marked as read for each member.
+    // In a large group, the new messages would have to be marked as read for every member.
     if (present.length > groupLimits.listedMembers) return false
     const { status, joining } = await asBackend().group(part.owner).info()
     const added = await part.added()
@@ -154,7 +154,7 @@ class Preparation {
       part === 0 ? [name, other, unique] : [other, `${other}-${part}`, `${unique}-${part}`]
     for (const chosen of names) {
       if (!isUid(prefix + chosen) || directory.prefixOf(prefix + chosen) !== prefix) continue
-      // With a stable id, a retried creation also reports a change. It sends no digest, because a
+      // With a stable id, a retried creation also reports a change. No digest is sent, because a
       // later export may have other members.
       const identify = changeIds(partKey(this.#origin, part))
       const group = new GroupHandle(prefix + chosen, (kind, fields) => {

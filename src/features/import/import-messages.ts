@@ -46,11 +46,11 @@ const indexEntries = 100
 /** The content of one IMPORT. */
 interface Step {
   readonly messages: Message[]
-  /** For each message: what is lost if the router refuses it. */
+  /** Describes, for each message, what is lost if the router refuses it. */
   readonly parts: Omit<Loss, 'code'>[]
-  /** By position: the msgid of the message, or for a reply, of its root. */
+  /** Maps a message's position to its msgid, or to its root's msgid if it is a reply. */
   readonly index: Map<number, number>
-  /** By the position of a missing root: the msgid of its first reply. */
+  /** Maps the position of a missing thread root to the msgid of its first reply. */
   readonly roots: Map<number, number>
   readonly erased: ErasedUsers
   readonly losses: Loss[]
@@ -98,13 +98,13 @@ export async function importMessages(
   return { losses: [...batch.losses, ...unsent] }
 }
 
-/** Predicts the msgids, because replies and reactions contain those of their targets. */
+/** Predicts the msgids, because replies and reactions must contain their targets' msgids. */
 class Batch {
   readonly losses: Loss[] = []
   readonly #context: ServiceContext
   readonly #part: ImportPart
   readonly #mayRemove: boolean
-  /** By position, for the roots of earlier steps. */
+  /** The msgids of thread roots from earlier steps, keyed by position. */
   readonly #msgids = new Map<number, number>()
   #latest = 0
 
@@ -114,7 +114,7 @@ class Batch {
     this.#mayRemove = mayRemove
   }
 
-  /** False if no message was left. */
+  /** Imports the next step. Returns false if no messages were left. */
   async step(all: readonly Given[]): Promise<boolean | typeof conflict> {
     const part = this.#part
     const { position, msgid, isOpen, version } = await part.progress()

@@ -17,15 +17,15 @@ import { importRecords } from './records.ts'
 const pageMessages = 500
 
 /**
- * A session that receives history. A source conversation gets an additional part when its last one
- * cannot take more without affecting existing messages. Msgids never change, so history would
- * follow the live messages, and retention by count would delete those first.
+ * A session that receives history. A source conversation gets an additional part when its last part
+ * cannot take more history without affecting existing messages. Msgids never change, so history
+ * would follow the live messages, and retention by count would delete those first.
  */
 export class ImportPart {
   /** The key of this part's records. */
   readonly key: string
   readonly session: string
-  /** The owner of its records, and the name of a group. */
+  /** The owner of this part's records. For a group, this is the group's name. */
   readonly owner: string
   readonly #context: ServiceContext
 
@@ -94,7 +94,9 @@ export class ImportPart {
     return false
   }
 
-  /** All users that the import has added, or those of them who had left in the source. */
+  /**
+   * Returns all users that the import has added, or only those who had left in the source system.
+   */
   async added(which: 'all' | 'former' = 'all'): Promise<Set<string>> {
     const prefix = this.#prefixOf(which)
     const uids = new Set<string>()
@@ -133,7 +135,7 @@ export class ImportPart {
     return ((await members.catch(ignoring('GROUP_DISSOLVED'))) ?? []).map(({ uid }) => uid)
   }
 
-  /** Ends the first import of a group: former members leave, and then people may write. */
+  /** Completes a group's first import. Removes former members, and then lets people write. */
   async release(staysArchived: boolean): Promise<void> {
     const { asBackend } = this.#context
     const { owner } = await asBackend().group(this.owner).info()
@@ -144,7 +146,10 @@ export class ImportPart {
     if (!staysArchived) await asBackend().group(this.owner).update({ status: 'active' })
   }
 
-  /** Marks the imported messages as read. Rejects with ROUTER_BEHIND while a copy lacks some. */
+  /**
+   * Marks the imported messages as read. Rejects with ROUTER_BEHIND while a copy is missing any of
+   * them.
+   */
   async markRead(): Promise<void> {
     const { owner, session } = this
     const { asBackend } = this.#context
@@ -184,7 +189,9 @@ export class ImportPart {
     await this.#progresses.put(this.owner, this.key, progress, { version: 0 })
   }
 
-  /** Returns the final position. A concurrent import cannot add to it afterwards. */
+  /**
+   * Closes the part and returns its final position. A concurrent import can no longer add to it.
+   */
   close(): Promise<number> {
     return compareAndSet(async () => {
       const { version, ...progress } = await this.progress()
@@ -206,7 +213,7 @@ export class ImportPart {
 export const partKey = (origin: string, part: number): string =>
   part === 0 ? origin : `${origin}~${part}`
 
-/** Erasures and retention write these too. */
+/** Message kinds that do not indicate live use, because erasure and retention also write them. */
 const harmlessKinds: readonly number[] = [
   messageKinds.recall,
   messageKinds.unreaction,

@@ -30,7 +30,7 @@ export const importMethods = {
     run: (request, call) => importConversation(call, request)
   },
   importMessages: {
-    // It continues `ImportConversation`.
+    // No audit entry is needed, because this call continues `ImportConversation`.
     audit: { of: 'all', title: () => undefined },
     authors: ({ messages }) => messages.flatMap(one => uidsOf({ ...one, leaving: [] })),
     names: ({ prefix, session, messages }) => [

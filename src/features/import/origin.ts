@@ -23,10 +23,10 @@ export function originKey(context: ServiceContext, { prefix, source, id }: Origi
   )
 }
 
-/** A short name that no other origin has. */
+/** Returns a short name that is unique to the origin. */
 export function uniqueName({ source, id }: Origin): string {
   return `${source}-${createHash('sha256').update(id).digest('hex').slice(0, 12)}`
 }
 
-/** For `pMap`. */
+/** The concurrency option for `pMap`. */
 export const requestsAtOnce = { concurrency: 200 } as const

@@ -8,7 +8,7 @@ const importedConversation = z.object({
   isComplete: z.boolean(),
   /** The number of earlier sessions that have received history of the same conversation. */
   part: z.number().optional(),
-  /** Those sessions. */
+  /** The ids of those earlier sessions. */
   earlier: z.array(z.string()).optional(),
   /** The status that a new group gets at the end of its import. It is archived until then. */
   releaseAs: z.enum(['active', 'archived']).optional(),
@@ -25,37 +25,48 @@ export const importRecords = {
     name: 'import-user',
     schema: z.object({ uid: z.string(), isComplete: z.boolean() })
   }),
-  /** Maps a source id to its session. The others belong to its routing key. */
+  /**
+   * Maps a source id to its session. The remaining collections are owned by that session's routing
+   * key.
+   */
   conversation: collection({
     ...kept,
     name: 'import-conversation',
     schema: importedConversation
   }),
-  /** By conversation: the last imported message. */
+  /** The last imported message, keyed by conversation. */
   progress: collection({
     ...kept,
     name: 'import-progress',
     schema: z.object({
       position: z.number(),
       msgid: z.number(),
-      /** The members' cursors have passed it. */
+      /** Whether the members' read cursors have passed that message. */
       isRead: z.boolean(),
-      /** No live message precedes it, and more may follow. 1.1.0 did not check this. */
+      /**
+       * Whether no live message precedes that message, and more history may follow. Version 1.1.0
+       * did not check this.
+       */
       isOpen: z.boolean().optional()
     })
   }),
-  /** By conversation and uid: the user was added once, or had left in the source. */
+  /**
+   * Marks a user who was already added, or who had left in the source system. Keyed by conversation
+   * and uid.
+   */
   member: collection({ ...kept, name: 'import-member', schema: z.literal(0) }),
   /**
-   * By conversation and last position: pairs of a position and its msgid, because a later export
-   * may reply to any message. The msgid of a refused message is 0.
+   * Pairs of position and msgid, keyed by conversation and last position. They are needed because a
+   * later export may reply to any message. The msgid of a refused message is 0.
    */
   index: collection({
     ...kept,
     name: 'import-index',
     schema: z.array(z.tuple([z.number(), z.number()]))
   }),
-  /** By conversation and position of a missing root: the msgid of the reply that replaces it. */
+  /**
+   * The msgid of the reply that replaces a missing root, keyed by conversation and root position.
+   */
   root: collection({ ...kept, name: 'import-root', schema: z.number() }),
   /**
    * A task that exists while an import writes for these users. It reruns erasures that started

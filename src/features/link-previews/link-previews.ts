@@ -64,7 +64,8 @@ export class LinkPreviews {
     if (!hasLink || ageMs > previewLimits.messageAgeMs || !['text', 'structured'].includes(type))
       return undefined
     const url = /^www\./i.test(link) ? `https://${link}` : link
-    // Another preview would change what readers have seen, without marking the message as edited.
+    // Replacing the preview would change what readers have seen, without marking the message as
+    // edited.
     const shown = content.preview
     if (shown && content.text.includes(shown.url.replace(/^https:\/\//, ''))) {
       return shown.url === url ? shown : undefined

@@ -4,10 +4,10 @@ import { PublicHttpClient } from '@ringset/net/http-client.ts'
 import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
 import type { PageParser } from './parsers.ts'
 
-/** See docs/reference/limits.md. They apply at each entry point. */
+/** See docs/reference/limits.md. These limits apply at each entry point. */
 export const previewLimits = {
   requestsPerMinute: 60,
-  /** A preview changes a message without marking it as edited. */
+  /** The maximum message age, because a preview changes a message without marking it as edited. */
   messageAgeMs: 600_000,
   pageBytes: 1024 * 1024,
   timeoutMs: 5_000,
@@ -25,7 +25,7 @@ export interface Requester {
 export class PageFetcher {
   readonly #parser: PageParser
   readonly #http: PublicHttpClient
-  /** The HTTP client for guests, who must not read the pages of `linkPreviews.allowedNetworks`. */
+  /** The HTTP client for guests, who must not read pages in `linkPreviews.allowedNetworks`. */
   readonly #publicHttp: PublicHttpClient
   /** The user of each running fetch. */
   readonly #running: string[] = []

@@ -32,7 +32,10 @@ export async function answerSummary(body: Buffer, contentType: string, contentEn
   return pageSummary(page, contentType)
 }
 
-/** The first `pageBytesMax` bytes. A truncated or corrupt body yields its readable prefix. */
+/**
+ * Decompresses the first `pageBytesMax` bytes. A truncated or corrupt body yields its readable
+ * prefix.
+ */
 function decompressed(body: Buffer, stream: Transform): Promise<Buffer> {
   return new Promise(resolve => {
     const pieces: Buffer[] = []
@@ -86,7 +89,7 @@ function encodingOfMeta(attributes: Readonly<Record<string, string>>): string | 
     ? /charset ?= ?["']?([\w:.-]+)/i.exec(content)
     : null
   const encoding = normalizeEncoding(charset ?? inContent?.[1] ?? '') ?? undefined
-  // A page in which this declaration can be read has neither of these encodings.
+  // If this declaration was readable, the page cannot really use either of these encodings.
   if (encoding?.startsWith('utf-16')) return 'utf-8'
   return encoding === 'x-user-defined' ? 'windows-1252' : encoding
 }
@@ -103,7 +106,7 @@ function headOf(html: string): Head {
   let attributes: Record<string, string> = {}
   let name = ''
   let value = ''
-  /** An SVG title is not the page title. */
+  /** The nesting depth of SVG elements, whose titles must not be mistaken for the page title. */
   let openDrawings = 0
   const endTag = (isSelfClosing: boolean): void => {
     if (tag === 'svg' && !isSelfClosing) openDrawings++

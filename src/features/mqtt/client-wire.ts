@@ -8,15 +8,17 @@ export interface ClientWire {
   readonly hasReasons: boolean
   /** Bytes that the client has not read yet. */
   readonly backlogBytes: number
-  /** False if the packet is larger than the client accepts. */
+  /** Returns false if the packet is larger than the client accepts. */
   send(packet: MqttPacket): boolean
   /** Sends an acknowledgement, with an explanation of the error if the client accepts it. */
   answer(packet: MqttPacket, error: RingsetError | undefined): void
-  /** False when the packet was dropped. */
+  /** Returns false if the packet was dropped. */
   toGateway(packet: Packet): boolean
-  /** Charges the conversion of a message for the client to the `delivery` limit. */
+  /** Charges the work of converting a message against the `delivery` limit. */
   debit(workBytes: number): void
-  /** Whether that limit allows the next message. Otherwise the connection is flushed later. */
+  /**
+   * Whether the `delivery` limit allows another message. If not, the connection is flushed later.
+   */
   mayWork(): boolean
   /** Closes the connection. */
   fail(error: RingsetError): void

@@ -13,12 +13,12 @@ export interface ConnectRequest {
   readonly uid: string
   readonly token: string
   readonly deviceId: string
-  /** Defined if the client has left the choice to the server. */
+  /** The client id that the server assigned, if the client did not supply one. */
   readonly assignedClientId: string | undefined
   readonly cleanStart: boolean
   /** How long the session lives after a disconnect. */
   readonly sessionSeconds: number
-  /** 0: no limit. */
+  /** The keep-alive interval, or 0 if keep-alive is disabled. */
   readonly keepAliveMs: number
   readonly receiveMaximum: number
 }

@@ -41,9 +41,9 @@ interface Unsent {
 }
 
 /**
- * Delivers messages to a client. The inbox orders them and finds missing ones. Its cursors move
- * when a message is written; those of `takeAcknowledged` stop before any message still awaiting its
- * PUBACK.
+ * Delivers messages to a client. The inbox orders messages and detects gaps. Its cursors advance
+ * when a message is written, whereas the cursors from `takeAcknowledged` stop before the first
+ * message that still awaits a PUBACK.
  */
 export class Deliveries {
   readonly inbox = new Inbox((session, message) => this.#offer(session, message))
@@ -54,7 +54,9 @@ export class Deliveries {
   readonly #unsent: Unsent[] = []
   /** Keyed by packet identifier. */
   readonly #inFlight = new Map<number, Cursor>()
-  /** Random, because some clients send the PUBACKs of their previous connection. */
+  /**
+   * Starts at a random value, because some clients resend PUBACKs from their previous connection.
+   */
   #packetId = randomInt(packetIdMax)
   /** Conversations with a PUBACK since the last `takeAcknowledged`. */
   readonly #acknowledged = new Set<string>()
@@ -99,7 +101,7 @@ export class Deliveries {
     return this.#waiting.admit(pages, this.inbox)
   }
 
-  /** False for an identifier that is not in use. */
+  /** Returns false if the packet identifier is not in use. */
   onPuback(packetId: number): boolean {
     const place = this.#inFlight.get(packetId)
     if (place === undefined) return false
@@ -141,7 +143,10 @@ export class Deliveries {
     return [...cursors].map(([session, msgid]) => ({ session, msgid }))
   }
 
-  /** A room does not wait for a slow listener. Kept messages are sent as retained ones. */
+  /**
+   * A room does not wait for a slow listener. The room's kept messages are sent with the RETAIN
+   * flag.
+   */
   writeRoom(room: string, messages: readonly RoomMessage[], areKept: boolean): void {
     const { uid, wire, subscriptions, metrics } = this.#parts
     for (const message of messages) {
@@ -183,7 +188,7 @@ export class Deliveries {
   }
 
   #packetsOf(session: string, message: Message): Unsent[] {
-    // A gap without its PUBACK must be reported again from its start.
+    // An unacknowledged gap must be reported again from its start.
     const place = { session, msgid: isBreak(message) ? lastBefore(message) + 1 : message.msgid }
     const matches = this.#matchesOf(session, message)
     const packets = matches.map(([publication, match]) => {

@@ -1,6 +1,6 @@
 import { refusal } from '@ringset/core/base/error-codes/error-code-entry.ts'
 
-/** Errors of MQTT clients. */
+/** The error codes for MQTT clients. */
 export const errors = {
   BAD_TOPIC: refusal(
     595,

@@ -86,7 +86,7 @@ export class MqttCodec {
     throw new RingsetError('FRAME_TOO_LARGE', `a packet must not exceed ${this.limitBytes} bytes`)
   }
 
-  /** Where the payload of a PUBLISH begins; otherwise the end of the packet. */
+  /** Returns the offset of a PUBLISH payload, or the end of any other packet. */
   #endOfFields(bytes: Buffer): number {
     if (bytes[0]! >> 4 !== publishType) return bytes.length
     const topicAt = 1 + bytes.findIndex((byte, at) => at > 0 && byte < 0x80)
@@ -98,7 +98,7 @@ export class MqttCodec {
     return end
   }
 
-  /** A parser per packet: an idle connection needs none. */
+  /** Creates a parser for each packet, so that idle connections do not hold one. */
   #parse(bytes: Buffer): MqttPacket {
     const fieldsBytes = this.#endOfFields(bytes)
     if (fieldsBytes > fieldsBytesMax) {
@@ -144,8 +144,8 @@ function endOfSized(bytes: Buffer, start: number): number | undefined {
 }
 
 /**
- * The parser turns a truncated property into null, and lets the last property overrun into the
- * payload.
+ * Checks for truncation, because the parser turns a truncated property into null, and lets the last
+ * property overrun into the payload.
  */
 function isComplete(packet: MqttPacket, payloadBytes: number): boolean {
   if (packet.cmd === 'publish' && packet.payload.length !== payloadBytes) return false
@@ -154,8 +154,8 @@ function isComplete(packet: MqttPacket, payloadBytes: number): boolean {
 }
 
 /**
- * The parser replaces invalid UTF-8 with U+FFFD (section 1.5.4). Two keys or client ids would then
- * be equal.
+ * The parser replaces invalid UTF-8 with U+FFFD (section 1.5.4). Distinct keys or client ids could
+ * then collide.
  */
 function hasReplacedBytes(value: unknown, fields: Buffer): boolean {
   if (typeof value === 'string') return value.includes('\ufffd') && !fields.includes(value)

@@ -20,7 +20,7 @@ import { problemOf, reasonOf, reasons, returnCodeOf, violation } from './reasons
 
 /** The PUBLISH overhead allowed on top of the largest body. */
 const envelopeBytesMax = 4 * 1024
-/** Time from CONNECT to CONNACK. */
+/** The time allowed between CONNECT and CONNACK. */
 const startTimeoutMs = 30_000
 /** The grace period for a departing client to acknowledge its messages. */
 const leaveMs = 1_000
@@ -48,7 +48,7 @@ export interface MqttLink {
   forward(uid: string): Promise<void>
   /** Closes the connection after flushing pending packets. */
   close(): void
-  /** Something has changed: packets may be read and written again. */
+  /** Signals that it may be possible to read or write packets again. */
   wake(): void
 }
 
@@ -61,14 +61,14 @@ export interface MqttLink {
 export class MqttConnection implements ClientWire {
   readonly #link: MqttLink
   readonly #env: MqttEnv
-  /** Deliveries wait for the budget of the user. */
+  /** Whether deliveries are waiting for the user's budget to refill. */
   #isPaced = false
   #lastWork: CallWork | undefined
   #phase: 'new' | 'starting' | 'forwarded' | 'open' | 'leaving' | 'ending' | 'closed' = 'new'
   #request: ConnectRequest | undefined
   #session: MqttSession | undefined
   #isAccepted = false
-  /** A SUBSCRIBE or UNSUBSCRIBE is in progress, and later packets wait for it. */
+  /** Whether a SUBSCRIBE or UNSUBSCRIBE is in progress. Later packets wait until it completes. */
   #isBusy = false
   #wantsProblems = true
   #packetBytesMax = Number.POSITIVE_INFINITY
@@ -120,7 +120,7 @@ export class MqttConnection implements ClientWire {
     if (unpaidBytes > 0) this.#link.charge(unpaidBytes)
   }
 
-  /** @returns how many bytes of the packet are paid for by the message that it concerns. */
+  /** @returns how many of the packet's bytes are already covered by the charge for its message. */
   #serve(session: MqttSession, packet: MqttPacket, sizeBytes: number): number {
     if (packet.cmd === 'publish' && this.#phase === 'open') {
       this.#env.metrics.count('mqtt_publishes_total')
@@ -149,7 +149,7 @@ export class MqttConnection implements ClientWire {
     this.#waitFor(charged)
   }
 
-  /** The client has left, and all of its packets are read. */
+  /** Called when the client has disconnected and all of its packets have been read. */
   onClientEnd(): void {
     if (this.#phase === 'new') this.#close()
     else {
@@ -168,7 +168,7 @@ export class MqttConnection implements ClientWire {
     else if (received.kind === 'RECONNECT') {
       const { withinMs, addresses } = received.payload
       this.#otherServers = addresses
-      // The other half of the time is for the pending publishes.
+      // Leave in the first half of the period. The second half is for pending publishes.
       this.#leaveAtMs = this.#env.clock.nowMs() + (withinMs / 2) * this.#env.random.float()
       if (this.#phase === 'forwarded') this.#close()
       else this.#onActivity()
@@ -250,7 +250,7 @@ export class MqttConnection implements ClientWire {
   }
 
   /**
-   * MQTT 3.1.1 cannot tell a client why it is refused or disconnected. The log gives the reason.
+   * Logs the reason, because MQTT 3.1.1 cannot tell a client why it was refused or disconnected.
    */
   #report({ code, message }: RingsetError): void {
     this.#env.metrics.count('mqtt_disconnects_total')
@@ -340,7 +340,7 @@ export class MqttConnection implements ClientWire {
 
   #close(): void {
     void this.#session?.end()
-    // The start of a session that has ended may never settle.
+    // Abandon the work, because `start` may never settle once the session has ended.
     this.#lastWork?.abandon()
     this.#phase = 'closed'
     clearTimeout(this.#timer)

@@ -20,7 +20,8 @@ import { reasonOf, reasons, violation } from './reasons.ts'
 import { Subscriptions } from './subscriptions.ts'
 
 /**
- * Acknowledged cursors are stored at this interval. After a crash their messages are redelivered.
+ * Acknowledged cursors are stored at this interval. After a crash messages acknowledged since the
+ * last save are redelivered.
  */
 const saveMs = 1_000
 /** The maximum number of topic filters in one packet. */
@@ -55,7 +56,10 @@ export class MqttSession {
   /** Defined while a new session finds each conversation's newest message. */
   #onStarted: (() => void) | undefined
   #stored: StoredSession | undefined
-  /** Infinite while the session is incomplete, is being saved, or has ended. */
+  /**
+   * When the next save is due. Infinite while the session is incomplete, is being saved, or has
+   * ended.
+   */
   #saveAtMs = Number.POSITIVE_INFINITY
   #phase: 'starting' | 'started' | 'ended' = 'starting'
 
@@ -136,7 +140,7 @@ export class MqttSession {
 
   /**
    * A session from a backup would redeliver everything that its client has acknowledged since. It
-   * is replaced by a new one, which MQTT reports as Session Present 0.
+   * is replaced by a new session, which MQTT reports as Session Present 0.
    */
   async #open(cluster: ConnectedCluster): Promise<StoredSession | undefined> {
     const { uid, deviceId, assignedClientId, cleanStart, sessionSeconds } = this.#request
@@ -213,7 +217,7 @@ export class MqttSession {
       })
   }
 
-  /** Stops delivery to the client. Its pending publishes continue. Idempotent. */
+  /** Stops delivery to the client. The client's pending publishes continue. Idempotent. */
   async end(): Promise<void> {
     const wasStarted = this.#phase === 'started'
     this.#phase = 'ended'

@@ -14,12 +14,13 @@ import type { Forwarder } from '@ringset/server/services/foundation/devices/forw
 import { MqttCodec } from './mqtt-codec.ts'
 import { MqttConnection, type MqttEnv, type MqttLink } from './mqtt-connection.ts'
 
-/** Largest packet before CONNACK. */
+/** The maximum packet size before CONNACK. */
 const connectBytesMax = 4 * 1024
 /** How long a client has to read the final packets. */
 const closingMs = 1_000
 /**
- * A closing connection discards its input, which is not charged to any user, up to this many reads.
+ * The maximum number of reads that a closing connection discards. This input is not charged to any
+ * user.
  */
 const discardedReadsMax = 64
 /** How long a forwarded client's gateway has to read the final packets. */
@@ -51,7 +52,7 @@ export class MqttTransport implements Transport, MqttLink {
   #upstream: Duplex | undefined
   #isReading = true
   #isScheduled = false
-  /** The gateway has closed the connection. */
+  /** Whether the gateway has closed the connection. */
   #isEnded = false
   /** Whether this side has finished writing. */
   #isClosing = false
@@ -200,7 +201,7 @@ export class MqttTransport implements Transport, MqttLink {
     socket.cork()
     this.#connection.guarded(() => this.#exchange())
     socket.uncork()
-    // The gateway's last packets contain the reason.
+    // Handle the gateway's last packets first, because they contain the reason for closing.
     if (this.#isEnded && this.#packets.length === 0) {
       this.#connection.onGatewayEnd()
       this.close()

@@ -12,7 +12,7 @@ type Roles = ClusterConfigInput['nodes'][number]['roles']
 
 const persistent = { clientId: 'device', clean: false }
 let cluster: TestCluster
-/** By gateway. The node of `near` also has a gateway of s2; that of `far` has none. */
+/** The port of each gateway. `near` shares its node with a gateway of s2, and `far` does not. */
 const ports = { near: 0, far: 0, s2: 0 }
 let httpPort: number
 let ofS1: string[]
@@ -134,7 +134,7 @@ it('a persistent session continues at its first message without PUBACK, at any g
   const request = { ...persistent, properties: { sessionExpiryInterval: 60, receiveMaximum: 3 } }
   const first = await open(bob, ports.near, request)
   await first.subscribe('inbox/#')
-  // More than a gateway keeps for a slow client.
+  // Send more than a gateway buffers for a slow client.
   const count = 60
   const backEnd = cluster.logicClient()
   for (let i = 1; i <= count; i++) {
@@ -144,7 +144,7 @@ it('a persistent session continues at its first message without PUBACK, at any g
   const [one, , three] = first.received.splice(0)
   for (const { messageId } of [one!, three!]) first.send({ cmd: 'puback', messageId: messageId! })
   await expect.poll(() => first.received.length).toBe(2)
-  // SUBACK follows a save.
+  // The session is saved before SUBACK is sent.
   await first.subscribe('inbox/#')
 
   const second = dial(bob, ports.far, request)

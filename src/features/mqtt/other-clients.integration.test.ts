@@ -51,7 +51,7 @@ it('an MQTT client and a browser chat in a group while the gateway of each is ki
     reconnectOnConnackError: true
   })
   onTestFinished(() => client.endAsync(true))
-  /** By msgid, because a crash repeats some messages. */
+  /** Keyed by msgid, because some messages are redelivered after a crash. */
   const received = new Map<number, string>()
   const resumed: boolean[] = []
   client.on('error', () => {}).on('connect', ({ sessionPresent }) => resumed.push(sessionPresent))

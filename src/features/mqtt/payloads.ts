@@ -23,10 +23,10 @@ const binaryType = 'application/octet-stream'
 /** The fields of the SDK's `Content` as JSON. */
 const structuredType = 'application/vnd.ringset.content+json'
 
-/** Readers are not charged for a new message, up to its size plus this much work. */
+/** Delivering a new message is free for readers, up to its size plus this much work. */
 const freeWorkBytes = 1024
 
-/** The body of a PUBLISH, as the SDK takes it. Throws BAD_PACKET and REQUEST_TOO_LARGE. */
+/** Converts a PUBLISH payload to an SDK message body. Throws BAD_PACKET and REQUEST_TOO_LARGE. */
 export function bodyOf({ payload, properties }: IPublishPacket): unknown {
   const bytes = payload as Buffer
   const isText = isUtf8(bytes)
@@ -49,7 +49,7 @@ export function bodyOf({ payload, properties }: IPublishPacket): unknown {
   }
 }
 
-/** Throws like `bodyOf` and `encodeBody`. */
+/** Throws the same errors as `bodyOf` and `encodeBody`. */
 export function encodedOf(publish: IPublishPacket): Encoded {
   return encodeBody(bodyOf(publish), 'payload')
 }
@@ -61,7 +61,7 @@ type Update =
 
 /** A message, an update or a room message, as subscribers get it. */
 export class Publication {
-  /** Without the prefix for JSON. */
+  /** The topic, without `jsonPrefix`. */
   readonly topic: string
   readonly #message: Encoded & { readonly from: string; readonly atMs: number }
   readonly #id: number

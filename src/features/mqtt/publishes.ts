@@ -18,7 +18,7 @@ export const receiveMaximum = 64
 const openBytesMax = 1024 * 1024
 /** Temporary errors are retried for this long. */
 const publishDeadlineMs = 30_000
-/** The charge of a SEND covers this much of a topic and properties. */
+/** The bytes of topic and properties that are included in the charge for a SEND. */
 const envelopeBytes = 256
 
 interface Publish {
@@ -55,21 +55,24 @@ export class Publishes {
     return this.#open.length === 0
   }
 
-  /** Also true at the Receive Maximum, so that a compliant client can still send other packets. */
+  /**
+   * Whether reading may continue. This is still true at exactly the Receive Maximum, so that a
+   * compliant client can send other packets.
+   */
   get hasRoom(): boolean {
     return this.#open.length <= receiveMaximum && this.#openBytes < openBytesMax
   }
 
   /**
-   * Throws for a packet that closes the connection.
-   * @returns how many of its bytes the gateway charges, when it gets the message.
+   * Throws if the packet must close the connection.
+   * @returns how many of the packet's bytes the gateway will charge when it receives the message.
    */
   add(packet: IPublishPacket, sizeBytes: number): number {
     refuseFeatures(packet)
     const packetId = packet.qos === 1 ? packet.messageId : undefined
     if (packetId !== undefined && this.#open.some(open => open.packetId === packetId)) {
       if (!packet.dup) throw violation('protocolError', 'the packet identifier is in use')
-      // The PUBACK of the first transmission answers this one too.
+      // The PUBACK for the first transmission also acknowledges this retransmission.
       return 0
     }
     const publish: Publish = { packetId, sizeBytes }
@@ -88,13 +91,14 @@ export class Publishes {
     }
   }
 
-  /** Throws the errors of an invalid topic or payload. */
+  /** Throws if the topic or payload is invalid. */
   #start(packet: IPublishPacket, done: (result: unknown) => void): Encoded {
     const { uid, core, outbox, clock } = this.#parts
     const [keyProperty] = [packet.properties?.userProperties?.key].flat()
     const target = targetOf(packet.topic, uid, keyProperty)
     const key = 'key' in target ? target.key : keyProperty
-    // A packet identifier is not a key: clients reuse it for other, possibly identical messages.
+    // A packet identifier cannot be an idempotency key: clients reuse it for other, possibly
+    // identical messages.
     const id = key === undefined ? freshKeyId() : idOfKey(key)
     if (target.action === 'room') {
       const message = { room: target.room, nonce: id % 2 ** 48, ...encodedOf(packet) }
@@ -142,7 +146,7 @@ export class Publishes {
   }
 }
 
-/** CONNACK has told an MQTT 5 client that these features are unsupported. */
+/** Rejects unsupported features. An MQTT 5 client has already been told about them in CONNACK. */
 function refuseFeatures({ qos, retain, messageId, properties }: IPublishPacket): void {
   if (qos === 2) throw violation('qosUnsupported', 'use QoS 1 with a key instead of QoS 2')
   if (retain) throw violation('retainUnsupported', 'messages cannot be retained')

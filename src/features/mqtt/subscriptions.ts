@@ -6,7 +6,7 @@ import { Membership, type MembershipEnv } from '@ringset/sdk/client/rooms/member
 import { violation } from './reasons.ts'
 import { TopicFilter } from './topics.ts'
 
-/** Limits on a session's subscriptions. They are stored in one record. */
+/** Limits on a session's subscriptions. All subscriptions are stored in one record. */
 const subscriptionsMax = 32
 const subscriptionsBytes = 3 * 1024
 
@@ -18,13 +18,13 @@ export interface Match {
 }
 
 export interface RoomEvents {
-  /** @param areKept they were sent before the subscription. */
+  /** @param areKept true if the messages were sent before the client subscribed. */
   onMessages(room: string, messages: readonly RoomMessage[], areKept: boolean): void
-  /** The client was removed from a room, whose subscriptions have ended. */
+  /** Called when the client is removed from a room, which ends its subscriptions to that room. */
   onRemoved(error: RingsetError): void
 }
 
-/** The subscriptions of a session, and the rooms that it is in because of them. */
+/** A session's subscriptions, and the rooms that it has joined for them. */
 export class Subscriptions {
   readonly #env: MembershipEnv
   readonly #events: RoomEvents
@@ -100,7 +100,7 @@ export class Subscriptions {
     for (const membership of this.#rooms.values()) membership.tick()
   }
 
-  /** Also resolves after a temporary error: the membership then retries. */
+  /** Joins a room. Resolves even after a temporary error, because the membership keeps retrying. */
   #join(room: string | undefined, wantsKept: boolean): Promise<void> {
     if (room === undefined || this.#rooms.has(room)) return Promise.resolve()
     return new Promise((resolve, reject) => {

@@ -14,8 +14,9 @@ const filterBytesMax = 256
 const keyBytesMax = 128
 
 /**
- * Separators and wildcards, and characters that MQTT clients refuse or that replace invalid UTF-8.
- * A user with such a name must not be able to close the connections of others.
+ * The characters to escape: separators and wildcards, and characters that MQTT clients refuse or
+ * that replace invalid UTF-8. A user with such a name must not be able to close the connections of
+ * others.
  */
 const reserved = /[%/+#\uFFFD\p{Noncharacter_Code_Point}]/gu
 
@@ -24,7 +25,7 @@ export function escapeLevel(name: string): string {
   return name.replace(reserved, encodeURIComponent)
 }
 
-/** Undefined unless `escapeLevel` makes this level from a valid name. */
+/** The inverse of `escapeLevel`. Returns undefined unless the level encodes a valid name. */
 function nameOf(level: string): string | undefined {
   try {
     const name = decodeURIComponent(level)
@@ -34,7 +35,7 @@ function nameOf(level: string): string | undefined {
   }
 }
 
-/** What the topic of a PUBLISH asks for. `key`: an idempotency key. */
+/** The action that a PUBLISH topic requests. `key` is an idempotency key. */
 export type Target =
   | { readonly action: 'send'; readonly session: string; readonly key: string | undefined }
   | { readonly action: 'edit' | 'recall'; readonly session: string; readonly msgid: number }
@@ -46,7 +47,7 @@ const publishTopic =
 /**
  * Throws BAD_TOPIC.
  * @param uid the uid of the sender.
- * @param keyProperty the user property `key`, for a topic without a key.
+ * @param keyProperty the value of the user property `key`, used if the topic contains no key.
  */
 export function targetOf(topic: string, uid: string, keyProperty?: string): Target {
   const [, tree, level = '', key = keyProperty, amendment, msgid] = publishTopic.exec(topic) ?? []
@@ -82,7 +83,7 @@ export class TopicFilter {
   /** Undefined for an inbox filter. */
   readonly room: string | undefined
   readonly #isJson: boolean
-  /** Without `jsonPrefix`. */
+  /** The filter's levels, without `jsonPrefix`. */
   readonly #levels: readonly string[]
 
   /** Throws BAD_TOPIC, even for a valid filter that no message would ever match. */
@@ -110,7 +111,10 @@ export class TopicFilter {
     throw new RingsetError('BAD_TOPIC', 'subscribe to topics under inbox/, or to rooms/ID/messages')
   }
 
-  /** Only a filter that names a room matches its topic. @param topic without `jsonPrefix`. */
+  /**
+   * A room's topic matches only filters that name the room.
+   * @param topic the topic, without `jsonPrefix`.
+   */
   matches(topic: string, isJson: boolean): boolean {
     const levels = topic.split('/')
     if (isJson !== this.#isJson || (levels[0] === 'rooms') !== (this.#levels[0] === 'rooms')) {

@@ -31,10 +31,11 @@ import { streamFault, streamProblem } from './nats-stream.ts'
 
 /** The deduplication window of a stream that the sink creates. */
 const duplicateWindowMs = 600_000
-/** Reserved for the headers of a message. */
+/** The bytes reserved for a message's headers. */
 const headerBytes = 512
 /**
- * If its message size limit is below this, NATS refuses ordinary events, so none is dead-lettered.
+ * If the NATS message size limit is below this, even ordinary events are refused, so refused events
+ * are not dead-lettered.
  */
 const ordinaryEventBytes = 1_024
 /** Error codes of JetStream. */
@@ -57,8 +58,8 @@ export class NatsSink implements Sink {
   }
 
   /**
-   * A stream may refuse one message and store the next. So an event is published only when the
-   * previous one of its conversation or user is confirmed.
+   * A stream may refuse one message and store the next. So an event is published only after the
+   * previous event for the same conversation or user has been acknowledged.
    */
   async deliver(events: readonly JournalEvent[]): Promise<Delivery> {
     const chosen = selected(this.#config, events)
@@ -88,7 +89,9 @@ export class NatsSink implements Sink {
     return `stored in stream ${stream} as message ${seq}`
   }
 
-  /** Uses a connection of its own, so that it sees the current stream and disturbs no delivery. */
+  /**
+   * Uses a separate connection, so that it sees the current stream without disturbing deliveries.
+   */
   async check(eventBytes: number): Promise<void> {
     const { id: sink, stream: name, subject, types } = this.#config
     const subjects = [
@@ -103,7 +106,7 @@ export class NatsSink implements Sink {
       if (connection.info!.max_payload < sizeBytes)
         throw failure(`the server needs a max_payload of ${sizeBytes} bytes`)
       // The only way to test permission for a subject is to publish to it. The stream refuses to
-      // store these.
+      // store these probes.
       const payload = JSON.stringify(testEvent({ sink }))
       const expect = { streamName: `not-${name}` }
       const probes = subjects.map(subject =>

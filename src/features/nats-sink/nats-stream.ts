@@ -1,9 +1,12 @@
 import type { StreamInfo } from '@nats-io/jetstream'
 
-/** An exporter retries a batch within this time, unless NATS is down for longer. */
+/**
+ * The minimum deduplication window. An exporter retries a batch within this time, unless NATS is
+ * down for longer.
+ */
 const duplicateWindowMinMs = 60_000
 
-/** Why a stream cannot take any event, or would acknowledge and drop it. */
+/** Returns the reason why a stream would refuse all events, or acknowledge and drop them. */
 export function streamFault({ config, state }: StreamInfo): string | undefined {
   if (config.sealed) return 'is sealed'
   if (config.no_ack) return 'has no_ack, so it does not acknowledge messages'

@@ -33,7 +33,7 @@ export class ApnsClient implements PushClient {
   readonly #token = new BearerToken(() => this.#sign())
   #session: Promise<ClientHttp2Session> | undefined
 
-  /** @param config is updated in place. */
+  /** @param config the live configuration, which is updated in place. */
   constructor(config: ClusterConfig['push'], clock: Clock) {
     this.#config = config
     this.#clock = clock
@@ -118,7 +118,7 @@ export class ApnsClient implements PushClient {
   }
 }
 
-/** Undefined without a proxy. */
+/** Opens a tunnel through the HTTP proxy. Returns undefined if no proxy applies. */
 async function tunnelTo(url: URL): Promise<Duplex | undefined> {
   const proxy = proxyFor(url)
   if (proxy === undefined) return undefined

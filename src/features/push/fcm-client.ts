@@ -39,7 +39,7 @@ export class FcmClient implements PushClient {
   readonly #token = new BearerToken(() => this.#authenticate())
   #project = ''
 
-  /** @param config is updated in place. */
+  /** @param config the live configuration, which is updated in place. */
   constructor(config: ClusterConfig['push'], clock: Clock) {
     this.#config = config
     this.#clock = clock

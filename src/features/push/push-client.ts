@@ -6,7 +6,10 @@ import type { Outcome } from './send-queue.ts'
 
 export const requestLimits = { timeoutMs: 10_000, answerBytes: 16 * 1024 } as const
 
-/** The result of a request to a push service. `detail`: a status, or why there is none. */
+/**
+ * The result of a request to a push service. `detail` is the response status, or the reason why
+ * there was no response.
+ */
 export interface Delivery extends Outcome {
   readonly result: 'sent' | 'ended' | 'failed'
   readonly detail: string
@@ -22,12 +25,12 @@ export interface PushClient {
   close?(): void
 }
 
-/** Undefined for a service whose notifications become events. */
+/** The client for each service. Undefined if the service's notifications are emitted as events. */
 export type PushClients = Record<Subscription['service'], PushClient | undefined>
 
 /**
- * @param hasEnded the service no longer knows the address. @param reason the service's one-word
- * error code.
+ * @param hasEnded true if the service no longer knows the address.
+ * @param reason the service's one-word error code.
  */
 export function deliveryOf(
   { status, headers }: HttpAnswer,
@@ -43,13 +46,14 @@ export function deliveryOf(
 }
 
 /**
- * The first value of a field of a JSON response, at any depth, if it is a word. Otherwise empty.
+ * Finds the first single-word value of a field at any depth in a JSON response. Returns an empty
+ * string if there is none.
  */
 export function wordIn({ body }: HttpAnswer, field: string): string {
   return new RegExp(`"${field}"\\s*:\\s*"(\\w{1,64})"`).exec(body.toString())?.[1] ?? ''
 }
 
-/** A credential that all requests share. APNs and FCM both accept one for an hour. */
+/** A credential that all requests share. APNs and FCM both accept a token for an hour. */
 export class BearerToken {
   readonly #create: () => Promise<string>
   #present: { readonly token: Promise<string>; readonly atMs: number } | undefined
@@ -73,5 +77,5 @@ export class BearerToken {
   }
 }
 
-/** APNs refuses renewals within 20 minutes. */
+/** The token renewal interval. APNs refuses renewals that are less than 20 minutes apart. */
 const renewalMs = 40 * 60_000

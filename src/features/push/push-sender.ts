@@ -24,7 +24,7 @@ const shortPayloadBytes = 1_536
 export interface SenderOptions extends Instruments {
   readonly clients: PushClients
   readonly subscriptions: Pick<Subscriptions, 'remove'>
-  /** NOTIFICATION_READ. */
+  /** Reads the notification again with a NOTIFICATION_READ request. */
   reread(ref: NotificationRef): Promise<Notification | undefined>
   /** Non-production clusters drop their notifications. */
   isProduction(): boolean
@@ -32,7 +32,7 @@ export interface SenderOptions extends Instruments {
   nameOf(uid: string): Promise<string>
 }
 
-/** The path of an endpoint is a secret, and so is a token. */
+/** Returns only the host or service name, because endpoint paths and tokens are secret. */
 const hostOf = ({ service, address }: Subscription): string =>
   service === 'web' ? new URL(address).host : service
 
@@ -64,7 +64,7 @@ export class PushSender {
   add(notification: Notification): void {
     const subscription = JSON.parse(notification.subscription) as Subscription
     const { service, address } = subscription
-    // Back ends can write any record.
+    // Validate the address, because back ends can write arbitrary records.
     if (service === 'web' && !URL.canParse(address)) return
     this.#queue.add(hostOf(subscription), `${address} ${notification.session}`, notification)
   }
@@ -76,7 +76,7 @@ export class PushSender {
 
   /**
    * Sends directly, bypassing the queue. Rejects only with router errors.
-   * @param shortened is sent if the service refuses `payload` as too large.
+   * @param shortened builds a fallback payload, in case the service rejects `payload` as too large.
    */
   async deliver(
     subscription: Subscription,

@@ -62,7 +62,7 @@ export function pushService(context: ServiceContext, node: NodeContext): EntrySe
   return entry => servePush(entry, service)
 }
 
-/** Serves the methods, and ends each subscription with its sign-in. */
+/** Serves the methods, and removes a subscription when its sign-in is revoked. */
 export function servePush(entry: EntryContext, service: PushService): void {
   entry.signIns.onEnd(({ uid, signInId }) =>
     service.unsubscribe(uid, one => one.signInId === signInId)

@@ -113,7 +113,7 @@ describe('the push service', () => {
   const devicesOf = async (uid: string) =>
     (await pushOf(uid).devices()).map(device => device.deviceId)
 
-  /** Does what the leader does. */
+  /** Submits a notification, as the leader would. */
   function notify(text: string): void {
     const subscription = stored()
       .find(({ key }) => key.endsWith('/phone'))!

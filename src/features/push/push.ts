@@ -102,7 +102,9 @@ export class PushService {
     this.#tests = new Limiter(rateLimits.pushTests, limiterEnv(options), () => testsPerMinute)
   }
 
-  /** Takes the items of a WEB_PUSH, and returns the `backlog` of its response. */
+  /**
+   * Queues the notifications from a WEB_PUSH packet, and returns the `backlog` for the response.
+   */
   notify(notifications: readonly Notification[]): number {
     for (const notification of notifications) this.#sender.add(notification)
     return this.#sender.backlog

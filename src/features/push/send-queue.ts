@@ -10,7 +10,9 @@ export const queueLimits = {
   /** The maximum concurrent requests, in total and per host. */
   requests: 384,
   requestsPerHost: 128,
-  /** The same for hosts whose last request has failed or was slow, and for new ones. */
+  /**
+   * The corresponding limits for new hosts, and for hosts whose last request failed or was slow.
+   */
   doubtfulRequests: 128,
   requestsPerDoubtfulHost: 2,
   /** A notification is dropped after this long. */
@@ -24,7 +26,7 @@ const idleHostsMax = 64
 /**
  * The result of an attempt.
  * - `isHostFault`: no response, or status 5xx.
- * - `retryAfterMs`: defined if another attempt may succeed; the minimum pause.
+ * - `retryAfterMs`: the minimum delay before a retry. Set only if a retry may succeed.
  */
 export interface Outcome {
   readonly isHostFault: boolean
@@ -42,7 +44,7 @@ interface Job<T> {
 
 interface Host<T> {
   readonly name: string
-  /** All jobs, and those of them that can start; the oldest is first. */
+  /** All of the host's jobs, and the subset that is ready to start, both oldest first. */
   readonly jobs: Set<Job<T>>
   readonly ready: Set<Job<T>>
   running: number
@@ -50,7 +52,7 @@ interface Host<T> {
 }
 
 export interface SendQueueOptions<T> {
-  /** Never rejects. @param waitedMs since `add`. */
+  /** Never rejects. @param waitedMs the time since the item was added. */
   attempt(item: T, waitedMs: number): Promise<Outcome>
   readonly metrics: Metrics
   nowMs(): number
@@ -64,7 +66,7 @@ export class SendQueue<T> {
   readonly #options: SendQueueOptions<T>
   readonly #jobs = new Map<string, Job<T>>()
   readonly #hosts = new Map<string, Host<T>>()
-  /** The hosts that have ready jobs, in the order of their turns. */
+  /** The hosts that have ready jobs, in round-robin order. */
   readonly #turns = new Set<Host<T>>()
   #running = 0
   #doubtfulRunning = 0
@@ -74,14 +76,20 @@ export class SendQueue<T> {
     this.#options = options
   }
 
-  /** Items waiting for their turn. A host that hangs must not slow down the leaders. */
+  /**
+   * The number of queued items. Doubtful hosts are excluded, so that a hanging host does not slow
+   * down the leaders.
+   */
   get backlog(): number {
     let count = 0
     for (const { ready, isDoubtful } of this.#turns) if (!isDoubtful) count += ready.size
     return count
   }
 
-  /** Replaces a waiting item with the same key, and queues behind one that is being sent. */
+  /**
+   * Replaces a queued item with the same key. If that item is being sent, the new item waits for
+   * it.
+   */
   add(hostName: string, key: string, item: T): void {
     const fresh = { item, addedAtMs: this.#options.nowMs(), attempts: 0 }
     const known = this.#jobs.get(key)

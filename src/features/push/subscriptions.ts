@@ -12,15 +12,15 @@ import { ignoreUnavailable } from '@ringset/server/services/foundation/records/s
 import { SharedIndex } from '@ringset/server/services/foundation/records/shared-index.ts'
 import { senderRecords } from './records.ts'
 
-/** Beyond this limit, a new subscription replaces the one that expires first. */
+/** Beyond this limit, a new subscription replaces the subscription that expires first. */
 export const subscriptionsPerUser = 10
 
-/** A claim that its request did not complete becomes due after this long. */
+/** If a request does not complete its claim, a task takes over after this long. */
 const claimMs = 5_000
 
 type Filter = (subscription: Subscription) => boolean
 
-/** The owner of the record that names the user of an address. */
+/** Returns the owner of the record that maps an address to its user. */
 const ownerOf = (address: string): string =>
   `push/${createHash('sha256').update(address).digest('base64url')}`
 
@@ -78,7 +78,7 @@ export class Subscriptions {
       const done = await this.#claims.get(uid, deviceId)
       if (done?.value.address === address) await this.#claims.delete(uid, deviceId, done.version)
     } catch (error) {
-      // An unavailable set notifies no one. The task takes the address from its user later.
+      // An unavailable set sends no notifications. The task unsubscribes the previous user later.
       ignoreUnavailable(error)
       for (const { owner } of (await this.#index.copies(ownerOf(address))).items) {
         if (owner !== uid) await this.#withdraw(owner, address)
@@ -94,7 +94,7 @@ export class Subscriptions {
     await this.#release(uid, await this.#change(uid, all => all.filter(one => !isRemoved(one))))
   }
 
-  /** @param isLate another user may have registered the address since `atMs`, and then keeps it. */
+  /** @param isLate if true, another user who has registered the address since `atMs` keeps it. */
   async #claim(
     uid: string,
     { address, expiresAtMs }: Subscription,
@@ -125,7 +125,10 @@ export class Subscriptions {
     }
   }
 
-  /** Writes the subscriptions of a user with their list. Returns those that have ended. */
+  /**
+   * Writes a user's subscriptions and their list record. Returns the subscriptions that were
+   * removed.
+   */
   async #change(
     uid: string,
     change: (all: Subscription[]) => Subscription[],

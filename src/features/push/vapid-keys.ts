@@ -23,7 +23,7 @@ export class VapidKeys {
     records.onLayout(async sets => this.#distribute(sets, await this.#read()))
   }
 
-  /** The first call creates them. Rejects with router errors. */
+  /** Returns the keys, creating them on first use. Rejects with router errors. */
   async get(): Promise<KeyPair> {
     const keys = await this.#read()
     const { sets } = this.#records
@@ -35,7 +35,7 @@ export class VapidKeys {
 
   async #read(): Promise<KeyPair> {
     try {
-      // After the loss of a set, a copy restores them.
+      // If the keys were lost with their set, restore them from a copy.
       return await this.#stored.update(
         keysOwner,
         '',

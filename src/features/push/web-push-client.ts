@@ -12,7 +12,10 @@ import { type Delivery, deliveryOf, type PushClient, requestLimits } from './pus
 import type { KeyPair } from './records.ts'
 import { VapidKeys } from './vapid-keys.ts'
 
-/** A signature is valid for 12 hours. Apple asks senders to renew it at most once an hour. */
+/**
+ * How long a signature is reused. It is valid for 12 hours. Apple asks senders to renew it at most
+ * once an hour.
+ */
 const signatureMs = 3_600_000
 const signaturesMax = 1_000
 /** Apple refuses a request without a subject, or with `localhost` in it. */
@@ -51,7 +54,8 @@ export class WebPushClient implements PushClient {
     const authorization = await this.#signature(new URL(address).origin)
     const { encrypt } = await import('web-push')
     const body = encrypt(p256dh, auth, JSON.stringify(payload), 'aes128gcm').cipherText
-    // The service replaces a waiting notification with this topic, and cannot learn the session.
+    // A new notification replaces a pending one with the same topic. The HMAC hides the session id
+    // from the push service.
     const topic = createHmac('sha256', auth)
       .update(payload.session)
       .digest('base64url')

@@ -1,6 +1,6 @@
 import { refusal } from '@ringset/core/base/error-codes/error-code-entry.ts'
 
-/** Errors of reminders and scheduled messages. No gateway sends them. */
+/** The error codes for reminders and scheduled messages. No gateway sends them. */
 export const errors = {
   SCHEDULED_NOT_FOUND: {
     ...refusal(

@@ -18,7 +18,7 @@ import { Schedule, type Visibility } from './schedule.ts'
  */
 function newId({ caller, idempotency }: Call, chosen: string | undefined): string {
   if (chosen !== undefined) {
-    // By guessing ids, a key could find items outside its tenant.
+    // Keys may not choose ids, because guessing ids would reveal items outside their tenant.
     if (caller.actsAs && /^[\w-]{1,64}$/.test(chosen)) return chosen
     throw new RingsetError(
       'BAD_REQUEST',

@@ -25,7 +25,7 @@ export type Confirmation = Pick<
 
 /** A permit is checked at this interval, and is deleted once its item no longer references it. */
 const permitMs = 600_000
-/** The `msgid` of a permit that no message may use anymore. */
+/** The `msgid` value that marks a permit as revoked, so that no message can use it. */
 const revoked = -1
 /** Base64 encodes three bytes as four characters. */
 const partLength = (scheduleLimits.partBytes / 3) * 4
@@ -33,7 +33,7 @@ const partLength = (scheduleLimits.partBytes / 3) * 4
 export const hasEnded = ({ state }: ScheduledRecord): boolean =>
   state === 'sent' || state === 'cancelled'
 
-/** When an item is first due. Each poll sends one of the messages that must keep their order. */
+/** Returns an item's first due time. Messages that must stay in order are due one poll apart. */
 export const turnOf = ({ atMs, after }: ScheduledRecord): number =>
   atMs + (after?.count ?? 0) * duePollMs
 
@@ -44,7 +44,9 @@ const permitOwnerOf = ({ owner, value }: StoredItem): string =>
 const partKey = (id: string, value: ScheduledRecord, index: number): string =>
   partsPrefix(id, value) + `${index}`.padStart(2, '0')
 
-/** Waits for the budget of the current call, and charges it for the values of the content. */
+/**
+ * Decodes content. Waits for the current call's budget first, and charges it for the decoding work.
+ */
 async function decodePaced(encoded: Encoded): Promise<Content> {
   const work = currentWork()
   await work?.pace()
@@ -52,7 +54,7 @@ async function decodePaced(encoded: Encoded): Promise<Content> {
   return decodeBody(encoded).content
 }
 
-/** The routers refuse a write over any quota without saying which. */
+/** Adds an explanation, because the routers do not say which quota a write exceeded. */
 function explainQuota(error: unknown): never {
   if (!(error instanceof RingsetError) || error.code !== 'STORAGE_QUOTA_EXCEEDED') throw error
   const { parts, partBytes, partValues, items } = scheduleLimits
@@ -82,7 +84,7 @@ export class ScheduleStore {
     this.#permits = records.collection(scheduleRecords.permit)
   }
 
-  /** Makes this process delete the permits that are no longer needed. */
+  /** Registers the task that deletes permits that are no longer needed. */
   handlePermits(): void {
     this.#records.onDue(this.#permits, async ({ owner, key, value, version }) => {
       const item = await this.items.get(value.uid, value.id)
@@ -101,7 +103,7 @@ export class ScheduleStore {
 
   /**
    * Resolves with a predicate for whether an open item other than `exceptId` may reference a file.
-   * An item without content is being changed, so it may reference any.
+   * An item without content is being changed, so it may reference any file.
    */
   async fileUse(uid: string, session: string, exceptId?: string): Promise<(id: string) => boolean> {
     const items = await this.openItems(uid)
@@ -162,7 +164,7 @@ export class ScheduleStore {
 
   /**
    * Changes the state of an item. The result is undefined if the item is outdated.
-   * @param dueAtMs 0 for never.
+   * @param dueAtMs the next due time, or 0 if the item should never become due.
    */
   async update(
     item: StoredItem,
@@ -179,7 +181,10 @@ export class ScheduleStore {
     return isApplied ? { ...item, value, version, dueAtMs } : undefined
   }
 
-  /** Deletes the content of an item, and keeps its result for a day. False if it is outdated. */
+  /**
+   * Deletes the content of an item, and keeps its result for a day. Returns false if the item is
+   * outdated.
+   */
   async end(item: StoredItem, result: { state: 'sent'; msgid: number } | { state: 'cancelled' }) {
     const fields = { ...result, parts: 0, permit: undefined, error: undefined, about: undefined }
     const dueAtMs = this.#records.wallMs() + scheduleLimits.endedMs
@@ -187,8 +192,9 @@ export class ScheduleStore {
   }
 
   /**
-   * Gives an item a new permit. The permit is written first, and under a new number: a process
-   * that has stalled in between can then neither get the item, nor renew an earlier permit.
+   * Gives an item a new permit. The permit is written first, and under a new number. A process that
+   * stalls between the two writes can therefore neither acquire the item nor renew an earlier
+   * permit.
    */
   async begin(item: StoredItem): Promise<StoredItem | undefined> {
     const permit = randomInt(1, 2 ** 48)

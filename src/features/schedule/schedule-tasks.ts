@@ -31,9 +31,9 @@ import {
 
 /** How long a message is retried while the hook is failing. */
 const hookPatienceMs = 600_000
-/** The longest pause of an item that waits for a takeover, or for the end of a ban. */
+/** The maximum backoff for an item that is waiting for a takeover or for a ban to end. */
 const pauseMaxMs = 86_400_000
-/** The search for an earlier message skips at most this many that have been cancelled. */
+/** The search for an earlier message skips at most this many cancelled messages. */
 const predecessorsMax = 16
 
 /** The fields that record the cluster's state at the time the user confirms an item. */
@@ -53,7 +53,7 @@ function mayBeOutdated({ owner, value }: StoredItem, view: TableView): boolean {
   if (value.kind !== 'message' || view.table === undefined) return false
   const { clusterId, recovery, lineage, resumptions = [] } = view.table
   if (value.clusterId !== clusterId) return true
-  // This cluster has taken over again, so another one may have served the user meanwhile.
+  // If this cluster has taken over again, another cluster may have served the user in between.
   if ((value.takeoverEpoch ?? Infinity) < (lineage?.takeoverEpoch ?? 0)) return true
   const { recoveryEra = 0, slotEpoch = 1 } = value
   const now = view.owner(view.slotOf(owner))!
@@ -66,9 +66,9 @@ function mayBeOutdated({ owner, value }: StoredItem, view: TableView): boolean {
 }
 
 /**
- * For each item of one user, why it waits for its author's confirmation, if it does. The sign-in
- * that has scheduled a message may have been stolen, so its revocation holds the message back.
- * Rejects with SET_UNAVAILABLE while access is closed.
+ * Returns, for each of a user's items, the reason why it awaits the author's confirmation, if any.
+ * A message is held if the sign-in that scheduled it was revoked, since that sign-in may have been
+ * stolen. Rejects with SET_UNAVAILABLE while access is closed.
  */
 export async function holdsOf(
   context: ServiceContext,
@@ -124,7 +124,7 @@ export class ScheduleTasks {
     this.#store = new ScheduleStore(context.records)
   }
 
-  /** Makes this process run the tasks. */
+  /** Registers the task handlers in this process. */
   handle(): void {
     this.#store.handlePermits()
     this.#context.records.onDue(this.#store.items, item => this.#run(item))
@@ -222,11 +222,15 @@ export class ScheduleTasks {
     })
     const msgid = typeof result === 'string' ? await this.#store.settle(item) : result.msgid
     if (msgid > 0) await this.#finish(item, msgid)
-    // A change or a cancellation has revoked the permit. If it fails, the item is retried.
+    // DUPLICATE_EXPIRED means that a change or cancellation revoked the permit. If that operation
+    // fails, the item is retried.
     else if (result !== 'DUPLICATE_EXPIRED') await onRefusal(item, result as ErrorCode)
   }
 
-  /** A failed item has sent its notice, and stays without a due time. */
+  /**
+   * Records a successful send. For a failed item this was its failure notice, and the item is kept
+   * without a due time.
+   */
   async #finish(item: StoredItem, msgid: number): Promise<void> {
     const { kind, state, atMs } = item.value
     const { metrics, clock } = this.#context
@@ -246,8 +250,8 @@ export class ScheduleTasks {
   }
 
   /**
-   * Postpones an item. By default the pause grows with the delay, so that an item that waits long
-   * costs little.
+   * Postpones an item. By default, the backoff grows with how overdue it is, so long waits are
+   * cheap.
    */
   async #pause(item: StoredItem, pauseMs?: number): Promise<void> {
     const nowMs = this.#context.clock.wallMs()

@@ -21,7 +21,7 @@ const session = 'group/team'
 const notes = 'p2p/ann/ann'
 const hourMs = 3_600_000
 
-/** The schedule of `ann`, with routers in memory. Each request to them passes `deliver`. */
+/** The schedule of `ann`, with routers in memory. Each request to them passes through `deliver`. */
 class World {
   nowMs = 1_000 * hourMs
   readonly memory = new MemoryRecords(() => this.nowMs)
@@ -31,7 +31,7 @@ class World {
     lineage: { mode: 'production' },
     recovery: undefined as { era: number; epoch: number } | undefined
   }
-  /** The epoch of the table in which the slot of `ann` has last moved. */
+  /** The epoch at which the slot of `ann` last moved. */
   slotEpoch = 1
   readonly stored: { session: string; text: string }[] = []
   /** Keyed by session. */
@@ -88,7 +88,7 @@ class World {
     })
   }
 
-  /** Moves the clock, and runs the due tasks. Those that fail stay due. */
+  /** Advances the clock and runs the due tasks. Tasks that fail remain due. */
   pass(ms: number): Promise<void> {
     this.nowMs += ms
     const records = [...this.memory.stored.values()]
@@ -126,7 +126,7 @@ class World {
 
 const turn = () => new Promise(resolve => setImmediate(resolve))
 
-/** Delays requests by random numbers of turns, and drops some requests and responses. */
+/** Delays requests by a random number of ticks, and drops some requests and responses. */
 function disturb(world: World, random: Prng): void {
   world.deliver = async request => {
     for (let left = random.below(8) === 0 ? random.below(80) : 0; left >= 0; left--) await turn()

@@ -34,7 +34,7 @@ export type Draft = TimeFields & { readonly body: unknown } & (
 type Fields = Pick<ScheduledRecord, 'kind' | 'atMs' | 'session' | 'about'>
 type Prepared = Encoded & { readonly content: Content }
 type Place = Pick<StoredItem, 'owner' | 'key'>
-/** Whether the caller may know of an item with these conversations. */
+/** Whether the caller may see an item that refers to these conversations. */
 export type Visibility = (item: Pick<Scheduled, 'session' | 'about'>) => boolean
 
 /** How far a device's clock may lag. */
@@ -50,7 +50,7 @@ export class Schedule {
   readonly #store: ScheduleStore
   readonly #signInId: number | undefined
 
-  /** @param signInId of the user who makes the calls; undefined for a key or an operator. */
+  /** @param signInId the calling user's sign-in. Omitted for an API key or an operator. */
   constructor(context: ServiceContext, signInId?: number) {
     this.#signInId = signInId
     this.#context = context
@@ -59,7 +59,8 @@ export class Schedule {
 
   /**
    * Has no effect if the id is in use. Rejects with BAD_REQUEST, BODY_TOO_LARGE,
-   * FILE_NOT_ATTACHABLE, STORAGE_QUOTA_EXCEEDED, and the refusals that a message would get now.
+   * FILE_NOT_ATTACHABLE, STORAGE_QUOTA_EXCEEDED, and any error with which the message would be
+   * refused now.
    */
   async add(uid: string, id: string, draft: Draft): Promise<{ id: string; atMs: number }> {
     const place =
@@ -92,7 +93,7 @@ export class Schedule {
         const content = contents[i]
         if (content !== undefined) listed.push(this.#shown(item, content, holds[i]))
         else {
-          // The item was sent, cancelled or changed after it was read.
+          // The item may have been sent, cancelled or changed since it was read.
           const now = await this.#store.items.get(uid, item.key)
           if (now !== undefined && !hasEnded(now.value)) return conflict
         }
@@ -103,7 +104,7 @@ export class Schedule {
 
   /**
    * Changes the time, the content or both. A failed message is rescheduled. Rejects with
-   * SCHEDULED_NOT_FOUND, ALREADY_SENT, and like `add`.
+   * SCHEDULED_NOT_FOUND, ALREADY_SENT, and the same errors as `add`.
    */
   change(
     uid: string,
@@ -168,7 +169,7 @@ export class Schedule {
     throw new RingsetError('BAD_REQUEST', 'the time must be within the next 366 days')
   }
 
-  /** Checks an item before it is stored, and keeps its files. */
+  /** Checks an item before it is stored, and postpones the deletion of its files. */
   async #prepare({ owner, key }: Place, fields: Fields, body: unknown): Promise<Prepared> {
     const { kind, session, atMs } = fields
     const encoded = encodeBody(body, 'content')
@@ -214,8 +215,8 @@ export class Schedule {
     }
     const value = { ...fields, ...order, ...confirmation }
     if (!(await this.#store.write(at, before, value, encoded))) return false
-    // The cancellation of another item may have released a shared file before it could see this
-    // one. The item is stored, so a failure here must not be reported as a refusal.
+    // The cancellation of another item may have released a shared file before this item was
+    // visible. The item is stored, so a failure here must not be reported as a refusal.
     const untilMs = fields.atMs + scheduleLimits.filesMs
     await this.#keepFiles(at.owner, fields.session, encoded.content, untilMs).catch(() => {})
     return true
@@ -224,7 +225,8 @@ export class Schedule {
   /**
    * Postpones the deletion of uploads that are not attached to a message yet. Rejects with
    * FILE_NOT_ATTACHABLE.
-   * @param untilMs `release` gives unreferenced uploads the lifetime of a new upload instead.
+   * @param untilMs how long to keep the files, or `release` to reset unreferenced files to the
+   * lifetime of a new upload.
    */
   async #keepFiles(
     uid: string,

@@ -1,5 +1,5 @@
 /**
- * The emoji for a Slack shortcode, such as `+1` or `+1::skin-tone-3`. Undefined for a custom one.
+ * The emoji for a Slack shortcode, such as `+1` or `+1::skin-tone-3`. Undefined for a custom emoji.
  */
 export type EmojiOf = (name: string) => string | undefined
 

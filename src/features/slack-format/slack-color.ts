@@ -15,7 +15,7 @@ const hues = [
   [360, '🔴']
 ] as const
 
-/** Below this difference between its strongest and its weakest channel, a colour is grey. */
+/** A colour counts as grey if its strongest and weakest channels differ by less than this. */
 const chromaMin = 32
 
 /** The emoji for the `color` of an attachment: a name or a hex code. Undefined for grey. */

@@ -1,17 +1,19 @@
 import type { EmojiOf } from './emoji.ts'
 import { colorEmoji } from './slack-color.ts'
 
-// Converts messages of Slack to the Markdown of the chat page. Any JSON value is a valid input, and
-// the running time is linear in its size. https://docs.slack.dev/messaging/formatting-message-text
+// Converts Slack messages to the chat page's Markdown. Any JSON value is a valid input, and the
+// running time is linear in its size. https://docs.slack.dev/messaging/formatting-message-text
 
 export interface SlackNames {
   readonly emoji: EmojiOf
-  /** The handle of a user, and the name of a channel, by their ids. */
+  /** Look up a user's handle or a channel's name by id. */
   user?(id: string): string | undefined
   channel?(id: string): string | undefined
   /** Called with the type of each block or element that is left out. */
   onUnknown?(type: string): void
-  /** Called with each mention outside code: `@` and the id of a user, or one such as `!channel`. */
+  /**
+   * Called for each mention outside code, with `@` and a user id, or a keyword such as `!channel`.
+   */
   onMention?(target: string): void
 }
 
@@ -24,7 +26,7 @@ export const asText = (value: unknown): string =>
   typeof value === 'string' || typeof value === 'number' ? `${value}`.toWellFormed() : ''
 
 const depthMax = 6
-/** Addresses and references. In code, `<std::string>` or `<!doctype html>` is neither. */
+/** Matches URLs and references, but not code such as `<std::string>` or `<!doctype html>`. */
 const markup =
   /<((?:(?:mailto|tel|sms|sip|callto):|[a-z][a-z\d+.-]{0,31}:\/\/|[@#][A-Z]|!(?:subteam|date)\^|!(?:here|channel|everyone)\b)[^<>\n]*)>/g
 const isSlackId = (text: string): boolean => /^[BCDGUW](?=.*\d)[A-Z\d]{5,20}$/.test(text)
@@ -218,7 +220,7 @@ class Converter {
       case 'color':
         return asText(one.fallback ?? one.value)
       default:
-        // Links, and buttons that open one.
+        // Links, and buttons that open a link.
         if (one.url) return link(asText(one.url), this.#plain(one.text))
         this.#names.onUnknown?.(asText(one.type).slice(0, 32))
         return ''
@@ -234,7 +236,7 @@ class Converter {
     )
   }
 
-  /** For text without formatting. Slack adds its markup there too. */
+  /** Converts unformatted text, which can still contain Slack's markup. */
   literal(text: string): string {
     return text
       .split(markup)
@@ -245,7 +247,7 @@ class Converter {
       .join('')
   }
 
-  /** Code, references and addresses are replaced by NUL while the other text changes. */
+  /** Code, references and URLs are replaced with NUL placeholders while the rest is converted. */
   #inline(text: string): string {
     const kept: string[] = []
     const rest = text

@@ -10,7 +10,8 @@ import { smsRecords } from './records.ts'
 const partsMax = 10
 const dayMs = 86_400_000
 /**
- * While a budget's set is down, the first of these owners in another set holds a fallback budget.
+ * The number of candidate owners for a budget. While a budget's set is down, the first candidate in
+ * another set holds a fallback budget.
  */
 const budgetOwners = 16
 const requestLimits = { timeoutMs: 8_000, answerBytes: 'ignored' } as const
@@ -34,10 +35,13 @@ export class SmsGateway {
   readonly #budgets: Collection<number>
   readonly #wallMs: () => number
   readonly #http = new HttpClient()
-  /** Keyed by payer. Concurrent updates to one record would mostly conflict. */
+  /**
+   * The latest charge for each payer. Charges are serialized, because concurrent updates to one
+   * record would mostly conflict.
+   */
   readonly #lastCharges = new Map<string, Promise<unknown>>()
 
-  /** @param config is updated in place. */
+  /** @param config the live configuration, which is updated in place. */
   constructor(config: Pick<ClusterConfig, 'sms'>, records: Records, wallMs: () => number) {
     this.#config = config
     this.#budgets = records.collection(smsRecords.budget)
@@ -57,7 +61,7 @@ export class SmsGateway {
   /**
    * Resolves when the gateway has accepted the text. An attempt counts even if it fails. Rejects
    * with BAD_REQUEST, RATE_LIMITED and HTTP_FAILED.
-   * @param payer names the budget. For a tenant, it begins with its prefix.
+   * @param payer identifies the budget to charge. For a tenant, it starts with the tenant's prefix.
    */
   async send(
     payer: string,

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { ConnectionMeter } from './connection-meter.ts'
 
-/** Each step has, for each gateway with a lease, its number of renewals and its connections. */
+/** Each step lists the renewal count and connection count of every gateway that has a lease. */
 function measured(...steps: Record<string, [renewals: number, connections: number]>[]) {
   const meter = new ConnectionMeter()
   for (const [second, step] of steps.entries()) {

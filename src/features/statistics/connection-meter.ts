@@ -10,7 +10,7 @@ const intervalMs = 5 * timeUnits.min
 /** The connections of one set on one day. */
 export interface DayConnections {
   peak: number
-  /** The last measurement in each interval, by the number of the interval in the day. */
+  /** The last measurement in each interval, keyed by the interval's index in the day. */
   readonly intervals: Map<number, number>
 }
 
@@ -19,8 +19,8 @@ type ByPartition = Map<string | undefined, DayConnections>
 
 /**
  * Measures the connections of a set during one term of its leader. The clients of a failed gateway
- * connect to other ones while its lease is still valid. So a measurement waits until each gateway
- * has renewed its lease again or has lost it, and takes the lower of its two reports.
+ * connect to other gateways while its lease is still valid. So a measurement waits until each
+ * gateway has renewed its lease again or has lost it, and takes the lower of its two reports.
  */
 export class ConnectionMeter {
   readonly #days = new Map<number, ByPartition>()
@@ -31,7 +31,7 @@ export class ConnectionMeter {
     return [...this.#days.keys()]
   }
 
-  /** @param partition undefined for all. */
+  /** @param partition the partition to read, or undefined for the total. */
   of(day: number, partition: string | undefined): DayConnections | undefined {
     return this.#days.get(day)?.get(partition)
   }

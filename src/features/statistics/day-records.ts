@@ -27,8 +27,8 @@ export const dateOf = (day: number): string => new Date(day * timeUnits.d).toJSO
 export const dayPrefix = (tenant: string, day: number): string => `${tenant}/${dateOf(day)}/`
 
 /**
- * The key of a record. It ends with the owner, because a set writes under a new owner after the
- * slot of the former one has left, and pages of RECORDS_FIND need unique keys.
+ * Builds a record key. The key ends with the owner, because a set switches to a new owner when the
+ * previous owner's slot moves away, and RECORDS_FIND needs unique keys for paging.
  */
 export function dayKey({ tenant, day, setId, prefix }: DayKey, owner: string): string {
   return `${dayPrefix(tenant, day)}${setId}/${encodeURIComponent(prefix)}/${owner}`

@@ -25,7 +25,7 @@ export type ScanRecords = (
 interface Pass {
   readonly layout: number
   readonly splits: number
-  /** The sets that are left. `after` is the position in the first one. */
+  /** The sets that remain to be scanned. `after` is the page cursor within the first set. */
   readonly setIds: string[]
   after: string
 }
@@ -64,7 +64,7 @@ export class FileCensus {
   async step(table: RoutingTable): Promise<void> {
     const sets = this.#records.requireSets()
     const [layout, splits] = [sets.layout, splitsOf(table)]
-    // A slot may have moved from a set that is still to be read to one that was read.
+    // Restart if the layout changed, because a slot may have moved to a set that was already read.
     if (this.#pass?.layout !== layout || this.#pass.splits !== splits) {
       this.#pass = { layout, splits, setIds: sets.ids(), after: '' }
     }

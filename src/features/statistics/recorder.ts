@@ -13,7 +13,7 @@ import { type SetDay, statisticsRecords } from './records.ts'
 /** The interval at which the current day's records are updated. */
 export const saveEveryMs = timeUnits.min
 const measureEveryMs = timeUnits.h
-/** The owner of the last records of a set that has no slots anymore. */
+/** The record owner that a set uses for its final records, once it has no slots left. */
 const ownerWithoutSlots = '#statistics'
 
 export interface RecorderPorts {
@@ -22,7 +22,7 @@ export interface RecorderPorts {
   readonly figures: SetStats
   readonly scan: ScanRecords
   table(): TableView
-  /** The term in which this replica leads; 0 if it does not. */
+  /** Returns the current term if this replica is the leader, and 0 otherwise. */
   ledTerm(): number
   /** The size of this replica's data, or of one tenant's messages in it. */
   databaseBytes(table: RoutingTable, tenant: Tenant | undefined): Promise<number>
@@ -34,7 +34,7 @@ interface Scope {
   readonly partitions: readonly string[]
   readonly owner: string
   readonly today: number
-  /** The fields that only the record of the current day gets. */
+  /** The fields that are written only to the current day's record. */
   readonly present: Pick<SetDay, 'layout' | 'sets' | 'databaseBytes' | 'fileBytes'>
 }
 
@@ -65,7 +65,7 @@ export class StatisticsRecorder {
 
   /**
    * Measures and saves the statistics when that is due. Call it every second. If it rejects, the
-   * next save makes up for the failed one.
+   * next save catches up.
    */
   async check(): Promise<void> {
     const { figures: stats, records, setId } = this.#ports

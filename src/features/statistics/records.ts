@@ -4,7 +4,7 @@ import { z } from 'zod'
 const setDay = z.object({
   /** The value of `Sets.layout` when `sets` and the sizes were recorded. */
   layout: z.number(),
-  /** The sets that had slots of the cluster or the tenant. Each of them writes a record. */
+  /** The sets that owned any of the cluster's or tenant's slots. Each of them writes a record. */
   sets: z.array(z.string()),
   messages: z.number(),
   newUsers: z.number(),

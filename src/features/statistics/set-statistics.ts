@@ -9,7 +9,7 @@ import type { LocalRouter, NodeContext } from '@ringset/server/host/node-context
 import { asHousekeeping } from '@ringset/server/services/foundation/records/housekeeping.ts'
 import { StatisticsRecorder } from './recorder.ts'
 
-/** No name has a character above this one. */
+/** The highest code point, used as an upper bound for names. */
 const lastCharacter = '\u{10ffff}'
 
 /** Gives each router of a node a recorder. Call the returned function every second. */

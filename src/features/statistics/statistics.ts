@@ -28,7 +28,10 @@ export interface StatisticsQuery {
   readonly lastDay: number
   /** The current, incomplete day. */
   readonly today: number
-  /** The day of the backup from which the cluster was restored. Its later part is lost. */
+  /**
+   * The day of the backup from which the cluster was restored. The statistics for the rest of that
+   * day are lost.
+   */
   readonly restoredDay?: number | undefined
   readonly setId?: string | undefined
   /**
@@ -40,19 +43,19 @@ export interface StatisticsQuery {
 
 export interface Statistics {
   /**
-   * The statistics of each day, ascending and without gaps. The days before the first recorded one
+   * The statistics of each day, ascending and without gaps. The days before the first recorded day
    * are omitted.
    */
   readonly days: DayStatistics[]
-  /** The sets with records in these days, including removed ones. */
+  /** The sets that have records for these days, including sets that have been removed. */
   readonly sets: string[]
-  /** A set has not answered, so the records that it stores are missing. */
+  /** True if a set did not respond, so that its records are missing. */
   readonly isPartial: boolean
 }
 
 /**
- * Combines the records of all sets. Their number depends on the days and the sets, and not on the
- * users. Rejects with NO_TABLE.
+ * Combines the records of all sets. The record count depends on the number of days and sets, but
+ * not of users. Rejects with NO_TABLE.
  */
 export async function readStatistics(
   records: Records,
@@ -64,7 +67,7 @@ export async function readStatistics(
   const setIds = new Set<string>()
   const isWanted = (key: DayKey): boolean => (setId ?? key.setId) === key.setId
   const { hasGaps } = await readAvailable(records.requireSets().ids(), async storingSet => {
-    // The sketches come first, so that a set which fails in between adds no day without users.
+    // Read the sketches first, so that a set that fails midway cannot yield a day without users.
     for await (const [key, text] of find(records, statisticsRecords.users, storingSet, query)) {
       if (!isWanted(key)) continue
       getOrInsert(users, key.day, () => new UserSketch()).merge(UserSketch.fromText(text))
@@ -115,7 +118,7 @@ async function* find<T>(
   }
 }
 
-/** Merges two records of one set and day. Each has the counts from the beginning of the day. */
+/** Merges two records for the same set and day. Both count from the beginning of the day. */
 function joined(a: SetDay, b: SetDay): SetDay {
   const length = Math.max(a.connections.length, b.connections.length)
   return {
@@ -151,14 +154,17 @@ function activeUsersOn(day: number, users: ReadonlyMap<number, UserSketch>) {
   }
 }
 
-/** @param setId the only set in `bySet`, if the query names one. */
+/**
+ * @param setId the set to which the query is restricted, if any. `bySet` then contains only that
+ * set.
+ */
 function totalsOf(bySet: ReadonlyMap<string, SetDay>, setId: string | undefined) {
   const all = [...bySet.values()]
   const sumOf = (figure: (one: SetDay) => number): number =>
     all.reduce((sum, one) => sum + figure(one), 0)
   const length = Math.max(...all.map(({ connections }) => connections.length))
   const simultaneous = Array.from({ length }, (_, i) => sumOf(one => one.connections[i] ?? 0))
-  // The data of a set that has lost its last slot on this day is now part of the other sets.
+  // If a set gave up its last slot on this day, its data is now counted in the other sets.
   const holders = setId ? [setId] : all.reduce((a, b) => (a.layout > b.layout ? a : b)).sets
   const sizeOf = (name: 'databaseBytes' | 'fileBytes'): number | undefined => {
     const sizes = holders.flatMap(id => bySet.get(id)?.[name] ?? [])

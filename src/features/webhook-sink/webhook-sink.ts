@@ -96,7 +96,9 @@ export class WebhookSink implements Sink {
     return `status ${answer.status}`
   }
 
-  /** Compares the responses to two requests without events, one of which has the largest size. */
+  /**
+   * Sends two requests without events, one padded to the maximum size, and compares the responses.
+   */
   async check(eventBytes: number): Promise<void> {
     const sizeBytes = Math.max(requestBytes, eventBytes + envelopeBytes)
     const [small, large] = await Promise.all([
@@ -127,7 +129,7 @@ export class WebhookSink implements Sink {
     const status = await this.#refusalOf(batch)
     if (status === undefined) return
     if (batch.length === 1) {
-      // The event is the cause only if the receiver accepts another one between two refusals.
+      // Blame the event only if it is refused again after the receiver has accepted a test event.
       const { event } = batch[0]!
       await this.test(testEvent({ sink: this.#config.id }))
       const again = await this.#refusalOf(status === tooLarge ? [encoded(event, 0)] : batch)
@@ -144,8 +146,8 @@ export class WebhookSink implements Sink {
   }
 
   /**
-   * Returns the status if the content may have caused it, or undefined on success. Otherwise it
-   * rejects.
+   * Posts a batch. Returns undefined on success, or the status if the content may have caused the
+   * refusal. Rejects on any other failure.
    */
   async #refusalOf(batch: readonly Encoded[]): Promise<number | undefined> {
     const answer = await this.#post(batch)
@@ -154,7 +156,7 @@ export class WebhookSink implements Sink {
     throw failureOf(answer)
   }
 
-  /** @param sizeBytes a field `padding` extends a request without events to about this size. */
+  /** @param sizeBytes pads a request without events to about this size, using a `padding` field. */
   async #post(batch: readonly Encoded[], sizeBytes = 0): Promise<HttpAnswer & { ok: boolean }> {
     const ids = batch.map(({ event }) => event.id)
     const id =

@@ -16,7 +16,7 @@ import type { Command } from 'commander'
 
 interface BotOptions extends ClusterOptions {
   readonly name?: string
-  /** False removes it. */
+  /** The webhook URL, or false to remove the webhook. */
   readonly webhook?: string | false
   readonly newKey?: true
 }

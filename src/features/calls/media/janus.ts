@@ -100,7 +100,7 @@ export class Janus implements MediaServer {
   async publish(link: MediaLink, feed: string, offer: string): Promise<OpenLink> {
     const handle = await this.#open(link, 'videoroom')
     const room = this.#idOf(link.room)
-    // Publishers that were replaced may still count.
+    // Allow twice as many publishers, because Janus may still count those that were replaced.
     const settings = {
       publishers: 2 * callLimits.members,
       bitrate: bitsPerSecond,
@@ -278,7 +278,7 @@ export class Janus implements MediaServer {
     return `/${this.#idOf(name)}`
   }
 
-  /** Returns the handle. */
+  /** Opens a link and returns its plugin handle. */
   async #open(link: MediaLink, plugin: Plugin): Promise<number> {
     await this.close(link)
     await this.#request('', { janus: 'create', id: this.#idOf(link.name) })
@@ -334,7 +334,7 @@ export class Janus implements MediaServer {
     throw failure('Janus did not respond')
   }
 
-  /** Users see the messages of these errors, so only their causes have addresses. */
+  /** Error messages are shown to users, so server addresses appear only in an error's cause. */
   async #request(path: string, fields?: object): Promise<Answer> {
     const body =
       fields &&
@@ -364,7 +364,7 @@ function endOf(code = 0): PhoneProgress {
 
 /**
  * Renumbers the only codec of the mixer's offer. Janus 1.1 offers G.711 under a dynamic payload
- * type, although its mixer sends only the static one, and drops all packets with another.
+ * type, but its mixer sends only the static type, and drops packets with any other type.
  */
 function withPayloadType(sdp: string, type: number): string {
   return sdp.replace(
@@ -379,7 +379,7 @@ function withPayloadType(sdp: string, type: number): string {
  */
 function jsep(type: 'offer' | 'answer', sdp: string): object {
   const lines = sdp.split(/[\r\n]+/).filter(line => line !== '' && !/candidate/i.test(line))
-  // Each subscriber would have to decode all of them.
+  // Limit the number of tracks, because every subscriber would have to decode all of them.
   if (lines.filter(line => /^\s*m=/.test(line)).length > 2)
     throw new RingsetError('BAD_REQUEST', 'a session description can have at most two tracks')
   return { type, sdp: `${lines.join('\r\n')}\r\n` }

@@ -36,7 +36,7 @@ export class MediaRequests {
     const call = await this.#authorize(uid, request)
     if (action !== 'keep' && action !== 'progress' && action !== 'accept')
       this.#links.of(uid).take()
-    // Viewers are not stored. Each sign-in has one link, whatever leg it names.
+    // Viewers are not stored. Each sign-in has one link, regardless of the leg in the request.
     const isViewer = call.kind === 'stream' && source !== undefined
     const link = store.linkOf(call, isViewer ? `${signInId} ${uid}` : leg, source)
     if (source) return (await this.#receive(call, link, request)) ?? {}
@@ -51,7 +51,7 @@ export class MediaRequests {
     }
   }
 
-  /** A removal or hang-up could not close a link that was still being opened. */
+  /** Closes a link that a removal or hang-up missed because it was still being opened. */
   async #undo(call: StoredCall, link: MediaLink, error: unknown): Promise<never> {
     const server = this.#store.servers.get(call.server)
     await server.close(link)

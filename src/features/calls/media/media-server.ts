@@ -2,13 +2,13 @@ import type { EndReason, Ingest } from '@ringset/core/protocol/calls/call-types.
 
 /** One connection between a device and a media server. All names are chosen by the caller. */
 export interface MediaLink {
-  /** Unique in the cluster. Opening a link again replaces it. */
+  /** The link's name, which is unique in the cluster. Reopening a link replaces it. */
   readonly name: string
-  /** The same for all links of a call. */
+  /** The room name, which all of a call's links share. */
   readonly room: string
 }
 
-/** `handle`: to be passed to later calls for this link. It gives no access to other links. */
+/** Pass `handle` to later calls for this link. It gives no access to other links. */
 export interface OpenLink {
   readonly handle: number
   readonly sdp?: string | undefined
@@ -31,7 +31,7 @@ export interface PhoneProgress {
   sdp?: string | undefined
   isPickedUp?: boolean
   end?: EndReason
-  /** With `end`: the final SIP status, if the call was refused. */
+  /** The final SIP status if the call was refused. Set only together with `end`. */
   sipStatus?: number
 }
 
@@ -49,24 +49,24 @@ export interface DialOptions {
 export interface MediaServer {
   /** Resolves if the server is healthy and refuses callers without its secret. */
   check(): Promise<void>
-  /** Receives a feed from a device. Returns the answer. */
+  /** Receives a feed from a device. Returns the SDP answer. */
   publish(link: MediaLink, feed: string, offer: string): Promise<OpenLink>
   /** Receives the only feed of a room from an encoder. */
   ingest(link: MediaLink): Promise<Omit<Ingest, 'host'>>
-  /** Sends a feed to a device; by default the encoder's feed. Returns the offer. */
+  /** Sends a feed to a device; by default the encoder's feed. Returns the SDP offer. */
   subscribe(link: MediaLink, feed: string | undefined): Promise<OpenLink>
   /** Completes `subscribe`. */
   accept(link: MediaLink, handle: number, answer: string): Promise<void>
   dial(link: MediaLink, trunk: Trunk, number: string, offer: string): Promise<OpenLink>
   /** A link that no longer exists reports the end reason `lost`. */
   progress(link: MediaLink, handle: number): Promise<PhoneProgress>
-  /** Restarts ICE for a call to a phone. `progress` has the answer. */
+  /** Restarts ICE for a call to a phone. `progress` returns the SDP answer. */
   redirect(link: MediaLink, handle: number, offer: string): Promise<void>
   /**
    * Resolves if the server can mix audio, and expires a link within a minute after its last use.
    */
   checkMixer(): Promise<{ linkTimeoutMs: number }>
-  /** Calls a phone for the mixer of the link's room. `progress` has the answer for `mix`. */
+  /** Dials a phone into the room's mixer. `progress` returns the SDP answer to pass to `mix`. */
   dialIntoMixer(
     link: MediaLink,
     trunk: Trunk,
@@ -82,7 +82,7 @@ export interface MediaServer {
   areMixed(links: readonly MediaLink[]): Promise<boolean[] | undefined>
   /** Keeps a link alive. It expires a minute after its last use. */
   keep(link: MediaLink): Promise<void>
-  /** `close`, `closeRoom` and `closeMixer` ignore what does not exist. */
+  /** `close`, `closeRoom` and `closeMixer` do nothing if their target does not exist. */
   close(link: MediaLink): Promise<void>
   closeRoom(room: string): Promise<void>
   closeMixer(room: string): Promise<void>

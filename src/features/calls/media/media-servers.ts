@@ -42,7 +42,10 @@ export class MediaServers {
     return server
   }
 
-  /** Empty if the server is healthy. The result may be a second old. */
+  /**
+   * Describes the server's problem, or returns an empty string if it is healthy. The result may be
+   * a second old.
+   */
   problemOf(id: string): Promise<string> {
     const check = async () => await this.get(id).check()
     return this.#problems.get(id, () =>

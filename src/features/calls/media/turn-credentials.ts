@@ -15,7 +15,7 @@ export function turnCredentials({ urls, secretFile }: ClusterConfig['calls']['tu
   return (uid: string, wallMs: number): IceServer[] => {
     if (urls.length === 0) return []
     secret ??= readKeyFile(secretFile!)
-    // TURN sends the name without encryption, so it is a pseudonym.
+    // Use a pseudonym, because TURN sends the user name unencrypted.
     const user = createHmac('sha256', secret).update(uid).digest('hex').slice(0, 16)
     const username = `${Math.ceil((wallMs + credentialMs) / 1_000)}:${user}`
     return [

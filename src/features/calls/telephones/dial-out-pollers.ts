@@ -10,13 +10,16 @@ import { trunkOf } from '../media/media-servers.ts'
 import type { Telephone } from '../records.ts'
 import { type DialOut, isDialOut, type LegReport, lastUseMs } from './dial-out-rules.ts'
 
-/** A phone that has answered hears nothing until the next poll. */
+/**
+ * The poll intervals. Ringing phones are polled faster, because a phone that answers hears nothing
+ * until the next poll.
+ */
 const pollMs = { ringing: 250, answered: 1_000 } as const
 /**
  * A session timer asks the trunk to probe the call, and so to end it after a crash of the media
- * server (RFC 4028). The first interval is the shortest that the standard allows. Janus does not
- * pass on the minimum of a trunk that refuses it, so the usual ones are tried in turn, and finally
- * no timer. A phone does not ring for a refused attempt.
+ * server (RFC 4028). The first interval is the shortest that the standard allows. If the trunk
+ * refuses it, Janus does not report the trunk's minimum, so common values are tried in order, and
+ * finally no timer at all. A phone does not ring for a refused attempt.
  */
 const sessionTimersSeconds = [90, 120, 600, 1_800]
 const sessionIntervalTooSmall = 422
@@ -25,8 +28,8 @@ const isRinging = ({ answeredAtMs, end }: Telephone): boolean => answeredAtMs ==
 
 /**
  * Runs a loop for each dial-out whose lease this process holds. The loop polls the media server,
- * which also keeps the links alive, and stores what it learns. It does not poll while it cannot
- * reach the record, so a call that cannot be ended expires.
+ * which also keeps the links alive, and stores what it learns. Polling pauses while the call's
+ * record is unreachable, so a call that cannot be ended expires instead.
  */
 export class DialOutPollers {
   readonly #config: ServiceContext['config']
@@ -50,7 +53,7 @@ export class DialOutPollers {
     }).catch(error => this.#warn(call, error))
   }
 
-  /** Takes the lease of a call, and polls in the background. No phone rings again. */
+  /** Takes over a call's lease and polls in the background, without redialing any phone. */
   async takeOver(call: DialOut): Promise<void> {
     const poller = randomBytes(8).toString('hex')
     const event = { type: 'poll', id: call.id, poller, takesOver: true, reports: [] } as const
@@ -118,7 +121,7 @@ export class DialOutPollers {
     const reports = await Promise.all(
       legs.map(async leg => ({ leg, ...mixed?.get(leg), ...(await this.#ask(call, leg, fail)) }))
     )
-    // Another server would have to dial again.
+    // The call cannot fail over, because another server would have to dial again.
     const isLost = hasFailed && (await this.#store.servers.problemOf(call.server!)) !== ''
     return isLost ? reports.map(report => ({ end: 'lost', ...report })) : reports
   }
@@ -153,10 +156,7 @@ export class DialOutPollers {
     return { isPickedUp, ...(end && { end, sipStatus }) }
   }
 
-  /**
-   * Hangs up a call whose record another call has replaced, possibly while this one was still being
-   * dialed.
-   */
+  /** Hangs up a call whose record was replaced by another call, possibly during dialing. */
   async #hangUp(call: DialOut): Promise<void> {
     const unrevoked = call.dialOut.telephones.map((_, leg) => `${leg}`)
     await this.#store

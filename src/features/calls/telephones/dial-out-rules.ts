@@ -13,7 +13,8 @@ const renewalMs = 3_000
 /** The call's task takes over this long after the last renewal. */
 export const leaseMs = 10_000
 /**
- * Janus looks for expired links every two seconds. The rest is for the last request and the BYE.
+ * The margin for link expiry. Janus checks for expired links every two seconds, and the remainder
+ * covers the last request and the BYE.
  */
 const expirySlackMs = 5_000
 /**
@@ -35,7 +36,7 @@ export interface LegReport {
 export interface PollEvent {
   readonly type: 'poll'
   readonly id: string
-  /** The random name of the loop that has polled. */
+  /** The random id of the polling loop. */
   readonly poller: string
   readonly takesOver?: boolean
   readonly reports: readonly LegReport[]
@@ -44,13 +45,13 @@ export interface PollEvent {
 export const isDialOut = (call: StoredCall): call is DialOut => call.dialOut !== undefined
 
 /**
- * No request may use a link of the call from this time on. The media server then hangs up before
- * the limit, even if no node is running.
+ * Returns the time after which the call's links must not be used. The media server then hangs up
+ * before the limit, even if no node is running.
  */
 export const lastUseMs = ({ dialOut }: DialOut): number =>
   dialOut.limitAtMs - dialOut.linkTimeoutMs - expirySlackMs
 
-/** The shortest limit with which all ringing ends before `lastUseMs`. */
+/** Returns the shortest call duration limit that lets all ringing end before `lastUseMs`. */
 export const shortestLimitMs = (ringMs: number, linkTimeoutMs: number): number =>
   ringMs + linkTimeoutMs + callLimits.hangUpMs
 
@@ -70,7 +71,7 @@ export function applyDialOutTimeouts(call: DialOut, nowMs: number): DialOut {
 
 /**
  * Reports are accepted even from a poller that lost its lease, because the server delivers each
- * only once.
+ * report only once.
  */
 export function applyPoll(before: DialOut, event: PollEvent, nowMs: number): DialOut {
   const { poller, takesOver, reports } = event
@@ -80,7 +81,9 @@ export function applyPoll(before: DialOut, event: PollEvent, nowMs: number): Dia
   return { ...call, checkedAtMs: nowMs, dialOut: { ...call.dialOut, poller } }
 }
 
-/** Ends the call. Its remaining legs are `stopped`, or `lost` with the call. */
+/**
+ * Ends the call. Its remaining legs end as `lost` if the call was lost, and otherwise as `stopped`.
+ */
 export function endDialOut(
   before: DialOut,
   reason: EndReason,

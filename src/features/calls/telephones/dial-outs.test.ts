@@ -93,7 +93,7 @@ class World {
     return node.dialOuts.start({ ...request, ...more })
   }
 
-  /** The phones answer at once. */
+  /** Dials the numbers, and makes every phone answer immediately. */
   async connect(...numbers: string[]) {
     const dialed = await this.dial(numbers)
     await this.pass(1_000)

@@ -24,7 +24,8 @@ export interface DialRequest {
   readonly ringMs: number
   readonly limitMs: number
   /**
-   * The request's ids. `id` is the same in each retry, and `contentId` also depends on the request.
+   * The request's ids. `id` is the same in each retry, and `contentId` also depends on the
+   * request's content.
    */
   readonly idempotency: { readonly id: string; readonly contentId: string }
 }
@@ -60,7 +61,8 @@ export class DialOuts {
   /**
    * Resolves when the call is stored. Only the attempt that has stored it dials, so each number is
    * dialed at most once. Rejects with BAD_REQUEST, CALL_NOT_ALLOWED, LINE_BUSY, MEDIA_FAILED,
-   * RATE_LIMITED, IDEMPOTENCY_KEY_REUSED, and the refusal that a message of the user would get.
+   * RATE_LIMITED, IDEMPOTENCY_KEY_REUSED, and any error with which the user's messages would be
+   * refused.
    */
   async start(request: DialRequest): Promise<Dialed> {
     const { uid, numbers, idempotency } = request
@@ -72,7 +74,7 @@ export class DialOuts {
     return { id, place: place.id, limitAtMs }
   }
 
-  /** Stops the polling. The calls continue: their tasks take them over. */
+  /** Stops polling. The calls continue, and are taken over by their record tasks. */
   close(): void {
     this.#pollers.close()
   }

@@ -24,7 +24,10 @@ export class TrunkRefusals {
     this.#log = new FailureLog(context.log, 'trunk_refused')
   }
 
-  /** Logs and stores the refusal in `progress`, if there is one. The call does not wait for it. */
+  /**
+   * Logs and stores the refusal in `progress`, if there is one. The call does not wait for the
+   * write.
+   */
   note(callId: string, { end, sipStatus }: PhoneProgress): void {
     if (end !== 'failed' || sipStatus === undefined) return
     const { clock } = this.#context

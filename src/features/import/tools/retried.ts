@@ -4,7 +4,7 @@ import pRetry from 'p-retry'
 
 const backoff = { retries: 20, minTimeout: 50, maxTimeout: 5_000 } as const
 
-/** Retries a step that is safe to retry, for about a minute: longer than a failover takes. */
+/** Retries an idempotent step for about a minute, which is long enough to outlast a failover. */
 export function retried<T>(step: () => Promise<T>, signal?: AbortSignal): Promise<T> {
   const attempt = (): Promise<T> =>
     signal?.aborted ? Promise.reject(new RingsetError('IMPORT_STOPPED')) : step()

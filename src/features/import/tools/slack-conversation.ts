@@ -31,11 +31,11 @@ export interface ImportCounts {
   reactions: number
   pins: number
   files: number
-  /** Imported by an earlier run. */
+  /** The number of messages that an earlier run already imported. */
   skipped: number
 }
 
-/** What the conversations of one run share. */
+/** The state shared by all conversations in one run. */
 export interface ImportRun {
   readonly source: SlackExport
   readonly users: ReadonlyMap<string, ApiResponse<'importUsers'>['users'][number]>
@@ -85,7 +85,7 @@ export class ConversationImport {
   readonly #run: ImportRun
   readonly #conversation: SlackConversation
   readonly #target: ApiResponse<'importConversation'>
-  /** By position: former members leave after their last message or reaction. */
+  /** The former members to remove, keyed by the position of their last message or reaction. */
   readonly #leaving = new Map<number, string[]>()
   #batch = { messages: [] as SourceMessage[], sizeBytes: 0, files: 0 }
 
@@ -125,7 +125,7 @@ export class ConversationImport {
     }
     if (skipped.length > 0) await this.#confirm(skipped)
     await this.#flush()
-    // This is sent alone, because the response to a retry would lack the losses.
+    // Send this separately, because the response to a retry would not report the losses.
     await this.#run.send({
       id: this.#conversation.id,
       session: this.#target.session,
@@ -135,7 +135,7 @@ export class ConversationImport {
     })
   }
 
-  /** Removes the first of these positions, and reports those that the cluster does not have. */
+  /** Takes one batch from the front of `positions`, and reports those missing from the cluster. */
   async #confirm(positions: number[]): Promise<void> {
     const skipped = positions.splice(0, batchLimits.messages)
     const place = { id: this.#conversation.id, session: this.#target.session }
@@ -268,7 +268,7 @@ export class ConversationImport {
       else {
         const name = asText(file.name).slice(0, 200).toWellFormed() || 'file'
         this.#lose(`files converted to links (${copy.refusal})`, position, name)
-        // The download URL contains a token for all files of the export.
+        // Do not link to the download URL, whose token gives access to all of the export's files.
         links.push(`📎 ${name} ${asText(file.external_url ?? file.permalink)}`.trim())
       }
     }

@@ -32,7 +32,7 @@ async function scanned(files: object, damage = (bytes: Buffer) => bytes) {
   return { source, losses }
 }
 
-/** Changes a field of the first entry of the central directory. */
+/** Overwrites a field in the central directory's first entry. */
 const withField = (offset: number, value: number) => (bytes: Buffer) => {
   bytes.writeUInt32LE(value, bytes.indexOf('PK\x01\x02') + offset)
   return bytes

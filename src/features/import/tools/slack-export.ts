@@ -10,7 +10,7 @@ export interface SlackUser {
   readonly bot: boolean
   readonly deactivated: boolean
   readonly isGuest?: boolean
-  /** Names the user of an app in messages that have no `user`. */
+  /** Identifies an app's user in messages that have no `user` field. */
   readonly botId?: string
 }
 
@@ -40,7 +40,7 @@ export interface SlackConversation {
 }
 
 export interface SlackMessage {
-  /** Its time in microseconds, which Slack uses as its id. */
+  /** The message's timestamp in microseconds, which Slack uses as its id. */
   readonly position: number
   readonly sender: string
   readonly fields: JsonFields
@@ -48,18 +48,18 @@ export interface SlackMessage {
 
 /**
  * Reports something that is not imported verbatim. `what` is one of a few fixed strings.
- * @param isDropped history is missing, so the import fails at its end.
+ * @param isDropped true if history was lost, in which case the import reports failure at the end.
  */
 export type OnLoss = (what: string, where: string, isDropped?: boolean) => void
 
-/** Bound the memory for hostile input. */
+/** These limits bound memory use on hostile input. */
 const usersMax = 200_000
 const waitingMax = 100_000
 
 const isId = (text: string): boolean => /^[\w-]{1,40}$/.test(text)
 const shortText = (value: unknown): string => asText(value).slice(0, 254).toWellFormed()
 
-/** 0 unless the value is a Slack timestamp. */
+/** Converts a Slack timestamp to a position. Returns 0 for any other value. */
 export function positionOfTs(ts: unknown): number {
   const [, seconds, fraction = ''] = /^(\d{1,10})(?:\.(\d{1,6}))?$/.exec(asText(ts)) ?? []
   const isPast = Number(seconds) > 0 && Number(seconds) < Date.now() / 1_000 + 86_400
@@ -116,7 +116,10 @@ export class SlackExport {
     for (const { days } of byFolder.values()) days.sort((a, b) => a.first - b.first)
   }
 
-  /** Ascending. Some tools put a reply into the file of its root, so files may overlap. */
+  /**
+   * Yields messages in ascending order. Some tools put a reply into the file of its root, so files
+   * may overlap.
+   */
   async *messages({ days }: SlackConversation): AsyncGenerator<SlackMessage[]> {
     let waiting: SlackMessage[] = []
     for (const [i, { file }] of days.entries()) {
@@ -134,7 +137,7 @@ export class SlackExport {
     for (const [list, kind] of Object.entries(lists)) {
       for (const fields of await this.zip.readList(`${root}${list}.json`)) {
         const one = conversationOf(asFields(fields), kind)
-        // A shared folder would leak a private channel's messages into another one.
+        // A shared folder would leak a private channel's messages into another channel.
         if (!isId(one.id) || this.conversations.has(one.id) || byFolder.has(one.name)) {
           throw invalidExport(`${list}.json has a conversation without a unique id and name`)
         }

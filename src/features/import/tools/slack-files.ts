@@ -14,7 +14,7 @@ interface Refusal {
 
 export interface FileOptions {
   readonly api: ApiCalls
-  /** False: all files become links. */
+  /** If false, files are linked instead of copied. */
   readonly files: boolean
   /** A Slack token with the `files:read` scope. */
   readonly token?: string | undefined

@@ -21,9 +21,9 @@ export interface SlackImportOptions extends FileOptions {
   readonly path: string
   /** The tenant prefix. */
   readonly prefix: string
-  /** The uids for some people, by their id or name in Slack. */
+  /** Explicit uids for some people, keyed by Slack id or name. */
   readonly uids: ReadonlyMap<string, string>
-  /** Nothing has changed until it resolves with true. */
+  /** Asks for confirmation. Nothing is changed unless it resolves with true. */
   confirm(plan: ImportPlan): Promise<boolean>
   readonly onLoss: OnLoss
   onProgress(step: string, done: number, total: number): void
@@ -45,7 +45,7 @@ const restartsMax = 3
 const withRole =
   'these accounts have a role, and will inherit the history of the Slack user with the same ' +
   'e-mail address'
-/** Leaves room for the name of the source. */
+/** The title limit, which leaves room for the source's name. */
 const titleBytes = 100
 /** These errors affect only one conversation. */
 const conversationRefusals = [
@@ -59,8 +59,8 @@ const conversationRefusals = [
 
 /**
  * Imports a Slack export: see docs/operate/import.md. `counts` is undefined if the plan was not
- * confirmed. `dropped` counts the losses of history. The cluster tracks the progress, so a retry
- * resumes.
+ * confirmed. `dropped` counts the parts of the history that were lost. The cluster tracks the
+ * progress, so a retry resumes.
  */
 export async function importSlack(given: SlackImportOptions) {
   let dropped = 0

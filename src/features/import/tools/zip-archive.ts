@@ -14,7 +14,7 @@ export const zipLimits = {
   nameBytes: 1_024,
   jsonBytes: 64 * 1024 * 1024,
   jsonObjects: 2_000_000,
-  /** Real exports expand to about 20 times their size. */
+  /** The maximum expansion ratio. Real exports expand to about 20 times their size. */
   expansion: 200
 } as const
 
@@ -55,7 +55,7 @@ export class ZipArchive {
     return this.#entries.get(name)?.uncompressedSize
   }
 
-  /** The library stops at the declared size. */
+  /** Reads an entry. The ZIP library never reads beyond the entry's declared size. */
   async read(name: string): Promise<Buffer> {
     const entry = this.#entries.get(name)!
     try {
@@ -75,7 +75,7 @@ export class ZipArchive {
     }
   }
 
-  /** The items of a file with a JSON array; none if the file is missing. */
+  /** Reads a file that contains a JSON array. Returns an empty array if the file is missing. */
   async readList(name: string): Promise<readonly unknown[]> {
     const sizeBytes = this.sizeBytes(name)
     if (sizeBytes === undefined) return []
@@ -89,7 +89,7 @@ export class ZipArchive {
       const items = parseWithLongNumbers(bytes.toString())
       if (Array.isArray(items)) return items
     } catch {
-      // The parser's error message would quote the text.
+      // Discard the parser's error, because its message would quote the text.
     }
     throw invalidExport(`${JSON.stringify(name)} is not a JSON array`)
   }
@@ -124,7 +124,9 @@ export class ZipArchive {
   }
 }
 
-/** Also counts the brackets in strings. */
+/**
+ * Returns an upper bound on the number of objects and arrays, since brackets in strings count too.
+ */
 function countObjects(json: Buffer): number {
   let count = 0
   for (const byte of json) if (byte === 0x7b || byte === 0x5b) count++
