@@ -7,7 +7,7 @@ import { textUpTo } from './text-of.ts'
 
 export type FieldPath = readonly (string | number)[]
 
-/** `rule`: the stable name of the broken rule. */
+/** A broken validation rule. `rule` is the rule's stable name. */
 export interface Violation {
   readonly path: FieldPath
   readonly rule: string
@@ -21,7 +21,7 @@ export interface Violation {
 export interface ConfigProblem {
   readonly line: number
   readonly column: number
-  /** `nodes[2].roles[0].tcpPort`; empty for the whole file. */
+  /** The field's path, such as `nodes[2].roles[0].tcpPort`. Empty if the whole file is affected. */
   readonly field: string
   readonly rule: string
   readonly text: string
@@ -34,14 +34,15 @@ export interface YamlRules<T> {
   readonly ignored?: readonly string[]
   /**
    * Rules that involve several fields.
-   * @param written the value in the file, without unknown fields and defaults.
+   * @param written the value as written in the file, with unknown fields removed and no defaults
+   * applied.
    * @param value the parsed value; undefined when a field is invalid.
    */
   violations(written: unknown, value: T | undefined): readonly Violation[]
 }
 
 export interface CheckedYaml<T> {
-  /** Set when there is no problem. */
+  /** The parsed value. Set only if there are no problems. */
   readonly value: T | undefined
   /** Sorted by position in the file. */
   readonly problems: readonly ConfigProblem[]
@@ -103,7 +104,7 @@ export function checkValue<T>(
 ): CheckedYaml<T> {
   const parsed = schema.safeParse(raw, { jitless: true })
   const issues = parsed.error?.issues ?? []
-  // Unknown fields are removed: they would hide further problems beside them.
+  // Remove unknown fields, because they would mask problems in their sibling fields.
   const written = parsed.success ? raw : withoutUnknownKeys(raw, issues)
   const rest = parsed.success ? parsed : schema.safeParse(written, { jitless: true })
   const unknown = issues.flatMap(issue =>
@@ -133,7 +134,10 @@ export function accepted<T>(
   throw new RingsetError('CONFIG_INVALID', text, facts)
 }
 
-/** `line:column field text [rule]`, as `config check` and CONFIG_INVALID print it. */
+/**
+ * Formats a problem as `line:column field text [rule]`, as `config check` and CONFIG_INVALID print
+ * it.
+ */
 export function describeProblem(file: string, found: ConfigProblem): string {
   const place = found.line === 0 ? file : `${file}:${found.line}:${found.column}`
   const field = found.field === '' ? '' : ` ${found.field}`
@@ -257,7 +261,9 @@ function valueAt(value: unknown, path: readonly PropertyKey[]): unknown {
   return at
 }
 
-/** A field's offset; for a missing field, that of its nearest ancestor. */
+/**
+ * Returns a field's offset in the text, or its nearest ancestor's offset if the field is missing.
+ */
 function offsetOf(
   document: ReturnType<typeof parseDocument>,
   path: FieldPath,

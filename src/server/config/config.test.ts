@@ -77,7 +77,7 @@ describe('a valid file with unsuitable zones', () => {
 const problemsOf = (text: string) =>
   checkConfigText(text).problems.map(found => describeProblem('f', found))
 
-/** A valid configuration with one change. */
+/** Applies one change to a valid configuration, and checks the result. */
 function changed(change: (config: ClusterConfigInput) => void): string[] {
   const config = structuredClone(checkConfigText(single).config!) as ClusterConfigInput
   change(config)

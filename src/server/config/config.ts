@@ -18,7 +18,7 @@ import { removedSettings } from './schema/removed-settings.ts'
 import type { ClusterConfig } from './schema/schema.ts'
 
 export interface ConfigVerdict {
-  /** Set when there is no problem. */
+  /** The parsed configuration. Set only if there are no problems. */
   readonly config: ClusterConfig | undefined
   /** Sorted by position in the file. */
   readonly problems: readonly ConfigProblem[]
@@ -60,7 +60,7 @@ export function checkConfigFile(path: string, text: string): CheckedYaml<Cluster
 
 /**
  * Checks a value that did not come from a file.
- * @param name used in messages instead of a file name.
+ * @param name the name that error messages show in place of a file name.
  */
 export function parseConfig(value: unknown, name = '(config)'): ClusterConfig {
   return accepted(name, checkValue(value, rules()))

@@ -20,7 +20,7 @@ export const installed = {
   revisions: '/etc/ringset/revisions',
   /** A copy of the deployment folder, which only root can read. */
   sources: '/etc/ringset/sources.json',
-  /** Contains one directory per release archive. `command` is a link into the current one. */
+  /** Contains one directory per release archive. `command` is a link into the current release. */
   programs: '/opt/ringset',
   command: '/usr/local/bin/ringset',
   /** The progress of an unfinished deployment change. */
@@ -31,8 +31,8 @@ export const installed = {
 }
 
 /**
- * Finds the data directory when `--data` is omitted: that of an `up` cluster, a deployment folder,
- * or this machine's installation.
+ * Finds the data directory when `--data` is omitted: an `up` cluster's directory, a deployment
+ * folder, or this machine's installation.
  */
 export function foundDataDirectory(): string {
   const { configFile, nodesFolder } = dataFolder(defaultDataDirectory)
@@ -42,7 +42,8 @@ export function foundDataDirectory(): string {
 }
 
 /**
- * Paths in a data directory. All processes of `up` share one; a node that runs alone has its own.
+ * Paths in a data directory. All processes started by `up` share one directory, whereas a
+ * standalone node has its own.
  */
 export interface DataFolder {
   readonly root: string
@@ -52,7 +53,7 @@ export interface DataFolder {
   readonly credentialFile: string
   /** The certificate authority and the credentials that it has issued. */
   readonly pkiFolder: string
-  /** The authority with its private key. Nodes do not need it. */
+  /** The certificate authority with its private key. Nodes do not need it. */
   readonly authorityFile: string
   /** The certificates of the trusted authorities, for standard tools. */
   readonly trustFile: string
@@ -81,7 +82,7 @@ export interface DataFolder {
   readonly reportsFolder: string
   /** The default location for the backups that the console creates. */
   readonly backupsFolder: string
-  /** In a deployment's folder: the default of `--connect`. */
+  /** In a deployment folder, the file that holds the default for `--connect`. */
   readonly connectFile: string
   /** The progress of an unfinished deployment change. */
   readonly changeFile: string
@@ -102,7 +103,7 @@ export interface DataFolder {
   upgradeFile(nodeId: string): string
 }
 
-/** Paths only; creates nothing. */
+/** Computes the paths without creating any files. */
 export function dataFolder(directory: string): DataFolder {
   const root = realPath(resolve(directory))
   const nodesFolder = join(root, 'nodes')

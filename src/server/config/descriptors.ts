@@ -4,7 +4,7 @@ import { textOf } from './text-of.ts'
 /**
  * This process's file descriptor limit. Node.js raises the soft limit to the hard limit.
  *
- * @param limits content of `/proc/self/limits`; undefined if the file does not exist.
+ * @param limits the contents of `/proc/self/limits`, or undefined if that file does not exist.
  */
 export function descriptorLimit(limits = textOf('/proc/self/limits')): number {
   const row = /^Max open files\s+(\S+)/m.exec(limits ?? '')
@@ -12,7 +12,7 @@ export function descriptorLimit(limits = textOf('/proc/self/limits')): number {
   return Number.isNaN(limit) ? Number.POSITIVE_INFINITY : limit
 }
 
-/** For macOS: a child process inherits its parent's limit. */
+/** The fallback for macOS. It asks a child shell, which inherits this process's limit. */
 function shellLimit(): string {
   try {
     return execFileSync('/bin/sh', ['-c', 'ulimit -n'], { encoding: 'utf8' }).trim()
@@ -39,9 +39,7 @@ export interface DescriptorShares {
 
 const reservedMax = 1_024
 
-/**
- * @param nodes number of nodes in the cluster; there can be two links to each of them for a moment.
- */
+/** @param nodes the number of nodes in the cluster. There can briefly be two links to each node. */
 export function shareDescriptors(nodes: number, limit = descriptorLimit()): DescriptorShares {
   const reserved = Math.floor(Math.min(limit / 2, reservedMax + 2 * nodes))
   return { limit, clients: limit - reserved, unauthenticated: Math.floor(reserved / 4) }

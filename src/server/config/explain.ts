@@ -6,19 +6,22 @@ import { settableFields } from './settings.ts'
 /** Documentation for one configuration field. */
 export interface FieldDoc {
   /**
-   * `raft.heartbeatMs`; items of a list as `nodes[].host`, kinds of a role as
-   * `nodes[].roles[transfer].tcpPort`.
+   * The field's name, such as `raft.heartbeatMs`. List items are written as `nodes[].host`, and
+   * role-specific fields as `nodes[].roles[transfer].tcpPort`.
    */
   readonly field: string
   readonly about: string
   readonly unit: string
-  /** Undefined if the field is required or `optional`. */
+  /** The default value. Undefined if the field is required or `optional`. */
   readonly initial: string | number | boolean | undefined
-  /** The field may be omitted and has no constant default. */
+  /** Whether the field may be omitted and has no constant default. */
   readonly optional?: boolean
-  /** `1 to 255`, `debug, info, warn or error`; empty when the unit is sufficient. */
+  /**
+   * The allowed values, such as `1 to 255` or `debug, info, warn or error`. Empty if the unit says
+   * enough.
+   */
   readonly allowed: string
-  /** `ringset config set` can change it, or the list that contains it. */
+  /** Whether `ringset config set` can change the field, or the list that contains it. */
   readonly settable?: boolean
   readonly tradeOff: string
 }
@@ -50,8 +53,8 @@ export function fieldDocs(): FieldDoc[] {
 }
 
 /**
- * The fields with this `name` or below it; `suggestion` when there is none. List indices may be
- * omitted (`nodes.host`).
+ * Returns the field `name` and its nested fields, or a `suggestion` if nothing matches. List
+ * indices may be omitted (`nodes.host`).
  */
 export function explainField(name: string): {
   readonly docs: readonly FieldDoc[]

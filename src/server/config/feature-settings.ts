@@ -10,7 +10,7 @@ import { archiveSinkType, type SinkType } from './schema/events-schema.ts'
 import { type ClusterConfig, type ClusterConfigInput, coreSchema } from './schema/schema.ts'
 import { type FeaturePort, featurePorts } from './schema/topology-schema.ts'
 
-/** A setting that has an effect only together with another one. */
+/** A setting that has an effect only together with another setting. */
 export interface Prerequisite {
   /** A field name, or a section name with a trailing dot. */
   readonly field: string
@@ -36,13 +36,16 @@ export interface FeatureSettings {
   readonly rules?: Readonly<Record<string, Rule>>
   readonly prerequisites?: readonly Prerequisite[]
   readonly allowLists?: readonly AllowList[]
-  /** The console's title of each field with `isSettable`, by the full name of the field. */
+  /** The console's label for each `isSettable` field, keyed by the field's full name. */
   readonly titles?: Readonly<Record<string, string>>
 }
 
 let registered: readonly FeatureSettings[] = []
 
-/** Sets the features whose settings this process accepts. Until then, it knows only the core's. */
+/**
+ * Sets the features whose settings this process accepts. Until then, only the core settings are
+ * known.
+ */
 export function registerSettings(
   features: readonly { readonly settings?: FeatureSettings }[]
 ): void {

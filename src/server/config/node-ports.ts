@@ -12,11 +12,11 @@ import type {
 /** A port that a node listens on. */
 export interface NodePort {
   readonly port: number
-  /** Path of its field within the node. */
+  /** The path of the port's field within the node's configuration. */
   readonly path: FieldPath
-  /** Its purpose, for messages: `for nodes`, `of transfer t1`. */
+  /** The port's purpose as shown in messages, such as `for nodes` or `of transfer t1`. */
   readonly use: string
-  /** Its address, if that is not the `host` of the node. */
+  /** The port's listen address, if it differs from the node's `host`. */
   readonly host?: string
 }
 
@@ -100,7 +100,7 @@ export function standbyGateways({ nodes }: ClusterConfig): string[] {
 /** The scheme that identifies a gateway's `relayPort` address in the routing table. */
 export const relayScheme = 'relay://'
 
-/** `host:port` at which relays reach a role; undefined if they do not. */
+/** Returns the `host:port` at which relays reach a role, or undefined if it has no relay port. */
 export function relayLinkAddress(host: string, role: RoleInput): string | undefined {
   if (role.role !== 'transfer' || role.relayPort === undefined) return undefined
   return role.relayAddress ?? hostPort(host, role.relayPort)

@@ -4,11 +4,14 @@ import type { ClusterConfig } from './schema/schema.ts'
 export const raftTickMs = 20
 /** A leader without a quorum steps down after this many minimum election timeouts. */
 const checkQuorumFactor = 1.4
-/** Delay before a candidate retries a lost election: random, up to three times this value. */
+/**
+ * The minimum delay before a candidate retries a lost election. The actual delay is random, up to
+ * three times this value.
+ */
 const recampaignMinMs = 50
 /** Timeout for a planned leadership transfer. */
 const transferMs = 500
-/** Limits of a leader; see docs/reference/limits.md. */
+/** Limits on a leader; see docs/reference/limits.md. */
 const maxInflightMessages = 256
 const maxInflightBytes = 8 * 1024 * 1024
 const maxMessageBytes = 512 * 1024

@@ -16,7 +16,7 @@ export const relayFiles = {
   key: 'key.pem'
 } as const
 
-/** The gateways that a relay starts with. It learns the others from them. */
+/** The maximum number of seed gateways for a relay. It discovers the others through them. */
 const firstGatewaysMax = 32
 
 const positive = z.int().min(1)

@@ -12,7 +12,9 @@ export interface Secrets {
   readonly credential: string
 }
 
-/** A key that can be replaced online: `next` and `previous` are accepted, but not used. */
+/**
+ * A key that can be rotated online. `next` and `previous` are accepted, but only `current` signs.
+ */
 export interface Rotating<T> {
   readonly current: T
   readonly next?: T | undefined
@@ -64,7 +66,7 @@ export function secretFingerprint(secret: Buffer): string {
 const secretLines =
   /^([0-9a-f]{64})(?:\s+next ([0-9a-f]{64})|\s+previous ([0-9a-f]{64}) (\d{1,15}))?$/
 
-/** Throws CONFIG_INVALID. @param path used in error messages. */
+/** Throws CONFIG_INVALID. @param path the file name to use in error messages. */
 export function parseSecret(text: string, path: string): ClusterSecret {
   const [, current, next, previous, switchedAtMs] = secretLines.exec(text.trim()) ?? []
   if (current === undefined) {
@@ -103,7 +105,7 @@ export function addressOf(source: {
   return source.url ?? readKeyFile(source.urlFile!)
 }
 
-/** The secrets of a file with one `whsec_` secret per line. Throws CONFIG_INVALID. */
+/** Parses a file with one `whsec_` secret per line. Throws CONFIG_INVALID. */
 export function parseWebhookSecrets(text: string, path: string): Buffer[] {
   return text
     .trim()

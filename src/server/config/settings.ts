@@ -77,8 +77,8 @@ const shownUnits: Readonly<Record<string, readonly [Units, readonly string[]]>> 
 }
 
 /**
- * Formats a value in the form that `settingOfYaml` accepts. A time or a size is in the largest unit
- * that divides it.
+ * Formats a value in the form that `settingOfYaml` accepts. Times and sizes use the largest unit
+ * that divides them evenly.
  */
 export function writtenValue(name: string, value: unknown): string {
   const [units, names] = shownUnits[`${fields().get(name)?.schema.meta()?.unit}`] ?? []

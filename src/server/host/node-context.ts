@@ -15,9 +15,9 @@ import type { Records } from '#services/foundation/records/records.ts'
  */
 export interface NodeContext extends Instruments {
   readonly nodeId: string
-  /** Random for each start of the process. */
+  /** A random id, generated each time the process starts. */
   readonly bootId: number
-  /** Updated in place. */
+  /** The live configuration, which is updated in place. */
   readonly config: ClusterConfig
   readonly records: Records
   readonly budgets: Budgets
@@ -25,7 +25,7 @@ export interface NodeContext extends Instruments {
   table(): TableView
   /** Sends a request to the set that owns a name. Rejects with the error of the response. */
   readonly call: CallRouter
-  /** Like `call`, for the id of a set. */
+  /** Like `call`, but addresses a set by its id. */
   readonly callSet: CallRouter
   /** Adds an endpoint to this node. A packet that `onPacket` returns is sent as the response. */
   serve(
@@ -44,7 +44,7 @@ type CallRouter = <K extends RequestKind>(
 export interface LocalRouter {
   readonly setId: string
   readonly figures: ReturnType<Router['figures']>
-  /** The term in which this replica leads, or 0. */
+  /** Returns the current term if this replica is the leader, and 0 otherwise. */
   ledTerm(): number
   /** The approximate size on disk of the rows between two keys. */
   estimateBytes(firstKey: string, lastKey: string): Promise<number>

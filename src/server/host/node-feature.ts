@@ -26,27 +26,35 @@ import type { LocalRouter, NodeContext } from './node-context.ts'
 
 /** A feature's declaration. Each part is optional. */
 export interface NodeFeature {
-  /** The name of its folder. */
+  /** The name of the feature's folder. */
   readonly name: string
   /** The names of the other features whose modules it imports. */
   readonly uses?: readonly string[]
   readonly settings?: FeatureSettings
-  /** Keyed by code. `npm run gen` copies them to the table that nodes and SDKs share. */
+  /**
+   * The feature's errors, keyed by code. `npm run gen` copies them to the table that nodes and SDKs
+   * share.
+   */
   readonly errors?: Readonly<Record<string, FeatureError>>
-  /** Its collections. `npm run gen` copies their rules, which routers enforce. */
+  /** The feature's record collections. `npm run gen` copies their rules, which routers enforce. */
   readonly records?: Readonly<Record<string, Declaration<unknown>>>
   /** The help text of each metric whose name is stable. */
   readonly metrics?: Readonly<Record<string, string>>
-  /** Its health checks. `npm run docs` writes their alert rules. */
+  /** The feature's health checks. `npm run docs` writes their alert rules. */
   readonly checks?: readonly Check[]
   /** Tells clients whether the feature is enabled. */
   offers?(config: ClusterConfig): Partial<Record<Feature, boolean>>
 
-  /** Its routes and tasks. Called once per node; each of its entry points runs the result. */
+  /**
+   * Creates the feature's routes and tasks. Called once per node, and each of the node's entry
+   * points runs the result.
+   */
   entry?(context: ServiceContext, node: NodeContext): Promise<EntryService>
-  /** Its methods of api.proto. */
+  /** Loads the api.proto methods that the feature implements. */
   api?(): Promise<ApiExtension>
-  /** Handles its methods' tasks at an API server, if the cluster has no entry points. */
+  /**
+   * Runs the tasks of the feature's methods on an API server, if the cluster has no entry points.
+   */
   apiTasks?(context: ServiceContext): Promise<RunningTasks>
   /** Lets programs act as users without a sign-in. Only one feature can provide this. */
   userKeys?(context: ServiceContext): Promise<UserKeys>
@@ -57,18 +65,18 @@ export interface NodeFeature {
   }
   /** Opens the driver for a sink of the type `settings.sinkType`. */
   sink?(config: SinkConfig, node: NodeContext): Promise<Sink>
-  /** Called by a node with routers, which then calls the result every second. */
+  /** Called on nodes that have routers. The node calls the returned function every second. */
   observeRouters?(routers: readonly LocalRouter[], node: NodeContext): Promise<() => void>
   /** Makes leaders send notifications for offline users. Only one feature can provide this. */
   notifications?(config: ClusterConfig): NotificationOptions
 }
 
 export interface FeatureError extends ErrorCodeEntry {
-  /** Its HTTP status at an entry point. Required if a route throws it. */
+  /** The error's HTTP status at an entry point. Required if a route throws it. */
   readonly routeStatus?: number
-  /** Its HTTP status in the server API. Default: 503 if a retry may help, otherwise 409. */
+  /** The error's HTTP status in the server API. Default: 503 if a retry may help, otherwise 409. */
   readonly apiStatus?: number
-  /** Only the CLI raises it, so the SDKs omit it. */
+  /** True if only the CLI raises the error, so that the SDKs can omit it. */
   readonly isToolOnly?: boolean
 }
 

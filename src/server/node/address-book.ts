@@ -18,7 +18,7 @@ import type { Placement } from './placement.ts'
 
 type Network = Pick<PeerNetwork, 'learn' | 'forget' | 'interest'>
 
-/** No process has this endpoint. It only makes the network connect to a node. */
+/** A dummy endpoint, whose only purpose is to make the network connect to a node. */
 const fallbackEndpoint = (nodeId: string): EndpointId => `configured/${nodeId}`
 
 /**
@@ -113,7 +113,9 @@ interface NodeAddress {
   readonly address: string
 }
 
-/** Unchanged sets are usually the same objects, so this examines only the others. */
+/**
+ * Unchanged sets are usually the same objects, so this examines only the sets that were replaced.
+ */
 function hasOtherPlaces(table: RoutingTable, earlier: RoutingTable): boolean {
   const changed = ({ arbiters, sets }: RoutingTable, other: RoutingTable): string =>
     placesOf({ arbiters, sets: sets.filter((set, i) => set !== other.sets[i]) })

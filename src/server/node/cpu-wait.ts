@@ -30,7 +30,7 @@ export class CpuWait {
     this.#options = options
   }
 
-  /** The share of time that the event loop waited for a CPU while it could run, 0 to 1. */
+  /** Returns the fraction of its runnable time that the event loop spent waiting for a CPU. */
   share(): number {
     const nowMs = this.#options.nowMs()
     if (nowMs - this.#readAtMs >= readEveryMs) this.#read(nowMs)

@@ -33,7 +33,7 @@ export interface InitialRaftGroup {
   readonly joiners: readonly number[]
 }
 
-/** @param setId undefined for the arbiters. */
+/** @param setId the set id, or undefined for the arbiter group. */
 export function initialRaftGroup(
   config: Config,
   setId: string | undefined,
@@ -50,7 +50,7 @@ export function arbiterFounders(config: Config): Founder[] {
   return replicasOf(config, undefined, false)
 }
 
-/** @param setId undefined for the arbiters. */
+/** @param setId the set id, or undefined for the arbiter group. */
 function replicasOf({ nodes }: Config, setId: string | undefined, join: boolean): Founder[] {
   return nodes
     .flatMap(({ id, host, peerPort, roles }) =>

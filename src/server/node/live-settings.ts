@@ -25,7 +25,7 @@ export class LiveSettings {
     this.config = structuredClone(file)
   }
 
-  /** Applies the settings of the current table and of all later ones. */
+  /** Applies the settings from the current routing table, and from every later table. */
   follow(keeper: TableKeeper, log: Log, metrics: Metrics): void {
     metrics.gauge('settings_version', 0)
     metrics.gauge('settings_refused_version', 0)

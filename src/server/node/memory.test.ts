@@ -4,7 +4,7 @@ import { shareMemory } from './memory.ts'
 
 const mib = 2 ** 20
 
-/** The shares of the first node, in a cluster with a router on each of these hosts. */
+/** Returns the first node's memory shares, in a cluster with a router on each of these hosts. */
 function sharesOf(hosts: string[], memoryMib: number, cacheMib = 0, heapMib = 4_096) {
   const routers = hosts.map(host => ({ host, roles: [{ role: 'router' }] }))
   const nodes = [...routers, { host: hosts[0], roles: [{ role: 'arbiter' }] }]

@@ -8,7 +8,7 @@ export interface MemoryShares {
   /** The `storage.cacheBytes` setting, or its default on this machine. */
   readonly cacheBytes: number
   readonly database: {
-    /** LevelDB has a second buffer while it writes the first one to a table. */
+    /** The size of one write buffer. LevelDB fills a second buffer while it flushes the first. */
     readonly writeBufferBytes: number
     /** The memory for the indexes and Bloom filters of the tables. */
     readonly indexCacheBytes: number
@@ -22,16 +22,18 @@ export interface MemoryShares {
 /** The share of the memory that the caches of all nodes on a machine get by default. */
 const memoryShare = 0.125
 const defaultCacheBytesMin = 32 * 1024 * 1024
-/** A larger heap lengthens garbage collection pauses. */
+/**
+ * The upper limit for the default cache size. A larger heap lengthens garbage collection pauses.
+ */
 const defaultCacheBytesMax = 512 * 1024 * 1024
 /**
- * LevelDB rewrites its first two levels after four buffers, so a smaller one causes more writes. A
- * start after a crash reads up to two buffers from the write-ahead log.
+ * LevelDB rewrites its first two levels after four buffers, so a smaller buffer causes more writes.
+ * A start after a crash reads up to two buffers from the write-ahead log.
  */
 const writeBufferBytes = 16 * 1024 * 1024
 /**
  * The indexes of all nodes on a machine may grow to this share of its memory. They take only what
- * the tables need, and a missing one costs as much as ten reads.
+ * the tables need, and an index cache miss costs as much as ten reads.
  */
 const indexShare = 0.25
 

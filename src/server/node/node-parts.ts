@@ -24,7 +24,7 @@ export interface NodeParts {
   readonly settings: LiveSettings
   readonly node: NodeConfig
   readonly features: readonly NodeFeature[]
-  /** Random for each start of the process. */
+  /** A random id, generated each time the process starts. */
   readonly bootId: number
   /** The highest feature level that the node knows. */
   readonly knownLevel: number
@@ -43,7 +43,7 @@ export interface NodeParts {
   readonly requestLog: RequestLog
   /** The limit that all ports of the node apply to tenants and API keys. */
   readonly tenantWork: TenantWork
-  /** The attachments, unless the cluster keeps them in an S3 store. */
+  /** The attachment directory, unless the cluster keeps them in an S3 store. */
   readonly filesFolder: string
   /** Defined if the client ports are encrypted. */
   readonly certificate: Certificate | undefined

@@ -44,12 +44,15 @@ export class NodeSecrets {
     this.credential.onChange(report)
   }
 
-  /** Fingerprints of the accepted secrets, the signing one first. */
+  /** Returns the fingerprints of the accepted secrets, starting with the signing secret. */
   secretIds(): string[] {
     return this.tokenKeys.value.map(secretFingerprint)
   }
 
-  /** Fingerprints of the trusted authorities, the issuer of its own certificate first. */
+  /**
+   * Returns the fingerprints of the trusted CAs, starting with the issuer of the node's
+   * certificate.
+   */
   authorityIds(): string[] {
     const { issuer, authorities } = this.credential.value
     return [...new Set([issuer, ...authorities])].map(authorityId)

@@ -82,7 +82,7 @@ import { TableCache, tableFileName } from './table-cache.ts'
 
 export interface NodeOptions {
   readonly config: ClusterConfig
-  /** The origin of `config`, which the node watches for changes that need a restart. */
+  /** The file that `config` came from, which is watched for changes that need a restart. */
   readonly configFile?: string
   readonly nodeId: string
   /**
@@ -100,7 +100,7 @@ export interface NodeOptions {
    * the node stops.
    */
   readonly onRestart?: (() => void) | undefined
-  /** Without it, the entry points serve no console. */
+  /** Starts the web console. If omitted, the entry points serve no console. */
   readonly startConsole?: StartConsole
   /**
    * Checks the backup repository. Without this function, the node assumes that the repository keeps
@@ -115,10 +115,7 @@ export interface RunningNode {
    * VERSION_TOO_OLD, FORMAT_TOO_OLD, INTERNAL).
    */
   readonly stopped: Promise<void>
-  /**
-   * Hands over leadership and clients, then stops. `graceful` false skips the hand-over.
-   * Idempotent.
-   */
+  /** Stops the node, after handing over leadership and clients if `graceful`. Idempotent. */
   stop(graceful?: boolean): Promise<void>
 }
 
@@ -251,7 +248,7 @@ export class Node implements RunningNode {
     return new TenantWork(limiterEnv({ clock, metrics: this.#metrics }), {
       guaranteedRate: () => limits.workBytesPerSecondPerTenant,
       tenantOf: uid => tenantOf(uid, this.#keeper.view().table?.tenants ?? [])?.id ?? noTenant,
-      // It resumes the connections of gateways, whose output the runner flushes.
+      // The callback resumes gateway connections, whose output the runner flushes.
       schedule: (run, afterMs) => {
         if (afterMs === 0) this.#runner.turnEnd(run)
         else setTimeout(run, afterMs).unref()
@@ -430,7 +427,9 @@ export class Node implements RunningNode {
     })
   }
 
-  /** In dependency order: monitoring, disk, roles, links, clients, time, control. */
+  /**
+   * Starts the parts in dependency order: monitoring, disk, roles, links, clients, time, control.
+   */
   async start(): Promise<void> {
     const { config, node, log } = this.#parts
     try {
@@ -615,7 +614,7 @@ export class Node implements RunningNode {
     return this.#stopping
   }
 
-  /** In the reverse order of `start`. */
+  /** Stops the parts in the reverse order of `start`. */
   async #stop(graceful: boolean): Promise<void> {
     this.#log.info('node_stopping', { graceful })
     if (graceful) await this.#runner.leave(leaveMs)

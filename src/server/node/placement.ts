@@ -44,7 +44,7 @@ export class Placement {
 
   /**
    * Must complete before the network knows any address. Throws NODE_COPIED.
-   * @param table the stored one.
+   * @param table the routing table stored on disk, if any.
    */
   async establish(network: PeerNetwork, table: RoutingTable | undefined): Promise<void> {
     const before = this.#record
@@ -62,7 +62,7 @@ export class Placement {
     this.#options.log.warn('node_moved', { from: before.address, to: address })
   }
 
-  /** False for an address from before the move that the configuration does not confirm. */
+  /** Returns false for an address from before the move, unless the configuration still lists it. */
   mayDial(nodeId: string, address: string): boolean {
     const name = peerName(nodeId, address)
     return !this.#record.formerPeers.includes(name) || this.#configured.peers.includes(name)
@@ -74,7 +74,7 @@ export class Placement {
     else if (failure?.error.code === 'NODE_DUPLICATE') {
       this.#options.onCopy(this.#markCopy(`the node at ${address} was connected to the original`))
     } else if (failure === undefined) {
-      // A node that has not moved accepts this one, so this one still belongs to the same cluster.
+      // If a peer that has not moved accepts this node, the node still belongs to the same cluster.
       const name = this.#configured.peers.find(peer => peer.endsWith(`@${address}`))
       if (name === undefined || !this.#record.formerPeers.includes(name)) return
       this.#save({ ...this.#record, formerPeers: [] })
@@ -82,7 +82,9 @@ export class Placement {
     }
   }
 
-  /** A node refuses a link from a process with its own id. */
+  /**
+   * Whether the original node still runs at this address. If so, it refuses a link with its own id.
+   */
   async #runsAt(network: PeerNetwork, address: string): Promise<boolean> {
     const failure = await new Promise<DialFailure | undefined>(done => {
       this.#probe = { address, done }
@@ -94,7 +96,10 @@ export class Placement {
     return failure?.error.code === 'NODE_DUPLICATE'
   }
 
-  /** The mark is permanent: the copy must not take over when the original restarts. */
+  /**
+   * Marks the data as a copy. This is permanent, because the copy must not take over when the
+   * original restarts.
+   */
   #markCopy(copyReason: string): RingsetError {
     this.#save({ ...this.#record, copyReason })
     return this.#copyError(copyReason)

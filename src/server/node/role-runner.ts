@@ -31,8 +31,8 @@ export interface TurnLinks {
 }
 
 /**
- * The maximum number of consecutive deliveries within the process in one turn. Further packets wait
- * for the next turn.
+ * The maximum number of consecutive deliveries within the process in one event loop turn. Further
+ * packets wait for the next turn.
  */
 const localRoundsMax = 8
 /** Timers have millisecond resolution and may fire early. */
@@ -48,7 +48,7 @@ interface RunnerOptions {
   readonly links: TurnLinks
   /** Reports how late the event loop reached a tick. */
   onLate(lateMs: number): void
-  /** A role threw an exception: an invariant is broken, and the process must stop. */
+  /** Called when a role throws. An invariant is broken, and the process must stop. */
   onFatal(error: unknown): void
 }
 
@@ -65,7 +65,7 @@ export class RoleRunner {
   readonly #hosted = new Map<EndpointId | Role, Hosted>()
   readonly #due = new Queue<Hosted>()
   readonly #atEnd = new Queue<() => void>()
-  /** The end of the turn is scheduled, or in progress. */
+  /** Whether the end-of-turn flush is scheduled or running. */
   #ends = false
   /** The cached clock of the current event: `unread` until first used, undefined between events. */
   #eventMs: number | 'unread' | undefined

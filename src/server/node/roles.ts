@@ -96,12 +96,12 @@ import { allowedPages } from './services/entry-points.ts'
 import { HandlerEndpoints } from './services/handler-endpoints.ts'
 import { arbiterGroup, routerGroup } from './sole-groups.ts'
 
-/** Limits on the applied log that is kept for slow followers. The tighter one applies. */
+/** Limits on the applied log that is kept for slow followers. The tighter limit applies. */
 const trailingBytes = 64 * 1024 * 1024
 const trailingEntries = 10_000
 /** The maximum number of unauthenticated client connections. */
 const greetingsMax = 1_000
-/** These start at 0, because a rate needs a sample before the first event. */
+/** These counters are initialized to 0, because a rate needs a sample before the first event. */
 const routerCounters = ['groups_created_total', 'group_messages_total']
 const gatewayCounters = ['sends', 'acks', 'pushed_messages', 'shed_messages'].map(
   name => `transfer_${name}_total`
@@ -128,7 +128,7 @@ export interface NodeRoles {
     readonly role: Logic
     readonly counts: RoleMetrics
   }[]
-  /** By the id of their gateway. */
+  /** The relay ports, keyed by gateway id. */
   readonly relayPorts: ReadonlyMap<string, RelayPort>
   /** The load of the gateways. */
   readonly loads: GatewayLoads
@@ -142,7 +142,7 @@ export interface NodeRoles {
    * Hands over the leadership of all groups that this node leads, if another voter is suitable.
    * Returns their names.
    *
-   * @param accepts receives a group's best candidate, and its endpoint.
+   * @param accepts decides whether a group's best candidate, at the given endpoint, is suitable.
    */
   handOver(accepts: (successor: Successor, endpoint: EndpointId) => boolean): string[]
   replicas(): ReplicaApi[]
@@ -494,7 +494,7 @@ class RoleBuilder implements NodeRoles {
     return this.#hookService
   }
 
-  /** @param asInput runs an event of the logic. */
+  /** @param asInput runs a callback as an input event of the logic role. */
   async #hook(asInput: (event: () => void) => void): Promise<Hook | undefined> {
     const { config } = this.#parts
     const service = await this.hookService()
@@ -617,7 +617,7 @@ function coresOfGateway({ nodes }: ClusterConfig, host: string): number {
   return Math.min(availableParallelism() / gateways, 2)
 }
 
-/** @param descriptors the file descriptors that clients may use. */
+/** @param descriptors the number of file descriptors that clients may use. */
 function clientLimits(
   { cluster, limits }: ClusterConfig,
   connections: number,

@@ -33,7 +33,7 @@ describe('the table on disk', () => {
     await expect.poll(epochOnDisk).toBe(1)
     for (let epoch = 2; epoch <= 50; epoch++) {
       keeper.adopt(tableOf(epoch))
-      // Time for one write.
+      // Wait for about the duration of one write.
       await writeFile(join(folder, 'other'), tableOf(epoch))
       seen.add(epochOnDisk())
     }

@@ -22,8 +22,8 @@ export const tableFileName = 'table.bin'
 /**
  * Stores the newest table on disk, with a delay of up to a second, so that a restarted node can
  * route requests without the arbiters. This is only a cache: an older file is valid, and a damaged
- * one is ignored. A file of another cluster is also ignored, because the node would then reject the
- * tables of its own cluster: the table is preceded by an HMAC with the cluster secret.
+ * file is ignored. A file of another cluster is also ignored, because the node would then reject
+ * the tables of its own cluster: the table is preceded by an HMAC with the cluster secret.
  */
 export class TableCache {
   readonly #path: string

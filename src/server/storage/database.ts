@@ -30,7 +30,10 @@ import { storageError } from './storage-errors.ts'
 import type { WriteBatch } from './write-batch.ts'
 
 export interface DatabaseOptions {
-  /** Contains the LevelDB directory `level` and the files `meta` and `format`; may be missing. */
+  /**
+   * Contains the LevelDB directory `level` and the files `meta` and `format`. It need not exist
+   * yet.
+   */
   readonly directory: string
   readonly log: Log
   readonly metrics: Metrics
@@ -42,12 +45,12 @@ export interface DatabaseOptions {
    */
   readonly soleGroups?: ReadonlyMap<string, string>
   /**
-   * A write or fsync failed (DISK_FAILED), or data cannot be read back (DATA_DAMAGED). Called at
-   * most once. Afterwards nothing is written and no callback runs, so the process must stop.
+   * Called at most once, when a write or fsync fails (DISK_FAILED) or data cannot be read back
+   * (DATA_DAMAGED). Afterwards nothing is written and no callback runs, so the process must stop.
    */
   readonly onFatal: (error: RingsetError) => void
   /**
-   * Size of LevelDB's memtable and write-ahead log. A larger one causes fewer stalls and a slower
+   * Size of LevelDB's memtable and write-ahead log. A larger buffer means fewer stalls but a slower
    * start.
    */
   readonly writeBufferBytes?: number
@@ -55,7 +58,7 @@ export interface DatabaseOptions {
    * Memory for the indexes and Bloom filters of tables, which take about 2% of the tables' size.
    */
   readonly indexCacheBytes?: number
-  /** Size of the newest entries of each group's log that stay in memory. */
+  /** How many bytes of each group's newest log entries are kept in memory. */
   readonly tailLimitBytes?: number
   /**
    * The maximum age of the durability watermark. A more recent loss at the end of the log can
@@ -67,8 +70,8 @@ export interface DatabaseOptions {
   /** Optional files are kept open only with descriptors below this number. Default: none. */
   readonly spareDescriptors?: number
   /**
-   * Fails with DATA_GONE when the directory is deleted, replaced or unmounted. `isOnlyCopy`: no
-   * other replica has its messages.
+   * Fails with DATA_GONE when the directory is deleted, replaced or unmounted. `isOnlyCopy` means
+   * that no other replica has its messages.
    */
   readonly guard?: { readonly isOnlyCopy: boolean }
   /** Injects disk faults. */
@@ -77,12 +80,12 @@ export interface DatabaseOptions {
 
 /** The stores of all groups of a process, with one LevelDB and one sequence of synced writes. */
 export interface Database {
-  /** Random; changes after each loss of data, so that peers can detect it. */
+  /** A random id that changes after each data loss, so that peers can detect the loss. */
   readonly incarnation: number
   /**
    * The store of a group, recovered when the database was opened, or a new one. All calls for one
    * group return the same store.
-   * @param groupId at most 200 bytes of UTF-8
+   * @param groupId the group's name, at most 200 bytes of UTF-8.
    */
   group(groupId: string): Promise<MeasuredStore>
   /**
@@ -338,7 +341,7 @@ class LevelDatabase implements Database {
 
   /**
    * Writes the first batch: recovery corrections, the identity, and the super record on which all
-   * later ones are based.
+   * later super records are based.
    */
   async #writeBase(recovered: Recovered): Promise<void> {
     const { writer } = this.#parts!
@@ -406,9 +409,11 @@ class LevelDatabase implements Database {
     onFatal(this.#fatal)
   }
 
-  /** Before the database has opened, the error is thrown instead. */
+  /**
+   * Stops the database after a fatal error. While it is still opening, the error is thrown instead.
+   */
   #stop(error: RingsetError): void {
-    // A missing file also looks like damage or like a failed disk.
+    // Check the directory first, because a missing file looks like damage or a failed disk.
     if (this.#checkDirectory()) return
     this.#fatal = error
     clearInterval(this.#watermarkTimer)

@@ -8,8 +8,8 @@ export interface DiskFault {
   /** The maximum additional random delay, uniformly distributed. */
   readonly jitterMs: number
   /**
-   * How the next batch fails. `full`: nothing is written · `sync`: it is written, but may not be
-   * durable.
+   * How the next batch fails. With `full`, nothing is written. With `sync`, the batch is written
+   * but may not be durable.
    */
   readonly failure: 'none' | 'full' | 'sync'
 }
@@ -29,7 +29,9 @@ export class DiskFaults {
     this.#random = random
   }
 
-  /** @param fault undefined: no fault; delayed batches continue immediately. */
+  /**
+   * @param fault the fault to inject. If omitted, clears the fault and releases delayed batches.
+   */
   set(fault: DiskFault = noFault): void {
     const { delayMs, jitterMs, failure } = this.#fault
     const same =

@@ -27,7 +27,9 @@ import { WriteBatch } from './write-batch.ts'
 
 /** A source of writes: one group, or the database itself. */
 export interface BatchSource {
-  /** A batch that already has some of the queued writes. It becomes the next one. */
+  /**
+   * Returns a batch that already contains some of the queued writes, to be used as the next batch.
+   */
   takeBatch?(): WriteBatch | undefined
   /** Adds everything queued so far. */
   stage(batch: WriteBatch): void
@@ -49,7 +51,7 @@ export interface DiskWriterParts {
    * write-ahead log.
    */
   readonly superWindowBytes: number
-  /** Only in processes that allow fault injection. */
+  /** Set only in processes that allow fault injection. */
   readonly faults?: DiskFaults | undefined
   /** Halts the writer if the files that it writes are no longer in its directory. */
   checkDirectory?(): void
@@ -58,7 +60,7 @@ export interface DiskWriterParts {
 
 /** How long the writes of a database take. */
 export interface WriteTimes {
-  /** The time since the start of the write in progress; 0 without one. */
+  /** How long the current write has been running, or 0 if there is none. */
   readonly pendingMs: number
   /** The median duration of the last synced writes; 0 if there has been none for a minute. */
   readonly recentMs: number
@@ -90,12 +92,12 @@ export class DiskWriter {
   #sweptTo: number
   #chain = 0
   #stateChecksum = 0
-  /** A process has few groups. */
+  /** An array is enough, because a process has few groups. */
   readonly #sources: SourceState[] = []
   #hasQueued = false
   #callbacks: (() => void)[] = []
   #sync = false
-  /** The batch that is being written, or the last one, and the fields that belong to it. */
+  /** The current or most recent batch. The fields below describe it. */
   #batch: WriteBatch
   #served: (() => void)[] = []
   #isSynced = false
@@ -113,7 +115,10 @@ export class DiskWriter {
   #bytesSinceMark = 0
   #durableSequence = 0
 
-  /** @param sequence the next batches follow this one; super records up to it are obsolete. */
+  /**
+   * @param sequence the sequence number after which new batches continue. Super records up to it
+   * are obsolete.
+   */
   constructor(parts: DiskWriterParts, sequence: number) {
     this.#parts = parts
     this.#batch = new WriteBatch(parts.level)
@@ -122,7 +127,7 @@ export class DiskWriter {
     this.#sweptTo = sequence + 1
   }
 
-  /** All batches up to this one are on disk. */
+  /** The sequence number up to which all batches are on disk. */
   get durableSequence(): number {
     return this.#durableSequence
   }
@@ -245,8 +250,7 @@ export class DiskWriter {
   }
 
   /**
-   * Deletes super records only up to the previous floor: the batch with the new one is not written
-   * yet.
+   * Deletes super records only up to the previous floor, because the new floor is not written yet.
    */
   #raiseFloor(floor: number): void {
     this.#parts.sweeper.add({ gte: superKey(this.#sweptTo), lt: superKey(this.#floor) })

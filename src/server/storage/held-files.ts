@@ -7,13 +7,14 @@ const heldFilesMax = 8_192
 /** Held files use at most this fraction of the client file descriptors. */
 const heldFilesShare = 0.125
 const quietIntervalMs = 1_000
-/** The output of one compaction is often an input of the next. */
+/** The poll interval while files change. One compaction's output is often the next one's input. */
 const changingIntervalMs = 200
 
 /**
  * Keeps the tables and logs of a LevelDB open until it has deleted them. LevelDB deletes files
  * while it holds the mutex that each read and write needs, and the file system takes milliseconds
- * to free one. An open file is freed when it is closed, here in the thread pool.
+ * to free a file. An open file is freed only when it is closed, which this class does in the thread
+ * pool.
  */
 export class HeldFiles {
   readonly #directory: string
@@ -28,7 +29,8 @@ export class HeldFiles {
 
   /**
    * @param descriptors only file descriptors below this number are kept.
-   * @param onChange the directory may have changed. Deleted files stay open until it resolves.
+   * @param onChange called when the directory may have changed. Deleted files stay open until it
+   * resolves.
    */
   constructor(directory: string, descriptors: number, onChange = async () => {}) {
     this.#onChange = onChange
@@ -45,7 +47,7 @@ export class HeldFiles {
     return this.#files.get(path)?.fd
   }
 
-  /** Closes the files that are deleted, and opens the newest of the others. Never rejects. */
+  /** Closes deleted files, and opens the newest remaining files. Never rejects. */
   async update(): Promise<void> {
     const listed = await readdir(this.#directory).catch(() => [])
     const limit = Math.min(heldFilesMax, Math.floor(heldFilesShare * this.#descriptors))
@@ -70,7 +72,7 @@ export class HeldFiles {
     for (const path of this.#files.keys()) await this.#release(path)
   }
 
-  /** @param wasChanging another change may have happened within the same mtime. */
+  /** @param wasChanging true if the last poll saw a change, so another may have the same mtime. */
   #look(wasChanging: boolean): void {
     const before = this.#modifiedAtMs
     this.#modifiedAtMs = modifiedAtMs(this.#directory)
@@ -84,7 +86,7 @@ export class HeldFiles {
     else schedule()
   }
 
-  /** A file that cannot be held only makes its deletion slower. */
+  /** Errors are ignored, because failing to hold a file only makes its deletion slower. */
   async #hold(path: string): Promise<void> {
     if (this.#isClosed) return
     const file = await open(path).catch(() => undefined)

@@ -62,7 +62,7 @@ export const superRange = {
   lt: Buffer.from([kinds.super + 1])
 }
 
-/** Log records have a different checksum. */
+/** Identifies log records, which use a different checksum than other values. */
 export function isLogKey(key: Buffer): boolean {
   return key[0] === kinds.log
 }
@@ -114,7 +114,7 @@ export class RaftGroupKeys {
     return key.readUIntBE(this.#log.length, 6)
   }
 
-  /** Log records whose first index is from ≤ index < to. */
+  /** Returns the key range of the log records whose first index is in [from, to). */
   logRange(from: number, to: number): KeyRange {
     return { gte: this.log(from), lt: this.log(to) }
   }
@@ -132,7 +132,7 @@ export class RaftGroupKeys {
     return key.readUInt32BE(this.#rows.length)
   }
 
-  /** Rows whose generation is from ≤ generation < to. */
+  /** Returns the key range of the rows whose generation is in [from, to). */
   rowRange(from: number, to: number): KeyRange {
     return { gte: this.rowPrefix(from), lt: this.rowPrefix(to) }
   }

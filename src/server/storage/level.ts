@@ -34,15 +34,15 @@ export interface Level extends LevelBinding<Buffer, Buffer> {
 export type LevelIterator = Iterator<Level, Buffer, Buffer>
 
 /**
- * A batch with the methods that `abstract-level` requires of an implementation. Its public ones
+ * A batch with the methods that `abstract-level` requires of an implementation. The public methods
  * cost three times as much, for encodings, hooks and events that the storage does not use.
- * `checkBinding` ensures that they exist, and that a written batch can be reused.
+ * `checkBinding` ensures that the private methods exist, and that a written batch can be reused.
  */
 export interface LevelBatch {
   _put(key: Buffer, value: Buffer): void
   _del(key: Buffer): void
   _clear(): void
-  /** Closing the database waits for it. */
+  /** Closing the database waits for a pending write. */
   _write(options: { readonly sync: boolean }): Promise<void>
 }
 
@@ -53,7 +53,10 @@ export function createBatch(level: Level): LevelBatch {
   return batch as unknown as LevelBatch
 }
 
-/** Opens with the first operation, or with `open`. Blocks are not compressed. */
+/**
+ * Creates a LevelDB instance, which opens with the first operation, or with `open`. Blocks are not
+ * compressed.
+ */
 export function createLevel(
   directory: string,
   options: Pick<DatabaseOptions<Buffer, Buffer>, 'writeBufferSize' | 'cacheSize'> = {}

@@ -19,7 +19,7 @@ import type { Identity } from './rows/state-rows.ts'
 /**
  * A small file beside the database. It records what the node must know even when the database is
  * damaged or missing: its identity, the terms and votes of its groups, and how far the database was
- * durable. Two blocks are written alternately, so after a torn write the other one is intact.
+ * durable. Two blocks are written alternately, so after a torn write the other block is intact.
  */
 export interface MetaState {
   readonly identity: Identity
@@ -27,7 +27,7 @@ export interface MetaState {
    * Sequence of a batch known to be durable: a database that ends before this batch has lost data.
    */
   watermark: number
-  /** LevelDB's files were found damaged while running: they must not be opened again. */
+  /** Set if LevelDB's files were found damaged at runtime. They must not be opened again. */
   databaseDamaged: boolean
   readonly groups: Map<string, RaftGroupMeta>
 }
@@ -35,9 +35,9 @@ export interface MetaState {
 export interface RaftGroupMeta {
   readonly term: number
   readonly vote: number
-  /** A row was found damaged while running: the group's rows must not be reused. */
+  /** Set if a row was found damaged at runtime. The group's rows must not be reused. */
   readonly rowsDamaged: boolean
-  /** A leader has not healed the group yet. */
+  /** True until a leader has healed the group. */
   readonly quarantined: boolean
 }
 
@@ -88,7 +88,7 @@ export class MetaFile {
 
   /**
    * Writes both blocks durably before it returns, and creates the file if necessary.
-   * @param fail a write failed: stop the process.
+   * @param fail called when a write fails. It must stop the process.
    */
   constructor(path: string, state: MetaState, version: number, fail: (error: Error) => void) {
     this.state = state
@@ -103,8 +103,8 @@ export class MetaFile {
   }
 
   /**
-   * Stores term and vote. True when they have changed; `write` must then complete before they may
-   * be used.
+   * Stores the term and vote. Returns true if they changed, in which case `write` must complete
+   * before they are used.
    */
   setVote(group: string, term: number, vote: number): boolean {
     const known = this.state.groups.get(group)
@@ -119,7 +119,7 @@ export class MetaFile {
     this.state.groups.set(group, { ...sound, ...known, quarantined })
   }
 
-  /** Durable when it returns: the process stops afterwards. */
+  /** The change is durable on return, because the process stops right afterwards. */
   markRowsDamaged(group: string): void {
     const known = this.state.groups.get(group)
     this.state.groups.set(group, { ...sound, ...known, rowsDamaged: true })
@@ -146,7 +146,7 @@ export class MetaFile {
     if (!this.#writing) this.#writeNext()
   }
 
-  /** Like `write`, but synchronous; for the shutdown. */
+  /** Like `write`, but synchronous. Used at shutdown. */
   writeNow(): void {
     const block = this.#encode()
     writeSync(this.#file, block, 0, block.length, this.#offset())

@@ -11,11 +11,11 @@ export interface Remains {
   readonly log: RaftGroupLog
   readonly applied: number
   readonly generation: number
-  /** Log records below the start that are not deleted yet. */
+  /** Log records before the start of the log that have not been deleted yet. */
   readonly sweepable: readonly number[]
 }
 
-/** The recovered state of a group, or the empty state of a new one. */
+/** The recovered state of a group, or the empty state of a new group. */
 export interface RaftGroupState {
   readonly name: string
   readonly keys: RaftGroupKeys
@@ -28,8 +28,8 @@ export interface RaftGroupState {
   quarantine: string | undefined
   standing: StandingRecord | undefined
   /**
-   * Log and rows that remained after damage. Until a leader sends new ones, the current log and
-   * rows are empty, and these stay stored.
+   * The log and rows that survived damage. They stay on disk, and the current log and rows stay
+   * empty, until a leader sends new data.
    */
   remains: Remains | undefined
   /** Greater than all generations that have rows in the database. */

@@ -65,15 +65,15 @@ export class LevelReplicaStore implements ReplicaStore, BatchSource {
   #queuedRows: ReadonlyMap<string, Buffer | undefined>[] = []
   #prepared: PreparedRows | undefined
   #isClosed = false
-  /** No other replica has the data: damaged rows are skipped. */
+  /** If true, damaged rows are skipped, because no other replica has the data. */
   #salvaging = false
   /** The snapshot that is being received, and its rows that are not staged yet. */
   #installing: { readonly rows: StoredRows; readonly queued: [string, Buffer][] } | undefined
-  /** Chunks with all their rows staged. */
+  /** The number of chunks whose rows have all been staged. */
   #installedChunks = 0
   /** Callbacks that wait until all rows of the snapshot so far are in the database. */
   readonly #installWritten: (() => void)[] = []
-  /** Callbacks to run after the current batch, or the one being built. */
+  /** Callbacks to run after the in-flight batch, and after the batch that is being built. */
   #afterWrite: (() => void)[] = []
   #afterNextWrite: (() => void)[] = []
   readonly #stateChecksum: RaftGroupChecksum
@@ -82,7 +82,7 @@ export class LevelReplicaStore implements ReplicaStore, BatchSource {
   #unswept = 0
   #deletions = 0
 
-  /** @param fresh the database has no data for the group yet. */
+  /** @param fresh true if the database has no data for the group yet. */
   constructor(parts: ReplicaStoreParts, state: RaftGroupState, fresh: boolean) {
     this.#parts = parts
     this.#state = state
@@ -110,7 +110,7 @@ export class LevelReplicaStore implements ReplicaStore, BatchSource {
     this.#sweptTo = state.log.start.index + 1
   }
 
-  /** Everything but the rows has to be written again, because the recovery has corrected it. */
+  /** Marks everything except the rows for rewriting, after recovery has corrected it. */
   markCorrected(): void {
     this.#dirty.markAll()
   }
@@ -145,7 +145,7 @@ export class LevelReplicaStore implements ReplicaStore, BatchSource {
   }
 
   readStates(keys: readonly string[], done: (values?: (Buffer | undefined)[]) => void): void {
-    // `getState` reports the damage when the row is needed.
+    // Ignore errors here. `getState` reports the damage when the row is needed.
     this.#rows.getMany(keys).then(done, () => done())
   }
 
@@ -168,7 +168,7 @@ export class LevelReplicaStore implements ReplicaStore, BatchSource {
     this.#reads.read(this.#rows.prefix, range, done)
   }
 
-  /** The size of the rows between two keys in the files of the database, without recent writes. */
+  /** Estimates the on-disk size of the rows between two keys, excluding recent writes. */
   estimateBytes(after: string, before: string): Promise<number> {
     const keyOf = (key: string): Buffer => Buffer.concat([this.#rows.prefix, Buffer.from(key)])
     return this.#parts.level.approximateSize(keyOf(after), keyOf(before))
@@ -382,7 +382,7 @@ export class LevelReplicaStore implements ReplicaStore, BatchSource {
     return remains.applied
   }
 
-  /** Data from a leader replaces the remains. */
+  /** Discards the remains, because data from a leader replaces them. */
   #giveUpRemains(): void {
     const state = this.#state
     const { remains } = state
@@ -395,7 +395,7 @@ export class LevelReplicaStore implements ReplicaStore, BatchSource {
     this.#dirty.progress = this.#dirty.logStart = this.#dirty.quarantine = true
   }
 
-  /** Log and rows as stored. */
+  /** The log and rows that are actually stored on disk. */
   get #kept(): RaftGroupState | Remains {
     return this.#state.remains ?? this.#state
   }

@@ -5,8 +5,8 @@ import { pack } from 'msgpackr/pack'
 const sealBytes = 4
 
 /**
- * `body` followed by a CRC-32 over key and body. `unseal` rejects a value that is damaged or stored
- * under another key.
+ * Returns `body` followed by a CRC-32 over key and body. `unseal` rejects a value that is damaged
+ * or stored under another key.
  */
 export function seal(key: Buffer, body: Buffer): Buffer {
   const value = Buffer.allocUnsafe(body.length + sealBytes)
@@ -15,7 +15,7 @@ export function seal(key: Buffer, body: Buffer): Buffer {
   return value
 }
 
-/** A record of a few fields, sealed. */
+/** Serializes and seals a small record. */
 export function sealRecord(key: Buffer, record: object): Buffer {
   return seal(key, pack(record))
 }

@@ -5,14 +5,14 @@ import type { Level } from './level.ts'
 import { readRecord } from './recovery/recover-group.ts'
 import { storageError } from './storage-errors.ts'
 
-/** As classic-level reports it when it opens a database: the reason is the cause of the cause. */
+/** Builds an error as classic-level reports it on open, with the reason nested in its causes. */
 function atOpening(code: string, message: string): Error {
   const cause = Object.assign(new Error(message), { code })
   const error = new Error('Database failed to open', { cause })
   return Object.assign(error, { code: 'LEVEL_DATABASE_NOT_OPEN' })
 }
 
-/** As for a synchronous read: I/O errors have no code then. */
+/** Builds an error as a synchronous read reports it, without a code. */
 const atRead = (message: string): Error => new Error(message)
 
 const atFile = (code: string, message: string): Error =>

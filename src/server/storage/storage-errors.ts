@@ -49,7 +49,7 @@ const reasons: readonly Reason[] = [
   },
   {
     // LevelDB memory-maps tables, and this is how it reports a read past the end of a truncated
-    // one.
+    // table.
     code: 'DATA_DAMAGED',
     text: 'a database file is truncated',
     pattern: /\.(ldb|sst): invalid argument/i
@@ -61,7 +61,7 @@ const reasons: readonly Reason[] = [
   }
 ]
 
-/** Any other error is a bug in this program. */
+/** Matches system errors. Any other error is a bug in this program. */
 const systemError = /IO error: |\bLEVEL_|\bE[A-Z]+\b/
 
 /** Maps a LevelDB or file system error to an error code with a suitable remedy. */
@@ -109,9 +109,8 @@ function textOf(error: unknown): string {
 }
 
 /**
- * An I/O error while reading a file and one while writing it have the same text. A file that cannot
- * be read is as good as damaged: the other replicas can replace what it held, and the disk may have
- * healthy sectors left.
+ * Read errors and write errors have the same text. A file that cannot be read is as good as
+ * damaged: the other replicas can replace what it held, and the disk may have healthy sectors left.
  */
 function namesUnreadableFile(detail: string): boolean {
   const path = /IO error: (\S.*): (?:input\/output error|i\/o error)/i.exec(detail)?.[1]

@@ -4,8 +4,8 @@ import { superKey } from './keys.ts'
 import type { WriteBatch } from './write-batch.ts'
 
 /**
- * One per batch. `floor` is the oldest sequence that is kept: none may be missing between it and
- * the newest.
+ * The record that each batch contains. `floor` is the oldest sequence number kept. No record may be
+ * missing between it and the newest.
  */
 export interface SuperRecord {
   readonly sequence: number
@@ -24,7 +24,7 @@ const recordKey = record.subarray(0, keyBytes)
 const recordValue = record.subarray(keyBytes)
 const checked = record.subarray(0, keyBytes + bodyBytes)
 
-/** Adds a super record. Returns its checksum, the `chainBefore` of the next one. */
+/** Adds a super record and returns its checksum, which is the next record's `chainBefore`. */
 export function putSuper(
   batch: Pick<WriteBatch, 'put'>,
   { sequence, floor, stateChecksum, chainBefore }: Omit<SuperRecord, 'chain'>
@@ -39,7 +39,7 @@ export function putSuper(
   return chain
 }
 
-/** @param value the complete sealed value: its checksum is the chain for the next one. */
+/** @param value the complete sealed value. Its checksum is the chain for the next record. */
 export function decodeSuper(sequence: number, value: Buffer): SuperRecord {
   return {
     sequence,

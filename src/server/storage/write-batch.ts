@@ -16,7 +16,10 @@ export class WriteBatch {
   operations = 0
   /** The hashes of the batch's row keys: see `PointReads.willWrite`. */
   rowHashes: number[] = []
-  /** The batch has a term or vote that differs from the meta file, which must be written first. */
+  /**
+   * Whether the batch has a term or vote that differs from the meta file, which must be written
+   * first.
+   */
   metaFirst = false
 
   constructor(level: Level) {

@@ -17,7 +17,7 @@ export interface BackupHistory {
   /** The time of the newest complete backup; 0 if there is none. */
   readonly lastMs: number
   readonly hasFailed: boolean
-  /** The result of `backup check`, if there is one since the last backup. */
+  /** The result of `backup check`, if it has run since the last backup. */
   readonly stored?: { readonly atMs: number; readonly fault: string } | undefined
   readonly isProduction: boolean
   readonly supervisor: string
@@ -31,7 +31,7 @@ export interface BackupFacts {
 
 /** One day, plus slack for a late start and for the backup itself. */
 export const ageMaxMs = 26 * 3_600_000
-/** A plan cannot see whether a folder is mounted, so it ranks below a bucket. */
+/** Ranks the locations. A folder ranks below a bucket, as a plan cannot tell if it is mounted. */
 const strengths = { none: 0, machine: 1, folder: 2, remote: 3 }
 const placeRemedy =
   'set `backup.to` to an S3 bucket or a network folder; see docs/operate/guarantees.md#backups'

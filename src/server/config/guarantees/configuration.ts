@@ -21,7 +21,7 @@ export interface Foundation extends Pick<RoutingTable, 'slotCount' | 'tenants'> 
 export interface ConfigurationFacts {
   /** Why a node could not start with its current file. */
   readonly unusable?: string | undefined
-  /** The file, with the cluster-wide settings. */
+  /** The file's configuration, with the cluster-wide settings applied. */
   readonly config: ClusterConfig
   readonly foundation: Foundation | undefined
   /** The fields and files that have changed since the node started. */
@@ -211,8 +211,8 @@ const allDependencies = fromFeatureSettings((features): Dependency[] => [
 ])
 
 /**
- * The settings that are not at their defaults, and have no effect.
- * @param foundation derived from the configuration by default.
+ * Returns the settings that differ from their defaults but have no effect.
+ * @param foundation the cluster's immutable fields. By default, they are derived from `config`.
  */
 export function idleSettings(config: ClusterConfig, foundation: Foundation = foundationOf(config)) {
   const tenants = foundation.tenants.map(({ id }) => id)

@@ -6,7 +6,7 @@ import { fixedDifferences, foundationOf, idleChanges } from './configuration.ts'
 import { type Facts, judge, plannedVerdicts, weakenings } from './guarantees.ts'
 import { type Machine, type StoreMember, storeDataCentres } from './losses.ts'
 
-/** The host is the site and a number. */
+/** Each host name consists of its site's letter and a number. */
 const inSites = (...hosts: string[]): Machine[] => hosts.map(host => ({ host, site: host[0] }))
 const brief = (facts: Facts) =>
   judge(facts)

@@ -1,8 +1,8 @@
 /** A guarantee's state. */
 export interface Judgement {
   /**
-   * The severity. `warn`: the deployment has never met the guarantee. `fail`: it once did, but no
-   * longer does.
+   * The severity. `warn` means that the deployment has never met the guarantee, and `fail` that it
+   * no longer does.
    */
   readonly level: 'ok' | 'warn' | 'fail'
   /** A sentence with no initial capital or final period. */

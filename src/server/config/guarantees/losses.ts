@@ -67,7 +67,7 @@ export function groupsOf({ nodes, sets }: ClusterConfig): RaftGroup[] {
   }))
 }
 
-/** @param storeHosts the SeaweedFS machines, which count as healthy. */
+/** @param storeHosts the SeaweedFS machines, which are assumed to be healthy. */
 export function filesOf(
   config: ClusterConfig,
   machines: readonly Machine[],
@@ -108,7 +108,7 @@ function possibleOn(machines: readonly Machine[]): number {
   return machines.length >= 3 ? survives.machine : survives.nothing
 }
 
-/** @param subject a plural noun. */
+/** @param subject a plural noun for the data that survives, used in the message. */
 function survival(subject: string, machines: readonly Machine[]): Judgement {
   const strength = possibleOn(machines)
   if (strength === survives.site)

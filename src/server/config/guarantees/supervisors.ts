@@ -1,6 +1,6 @@
 /**
- * Supervisor-specific instructions for common operator tasks. Each text completes a sentence of a
- * remedy.
+ * Supervisor-specific instructions for common operator tasks. Each text is inserted into a remedy
+ * sentence.
  */
 export interface Advice {
   /** Runs a command where the nodes run. */
@@ -56,7 +56,7 @@ export function ownSupervisor(): string {
   return process.env.RINGSET_SUPERVISOR ?? ''
 }
 
-/** @param supervisor `compose` or `kubernetes`. Any other counts as systemd. */
+/** @param supervisor `compose` or `kubernetes`. Any other value means systemd. */
 export function advice(supervisor: string): Advice {
   return Object.hasOwn(ofContainers, supervisor) ? ofContainers[supervisor]! : ofSystemd
 }

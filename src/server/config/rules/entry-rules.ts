@@ -70,7 +70,7 @@ export const entryRules: Readonly<Record<string, Rule>> = {
   },
   'rule-names-exist': (config, report) => {
     const pools = rolesOf(config, 'transfer').map(({ role }) => role.pool)
-    // The tenant of a rule may have been added later, so only a running node can check it.
+    // A rule's tenant may have been added later, so only a running node can check it.
     for (const [i, { pool }] of config.entry.rules.entries()) {
       if (pools.includes(pool)) continue
       const text = `is ${pool}, but the valid values are: ${[...new Set(pools)].join(', ') || 'none'}`

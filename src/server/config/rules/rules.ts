@@ -207,7 +207,7 @@ const rules: Readonly<Record<string, Rule>> = {
     })
   },
 
-  // Times. A follower must tolerate lost heartbeats.
+  // Timing rules. A follower must tolerate lost heartbeats.
   'heartbeat-below-half-election': ({ raft }, report) => {
     if (raft.heartbeatMs * 2 < raft.electionMinMs) return
     report(['raft', 'heartbeatMs'], 'must be less than half of raft.electionMinMs')
@@ -228,7 +228,7 @@ const rules: Readonly<Record<string, Rule>> = {
     report(['arbiter', 'downAfterMs'], 'must be at least three times arbiter.announceMs')
   },
 
-  // Sizes. Accepted data must fit into the frames and buffers that carry it.
+  // Size rules. Accepted data must fit into the frames and buffers that carry it.
   'body-fits-frame': ({ limits }, report) => {
     if (limits.bodyBytes + headroomBytes <= limits.frameBytes) return
     report(['limits', 'bodyBytes'], `plus ${headroomBytes} bytes must fit into limits.frameBytes`)
@@ -243,7 +243,7 @@ const rules: Readonly<Record<string, Rule>> = {
   ...entryRules
 }
 
-/** Room for the header, ids and an attached routing table beside a body. */
+/** The space that a frame needs besides the body, for the header, ids and a routing table. */
 const headroomBytes = 24 * 1024
 
 const allRules = fromFeatureSettings(features =>
@@ -275,7 +275,7 @@ function unique(places: readonly (readonly [string, FieldPath])[], report: Repor
   }
 }
 
-/** `0.0.0.0`, `::` and their other notations. */
+/** Whether the host is `0.0.0.0` or `::`, in any notation. */
 function isUnspecified(host: string): boolean {
   return /^[0.:]+$/.test(host)
 }

@@ -7,7 +7,7 @@ export function zonesIn({ nodes }: ClusterConfig): string[] {
   return [...new Set(nodes.map(({ zone }) => zone))]
 }
 
-/** The zone in which a set keeps its leader. Undefined unless it names a node's zone. */
+/** The zone in which a set keeps its leader. Undefined unless some node is in that zone. */
 export function homeZoneOf(
   { sets = [], nodes }: Pick<ClusterConfig, 'nodes'> & Partial<ClusterConfig>,
   setId: string
@@ -27,7 +27,7 @@ export function hasSites(config: ClusterConfig): boolean {
   return config.sets.some(({ id }) => homeZoneOf(config, id) !== undefined)
 }
 
-/** No placement lets a cluster in two sites survive the loss of either. */
+/** Warns that a two-site cluster cannot be placed so that it survives the loss of either site. */
 export function twoSitesWarning(config: ClusterConfig): string | undefined {
   const zones = zonesIn(config)
   if (zones.length !== 2 || !hasSites(config)) return undefined
@@ -35,8 +35,8 @@ export function twoSitesWarning(config: ClusterConfig): string | undefined {
 }
 
 /**
- * Warns about groups that would lose their quorum with a single zone, even though there are enough
- * zones to avoid that. Only a warning.
+ * Warns about groups that would lose their quorum if one zone failed, even though there are enough
+ * zones to avoid that.
  */
 export function zoneWarnings(config: ClusterConfig): Violation[] {
   const zones = zonesIn(config)

@@ -17,7 +17,7 @@ const recipient = z
     error: 'must be a valid age public key; check for typos'
   })
 
-/** For `ringset backup run`. */
+/** The settings for `ringset backup run`. */
 export const backup = z.strictObject({
   to: line(1_000, {
     about:

@@ -35,7 +35,9 @@ export const directory = z.strictObject({
  */
 const openMethods = ['none', 'demo', 'jwt', 'webhook']
 
-/** The effect of `directory.unknownUsers`. */
+/**
+ * Whether unknown users are refused, according to `directory.unknownUsers` and the sign-in method.
+ */
 export function refusesUnknownUsers(config: {
   readonly directory: z.output<typeof directory>
   readonly entry: { readonly signIn: string }

@@ -79,7 +79,7 @@ const sink = z.strictObject({
       'A shorter timeout detects failures sooner, but a slow receiver gets duplicate events.'
   })
 })
-/** `record`: set for one of `events.webhooks`. */
+/** A sink's configuration. `record` is set only for sinks from `events.webhooks`. */
 export type SinkConfig = z.output<typeof sink> &
   FeatureSinkFields & { type: string; readonly record?: string }
 type SinkInput = z.input<typeof sink> & Partial<FeatureSinkFields> & { type?: string }
@@ -188,7 +188,7 @@ export type EventType = (typeof eventTypes | typeof requestTypes)[number]
 export const requestTypesOf = ({ types }: Pick<SinkConfig, 'types'>): EventType[] =>
   requestTypes.filter(type => types.some(pattern => matchesType(pattern, type)))
 
-/** @param pattern a type, or a family such as `message.*`. */
+/** @param pattern an event type, or a wildcard such as `message.*`. */
 export function matchesType(pattern: string, type: string): boolean {
   return pattern.endsWith('.*') ? type.startsWith(pattern.slice(0, -1)) : pattern === type
 }

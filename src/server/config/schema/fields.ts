@@ -32,13 +32,16 @@ const meta = (unit: Unit, note: FieldNote) => ({
 const optionalMeta = (note: FieldNote) => ({ ...meta('text', note), optional: true })
 
 /**
- * Marks all fields of a section as a cluster-wide setting: `ringset config set`
- * changes it while the nodes run. See "Add a limit" in docs/internals/extending.md.
+ * Marks all fields of a section as cluster-wide settings, which `ringset config set` can change at
+ * runtime. See "Add a limit" in docs/internals/extending.md.
  */
 export const settable = <T extends z.ZodType>(schema: T): T =>
   schema.meta({ ...schema.meta(), settable: true })
 
-/** Also accepts a string with a unit. @param scale the unit of a plain number. */
+/**
+ * Makes a numeric field also accept a string with a unit.
+ * @param scale the unit in which a bare number is interpreted.
+ */
 export const withUnits = (units: Units, schema: z.ZodNumber, scale = 1) =>
   z.preprocess((written: number | string, context) => {
     if (typeof written !== 'string') return written
@@ -51,7 +54,7 @@ export const withUnits = (units: Units, schema: z.ZodNumber, scale = 1) =>
 
 const bounded = ({ range }: NumberNote) => z.int().min(range.min).max(range.max)
 
-/** The JSON schema of a field that is converted has no default, so `initial` repeats it. */
+/** A preprocessed field loses its default in the JSON schema, so `initial` repeats the default. */
 const quantity = (unit: Unit, units: Units) => (note: NumberNote) =>
   withUnits(units, bounded(note))
     .default(note.range.initial)
@@ -77,7 +80,7 @@ export const word = <const T extends readonly [string, ...string[]]>(
 
 const portNumber = z.int().min(1).max(65_535)
 
-/** Required: a port has no sensible default. */
+/** A required port. Ports have no sensible default. */
 export const port = (note: FieldNote) => portNumber.meta(meta('port', note))
 
 /** A port for a listener that is off by default. */
@@ -99,13 +102,13 @@ export const absolutePath = (note: FieldNote) =>
     .optional()
     .meta(optionalMeta(note))
 
-/** 1–255: a replica id takes one byte in packets. */
+/** A replica id. It is limited to 1–255, because it takes one byte in packets. */
 export const replicaNumber = (note: FieldNote) => z.int().min(1).max(255).meta(meta('count', note))
 
 const printable = /^[^\p{Cc}\p{Cs}]+$/u
 const labelPattern = /^[A-Za-z0-9._:+-]+$/
 
-/** Ids become parts of endpoint names and of folder names. */
+/** An id. Its characters are restricted, because ids appear in endpoint names and folder names. */
 export const id = (note: FieldNote) =>
   z
     .string()
@@ -123,7 +126,7 @@ export const label = (limit: number, note: FieldNote) =>
     .optional()
     .meta(optionalMeta(note))
 
-/** Optional: one line of any printable text. */
+/** An optional single line of printable text. */
 export const line = (limit: number, note: FieldNote) =>
   z
     .string()
@@ -133,7 +136,7 @@ export const line = (limit: number, note: FieldNote) =>
     .optional()
     .meta(optionalMeta(note))
 
-/** Optional: the absolute path of a file. */
+/** An optional absolute file path. */
 export const file = (note: FieldNote) =>
   z
     .string()
@@ -142,7 +145,7 @@ export const file = (note: FieldNote) =>
     .optional()
     .meta(optionalMeta(note))
 
-/** Optional: an HTTP address. */
+/** An optional HTTP or HTTPS URL. */
 export const webAddress = (note: FieldNote) =>
   z
     .url({ protocol: /^https?$/, error: 'must be an http or https URL' })
@@ -164,7 +167,7 @@ function isNetwork(value: string): boolean {
   )
 }
 
-/** Empty by default. The description describes a single item. */
+/** A list that is empty by default. The note describes a single item. */
 export const listOf = (item: z.ZodString, limit: number, { isSettable, ...note }: FieldNote) => {
   const list = z
     .array(item.meta(optionalMeta(note)))
@@ -176,7 +179,7 @@ export const listOf = (item: z.ZodString, limit: number, { isSettable, ...note }
 /** The allow list wildcard that matches all users. */
 export const everyone = '*'
 
-/** Required: the prefix of uids. */
+/** A required uid prefix. */
 export const prefix = (limitBytes: number, note: FieldNote) =>
   z
     .string()

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { file, line, listOf, networkText, yesOrNo } from './fields.ts'
 
-/** Requests to addresses that users supply. */
+/** Settings for outbound requests to user-supplied URLs. */
 export const outbound = z.strictObject({
   allowedNetworks: listOf(networkText, 64, {
     about:

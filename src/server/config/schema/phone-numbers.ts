@@ -10,7 +10,7 @@ interface NumberRules {
   readonly deniedPrefixes: readonly string[]
 }
 
-/** Whether a number has an allowed prefix, and no denied one. */
+/** Whether a number matches an allowed prefix and no denied prefix. */
 export function isNumberAllowed(rules: NumberRules, number: string): boolean {
   const matches = (prefix: string): boolean => number.startsWith(prefix)
   return rules.allowedPrefixes.some(matches) && !rules.deniedPrefixes.some(matches)

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { clientAddress, id, listOf, optionalPort, text, yesOrNo } from './fields.ts'
 
-/** Ids of relays. */
+/** A list of relay ids. */
 export const relayIds = (about: string, tradeOff: string) =>
   listOf(z.string().max(63), 4, { about, tradeOff })
 

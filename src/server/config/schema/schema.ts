@@ -24,7 +24,9 @@ import {
   watermarks
 } from './tuning-schema.ts'
 
-/** Each node has a link to the arbiter leader, which accepts this many. */
+/**
+ * The maximum cluster size. Every node links to the arbiter leader, which accepts this many links.
+ */
 const nodesMax = 4_096
 
 /** The core sections: types, defaults, bounds and documentation. */

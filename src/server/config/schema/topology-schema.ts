@@ -19,7 +19,7 @@ import {
 } from './fields.ts'
 import { relay } from './relay-schema.ts'
 
-/** Encryption of the client ports: those of gateways, entry points and API servers. */
+/** TLS settings for the client ports of gateways, entry points and API servers. */
 export const tls = z.strictObject({
   certificate: absolutePath({
     about:
@@ -237,8 +237,8 @@ const transferRole = z
   .meta({ description: 'A gateway: it holds the client connections.' })
 
 /**
- * The ports of a gateway that need a feature. The included configurations have them, so a program
- * without that feature accepts and ignores them.
+ * The gateway ports that require a feature. The bundled configurations set them, so a build without
+ * that feature accepts and ignores them.
  */
 export const featurePorts = ['mqttPort'] as const
 export type FeaturePort = (typeof featurePorts)[number]

@@ -194,7 +194,7 @@ export const presence = z.strictObject({
     isSettable: true
   }),
   transferLeaseMs: milliseconds({
-    // Gateways renew it every second, and one renewal may be lost.
+    // Gateways renew the lease every second, and one renewal may be lost.
     range: { initial: 10_000, min: 3000, max: 600_000 },
     about:
       "Duration of a gateway's lease. If the gateway does not renew it in this time, its users count as offline.",
@@ -218,7 +218,9 @@ export const arbiter = z.strictObject({
   })
 })
 
-/** The decoded rows are in the Node heap, which has a limit of 2 to 4 GiB. */
+/**
+ * The upper limit for the cache. Decoded rows live in the Node heap, which is limited to 2–4 GiB.
+ */
 export const cacheBytesMax = 2048 * mib
 
 export const storage = z.strictObject({
@@ -291,7 +293,7 @@ const scaleLimit = (about: string, initial: number) =>
     tradeOff: 'Manual changes ignore this limit.'
   })
 
-/** The nodes keep their metrics for an hour. */
+/** An autoscaling period. It must be under an hour, because nodes keep metrics only that long. */
 const scaleTime = (about: string, minutes: number) =>
   milliseconds({
     range: { initial: minutes * 60_000, min: 10_000, max: 50 * 60_000 },

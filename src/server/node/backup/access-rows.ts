@@ -21,7 +21,7 @@ const routerKinds = ['group-home', 'group-info', 'record', revocationLogRow]
 
 /** A replica whose rows reflect the entries of `store` up to `applied`. */
 export interface ReplicaRows {
-  /** Empty for the arbiters. */
+  /** The set id, or an empty string for the arbiter group. */
   readonly set: string
   readonly store: ReplicaStore
   readonly applied: number
@@ -29,7 +29,7 @@ export interface ReplicaRows {
   readonly readRows: ReplicaStore['readRange']
 }
 
-/** @param set empty for the arbiters. */
+/** @param set the set id, or an empty string for the arbiter group. */
 export function isAccessRow(set: string, key: string): boolean {
   if (set === '') return key === tableRow || key.startsWith(`${revocationRows.name}/`)
   const kind = key.split('/', 2)[1]!
@@ -38,7 +38,9 @@ export function isAccessRow(set: string, key: string): boolean {
   return collection === revocationRecords.log.name || holdsPermissions(collection)
 }
 
-/** Reads a page. If a key occurs twice, the first value wins; an empty one is a deleted row. */
+/**
+ * Reads a page. If a key occurs twice, the first value wins. An empty value marks a deleted row.
+ */
 export async function readAccessRows(
   replica: ReplicaRows,
   after: string
@@ -58,11 +60,11 @@ export async function readAccessRows(
   return { keys: wanted.map(row => row[0]), values: wanted.map(row => row[1]), next, lastIndex }
 }
 
-/** Where a scan continues after a key, so that it does not read the messages. */
+/** Returns the key at which a scan should continue in order to skip the messages. */
 function skipUnwanted(set: string, key: string): string {
   const [prefix, kind = ''] = key.split('/', 2)
   if (set === '' || routerKinds.includes(kind)) return key
-  // A scan excludes its bound, and a row of the whole group may have no id.
+  // A scan excludes its lower bound, and the key of a group-wide row may have no id.
   const bounds = routerKinds.map(wanted => `${prefix}/${wanted}`)
   const next = bounds.find(bound => `${bound}/` > key)?.slice(0, -1) ?? `${prefix}0`
   return next > key ? next : key

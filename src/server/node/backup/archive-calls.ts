@@ -7,7 +7,7 @@ import type { ArchiveHandler } from './archive-handler.ts'
 
 type ArchiveCalls = Pick<ControlCalls, Extract<CallName, `${string}Archive${string}`>>
 
-/** The control interface calls for the archive. The first one loads the driver. */
+/** The control interface calls for the archive. The first call loads the driver. */
 export function archiveCalls(parts: NodeParts, routes: RouteHandler): ArchiveCalls {
   let handler: ArchiveHandler | undefined
   const use = async <T>(work: (handler: ArchiveHandler) => Promise<T>): Promise<T> => {

@@ -20,7 +20,7 @@ type BackupCalls = Pick<
   | 'recordBackupFailure'
 >
 
-/** Limit per local replica. */
+/** The maximum number of open snapshots per local replica. */
 const snapshotsMax = 4
 
 /** The node side of `ringset backup create`. */
@@ -62,7 +62,7 @@ export class BackupHandler {
       return {}
     },
     recordBackupFailure: async () => {
-      // A full disk is a likely cause.
+      // Set the gauge before writing the file, because the disk may be full.
       this.#parts.metrics.gauge('backup_failed', 1)
       replaceFile(this.#failureFile, '')
       return {}
@@ -93,7 +93,7 @@ export class BackupHandler {
     }
   }
 
-  /** @param set empty for the arbiter group. */
+  /** @param set the set id, or an empty string for the arbiter group. */
   #group(set: string, isLocal: boolean): ExportedRaftGroup {
     const { arbiters, routers } = this.#roles
     const router = routers.find(({ setId }) => setId === set)

@@ -66,7 +66,9 @@ export function fileCalls(parts: NodeParts, routes: RouteHandler): FileCalls {
   }
 }
 
-/** A node without an entry point does not need these modules at startup. */
+/**
+ * Loads the modules lazily, because a node without an entry point does not need them at startup.
+ */
 async function openRecovery(parts: NodeParts, routes: RouteHandler): Promise<FileRecovery> {
   const { openFiles } = await import('../services/open-files.ts')
   const { FileRecovery } = await import('#services/files/file-recovery.ts')

@@ -19,8 +19,8 @@ const heldKinds: ReadonlySet<Packet['kind']> = new Set(['MOVE_REPORT', ...servic
 /**
  * Gates a router's outgoing packets. From the router's backup snapshot until all groups have taken
  * theirs, it holds back packets that can change the state of another group. No snapshot can then
- * contain the effect of something that another snapshot lacks (ADR 92). Messages and the router's
- * group do not wait.
+ * contain the effect of something that another snapshot lacks (ADR 92). Messages, and traffic
+ * within the router's own group, are not delayed.
  */
 export class OutputGate {
   readonly #ownGroup: string
@@ -40,8 +40,8 @@ export class OutputGate {
   }
 
   /**
-   * Begins a hold; undefined if one is already active. The returned function ends it, and returns
-   * false if it had already ended.
+   * Starts holding packets back. Returns undefined if a hold is already active. The returned
+   * function releases the hold, and returns false if it had already been released.
    */
   hold(): (() => boolean) | undefined {
     if (this.#hold !== undefined) return undefined

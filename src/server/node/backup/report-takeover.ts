@@ -4,9 +4,9 @@ import { isProduction } from '@ringset/core/protocol/table/lineage.ts'
 import type { NodeParts } from '../node-parts.ts'
 
 /**
- * Tells the arbiters that a related cluster owns a store, so that this one becomes `replaced`. The
- * report may be lost: call this each time that the store shows the other owner.
- * @param knownEpoch of the table that the node had BEFORE it read the owner.
+ * Tells the arbiters that a related cluster owns a store, so that this cluster becomes `replaced`.
+ * The report may be lost: call this each time that the store shows the other owner.
+ * @param knownEpoch the epoch of the table that the node had BEFORE it read the owner.
  */
 export function reportTakeover(
   { node, keeper, network, log }: Pick<NodeParts, 'node' | 'keeper' | 'network' | 'log'>,

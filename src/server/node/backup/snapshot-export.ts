@@ -5,7 +5,7 @@ import { withWholeLog } from './whole-log.ts'
 
 export interface ExportedRaftGroup {
   readonly replica: ReplicaApi
-  /** None for the arbiters, whose snapshot is the last one. */
+  /** Undefined for the arbiter group, which needs no gate because its snapshot is taken last. */
   readonly gate: OutputGate | undefined
   /** The store of a router that is read for a recovery, whether it leads or not. */
   readonly localStore?: ReplicaStore | undefined
@@ -19,7 +19,7 @@ interface Chunk {
 }
 
 const chunkBytes = 512 * 1024
-/** An open snapshot pins old database files, so an unused one is closed. */
+/** The idle timeout for a snapshot. An open snapshot pins old database files. */
 const snapshotIdleMs = 60_000
 
 const interrupted = (why: string): RingsetError => new RingsetError('BACKUP_INTERRUPTED', why)
@@ -33,7 +33,7 @@ export class SnapshotExport {
   #source: SnapshotSource | undefined
   #endHold: (() => boolean) | undefined
   #term = 0
-  /** Kept, so that a request can be retried. */
+  /** The last chunk read. It is kept so that its request can be retried. */
   #newest: { readonly number: number; readonly chunk: Promise<Chunk> } | undefined
   #reading = false
   #closed = false
@@ -65,14 +65,17 @@ export class SnapshotExport {
 
   /**
    * Called once all groups have taken their snapshots. Throws NOT_LEADER or BACKUP_INTERRUPTED if
-   * the group may have sent something to another one since its own snapshot.
+   * the group may have sent something to another group since its own snapshot.
    */
   async confirm(): Promise<void> {
     if (this.#endHold?.() === false) throw interrupted('timed out taking snapshots of the sets')
     await this.#confirmLeadership()
   }
 
-  /** @param number from 0, in order. Throws USAGE, BACKUP_INTERRUPTED. */
+  /**
+   * Throws USAGE, BACKUP_INTERRUPTED.
+   * @param number the chunk number. Chunks must be read in order, starting at 0.
+   */
   read(number: number): Promise<Chunk> {
     const source = this.#source
     this.#idle.refresh()

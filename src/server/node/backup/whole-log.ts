@@ -27,7 +27,7 @@ export function detachedMachine(): RouterMachine {
  * The rows of a router as they would be after applying its whole log. A replica without a leader
  * may not know that its last entries were committed, although users have received acknowledgements
  * for them.
- * @param source must have been opened in this turn, so that `store` still has the same rows.
+ * @param source a snapshot opened in the current event loop turn, so that it still matches `store`.
  */
 export function withWholeLog(source: SnapshotSource, store: ReplicaStore): SnapshotSource {
   const changed = applyTail(store, source.meta.index + 1, detachedMachine(), key =>
@@ -61,7 +61,9 @@ export function withWholeLog(source: SnapshotSource, store: ReplicaStore): Snaps
   }
 }
 
-/** The rows that the entries from `first` on would change; undefined for a deleted one. */
+/**
+ * Returns the rows that the entries from `first` on would change. Deleted rows map to undefined.
+ */
 export function applyTail(
   store: ReplicaStore,
   first: number,

@@ -5,7 +5,7 @@ import type { AuditLog } from '#services/foundation/audit/audit-log.ts'
 const groupName = (set: string): string => (set === '' ? 'the arbiters' : `set ${set}`)
 const capital = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1)
 
-/** The calls that change the cluster. */
+/** The audit log titles of the calls that change the cluster. */
 const titles: { readonly [Name in CallName]?: (request: RequestOf<Name>) => string } = {
   fillArchive: () => 'Write messages from a backup to the archive',
   takeArchive: () => 'Take over the archive',
@@ -58,7 +58,7 @@ const titles: { readonly [Name in CallName]?: (request: RequestOf<Name>) => stri
   revokeApiKey: () => 'Revoke an API key'
 }
 
-/** One command makes many of these calls. */
+/** The calls that a single command makes many times. */
 const inSteps: readonly CallName[] = [
   'moveSlots',
   'readAccessRows',

@@ -7,7 +7,7 @@ import { arbiterGroup, routerGroup } from '../sole-groups.ts'
 /**
  * Deletes the data of a replica that has moved to another machine. It would otherwise keep messages
  * that are recalled or erased later. Throws NO_TABLE and USAGE.
- * @param set empty for the arbiter group.
+ * @param set the set id, or an empty string for the arbiter group.
  */
 export async function eraseReplica(
   { node, keeper, log }: NodeParts,

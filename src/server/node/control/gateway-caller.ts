@@ -26,7 +26,7 @@ export class GatewayCaller {
 
   /**
    * @param standbys the ids of the gateways that are used only when the others have failed.
-   * @param isReachable whether there is a link to a gateway. It opens one if there is none.
+   * @param isReachable returns whether there is a link to a gateway, and opens a link if not.
    */
   constructor(
     env: RouteEnv,
@@ -93,8 +93,8 @@ export class GatewayCaller {
 
   /**
    * A user sticks to one gateway while it is healthy, so a single rate limit applies. A packet for
-   * a gateway without a link would wait for one, and its outcome would be unknown. Throws
-   * UNREACHABLE.
+   * a gateway without a link would be queued until the link is up, and its outcome would be
+   * unknown. Throws UNREACHABLE.
    */
   #gatewayOf(uid: string): EndpointId {
     const view = this.#env.table()

@@ -45,7 +45,7 @@ export class TableWaits {
   }
 }
 
-/** Number of earlier tables for `ringset route table --diff`. */
+/** The number of earlier tables kept for `ringset route table --diff`. */
 const tablesKept = 64
 const stableMs = 5_000
 
@@ -55,13 +55,15 @@ interface Kept {
   readonly isStored: boolean
   arrival?: TableArrival
   /**
-   * How long it was in effect. 0 for the newest one, and for tables with slot moves, which are
-   * never stable.
+   * How long the table was in effect. 0 for the newest table, and for tables with slot moves, which
+   * are never stable.
    */
   lastedMs: number
 }
 
-/** The newest routing tables of this node and some older ones, for the control interface. */
+/**
+ * Keeps this node's newest routing tables, and a selection of older tables, for the control API.
+ */
 export class KeptTables {
   readonly #keeper: NodeParts['keeper']
   readonly #wallMs: () => number
@@ -88,7 +90,8 @@ export class KeptTables {
     const last = this.#tables.at(-1)
     if (last?.table.moves.length === 0) last.lastedMs = atMs - last.atMs
     if (this.#tables.push({ table, atMs, isStored, lastedMs: 0 }) <= tablesKept) return
-    // One operation can have hundreds of epochs, and users ask for the table before it.
+    // Evict the shortest-lived table. One operation can span hundreds of epochs, and users ask for
+    // the table from before it.
     const older = this.#tables.slice(0, tablesKept / 2)
     const worth = older.map(({ lastedMs }) => Math.min(lastedMs, stableMs))
     this.#tables.splice(worth.indexOf(Math.min(...worth)), 1)
@@ -117,7 +120,7 @@ export class KeptTables {
       throw new RingsetError('EPOCH_NOT_KEPT', `this node does not have epoch ${epoch}`)
     }
     const contentHash = table === newest ? this.#keeper.view().contentHash : undefined
-    // With 16,384 slots the text is 600 KB, and commands ask several times a second.
+    // Omit a known table. With 16,384 slots it is 600 KB, and commands poll several times a second.
     const isKnown = contentHash !== undefined && contentHash === knownHash
     return { epoch: table.epoch, json: isKnown ? '' : JSON.stringify(table), contentHash }
   }

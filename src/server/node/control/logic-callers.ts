@@ -52,7 +52,7 @@ export class LogicCallers {
 
   #of(setId: string): LogicCaller {
     return getOrInsert(this.#bySet, setId, () => {
-      // Each queue numbers its own requests. Its metrics would be attributed to a gateway.
+      // Each queue numbers its own requests. Metrics are off, as they would count as a gateway's.
       const env = { ...this.#env, bootId: this.#env.random.id48(), metrics: noMetrics }
       return new LogicCaller(env, { setId, nodeId: this.#nodeId, ...limits })
     })

@@ -123,7 +123,7 @@ export function nodeControlSource(
   }
 }
 
-/** @param set empty for the arbiter group. */
+/** @param set the set id, or an empty string for the arbiter group. */
 function operatorOf(
   { clock, runner }: NodeParts,
   roles: NodeRoles,

@@ -21,7 +21,7 @@ export class NodeDirectory implements Role {
   readonly #env: RoleEnv
   readonly #configured: ReadonlyMap<string, NodeParts['config']['nodes'][number]>
   readonly #asksAll: boolean
-  /** Node id → its peer address in the table, for the nodes that must be asked. */
+  /** The peer addresses in the table of the nodes that must be asked, keyed by node id. */
   #changed = new Map<string, string>()
   readonly #described = new Map<string, Description>()
   #epoch = 0

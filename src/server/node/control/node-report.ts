@@ -51,7 +51,7 @@ export class NodeReport {
     this.#startedMs = parts.clock.nowMs()
   }
 
-  /** @param isBrief skip the deployment's health checks. */
+  /** @param isBrief if true, skips the deployment's health checks. */
   status(isBrief = false): NodeStatus {
     const { config, node, bootId, clock, keeper } = this.#parts
     const view = keeper.view()

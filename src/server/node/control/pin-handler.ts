@@ -15,7 +15,7 @@ import { tenantNamed, tenantRules, tenantUnknown } from '@ringset/core/protocol/
 import type { Pinned, RoutingCommand } from '@ringset/core/roles/arbiter'
 import type { RequestOf, ResponseOf } from '#services/control/control-source.ts'
 
-/** Executes a command. Throws its error, with the text of `textOf` if there is one. */
+/** Executes a command. If it is refused, throws an error with the text from `textOf`, if any. */
 type Carry = (
   command: RoutingCommand,
   textOf: (refusal: ErrorCode) => string | undefined
@@ -71,14 +71,14 @@ export class PinHandler {
     })
   }
 
-  /** @param version empty for all rules. */
+  /** @param version the version whose rule to remove, or an empty string to remove all rules. */
   async undoGrey(version: string): Promise<ResponseOf<'addPin'>> {
     return this.#change({ type: 'removeCanary', version }, ({ grey }) =>
       grey.some(rule => version === '' || rule.version === version)
     )
   }
 
-  /** @param changes whether the command changes the table. */
+  /** @param changes returns whether the command would change the given table. */
   async #change(
     command: RoutingCommand,
     changes: (table: RoutingTable) => boolean
@@ -96,7 +96,7 @@ export class PinHandler {
 const { versionBytes, canaryNames, canaryRules } = tableLimits
 const ruleText = `a rule must have a version of at most ${versionBytes} bytes, 0 to 100 percent, and at most ${canaryNames} users and prefixes`
 
-/** A slot's pin, for messages. */
+/** Describes a slot's pin for an error message. */
 export function pinnedText(table: RoutingTable, slot: number, setId: string): string {
   const placement = placementAgainst(table, slot, setId)
   if (placement) return `slot ${slot} cannot be in ${setId}: ${placementText(placement)}`

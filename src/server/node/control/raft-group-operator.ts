@@ -18,7 +18,7 @@ export type HandOver = ResponseOf<'transferLeadership'>
 
 export interface OperatorPorts {
   nowMs(): number
-  /** Waits a moment, so that the replica can work. */
+  /** Waits briefly, so that the replica can make progress. */
   pause(): Promise<void>
   /** Called when the replica has something to flush. */
   wake(): void

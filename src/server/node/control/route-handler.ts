@@ -106,7 +106,8 @@ export class RouteHandler extends RouteRole {
   }
 
   /**
-   * Calls a logic in the user's set, as a gateway does, or in the slot's set if that one is down.
+   * Calls a logic in the user's set, as a gateway does, or in the slot's set if the user's set is
+   * down.
    */
   callLogic<K extends LogicRequest>(
     slot: number,
@@ -124,7 +125,7 @@ export class RouteHandler extends RouteRole {
 
   /**
    * Resolves when the routing table has all changes from before this process started, which the
-   * stored one may lack. Rejects with NO_TABLE.
+   * stored table may lack. Rejects with NO_TABLE.
    */
   confirmTable(): Promise<void> {
     this.#confirmation ??= this.#askArbiters().catch(error => {
@@ -216,7 +217,7 @@ export class RouteHandler extends RouteRole {
     )
   }
 
-  /** 0 while the set's leader is unknown. */
+  /** Returns the replica id of the set's leader, or 0 if it is unknown. */
   leaderOf(setId: string): number {
     return this.route.leaderOf(setId)
   }

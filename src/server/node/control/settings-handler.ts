@@ -82,7 +82,7 @@ export class SettingsHandler {
       const text = `the settings must not exceed ${tableLimits.settingsBytes} bytes in total`
       throw new RingsetError('SETTING_INVALID', text)
     }
-    // During an upgrade, a newer leader may have set fields that this one does not know.
+    // During an upgrade, a newer leader may have set fields that this node does not know.
     const known = values.filter(({ name }) => settableFields().includes(name))
     const next = withOverrides(this.#parts.settings.file, known)
     mustTakeEffect(this.#parts, next)

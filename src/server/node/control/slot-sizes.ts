@@ -11,7 +11,7 @@ const callMs = 1_000
 
 type Size = { readonly slot: number; readonly sizeBytes: number }
 
-/** Reads small slots, and takes the sizes of large ones from the database's index. */
+/** Measures small slots by reading them, and estimates large slots from the database's index. */
 export async function measureSlots(
   { runner, keeper, clock }: NodeParts,
   { routers }: NodeRoles,

@@ -154,7 +154,10 @@ export class TableHandler {
     return this.#parts.keeper.view().epoch
   }
 
-  /** @param slots empty for all. Returns the epoch of a table without their moves. */
+  /**
+   * Aborts moves, and returns the epoch of a table without them.
+   * @param slots the slots whose moves to abort. An empty list aborts all moves.
+   */
   async abort(slots: readonly number[]): Promise<number> {
     const { changes } = this.#leading()
     const { table } = this.#parts.keeper.view()

@@ -4,7 +4,7 @@ import { TableWaits } from './kept-tables.ts'
 beforeEach(() => void vi.useFakeTimers())
 afterEach(() => void vi.useRealTimers())
 
-/** Returns whether the promise has resolved. */
+/** Returns an object whose `done` field becomes true when the promise resolves. */
 function watched(waiting: Promise<void>): { done: boolean } {
   const state = { done: false }
   void waiting.then(() => {

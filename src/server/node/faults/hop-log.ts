@@ -8,8 +8,8 @@ import { preciseWallMs } from '@ringset/net/peers/hop-trace.ts'
 const fileMaxBytes = 64 * 1_024 * 1_024
 
 /**
- * Writes the hops of all messages to a file, in the temporary cluster of a drill. The hops of a
- * turn are written at its end, so a process that is killed loses only those of its last turn.
+ * Writes the hops of all messages to a file, in the temporary cluster of a drill. Hops are flushed
+ * at the end of each event loop turn, so a killed process loses only the last turn's hops.
  */
 export class HopLog {
   readonly #node: string
@@ -46,7 +46,7 @@ export class HopLog {
       appendFileSync(this.#file, `\n${this.#pending}`)
       this.#leftBytes -= this.#pending.length
     } catch {
-      // The node must not stop because the folder of the report is full or gone.
+      // Stop recording, but keep the node running, if the report folder is full or gone.
       this.#leftBytes = 0
     }
     this.#pending = ''

@@ -19,7 +19,7 @@ export class NodeFaults {
   readonly links: LinkFaults
   readonly disk: DiskFaults
   readonly pressure: PressureFaults
-  /** Offset of the wall clock; positive: ahead. */
+  /** The wall clock offset. A positive value sets the clock ahead. */
   clockOffsetMs = 0
   /** Prefixes of the endpoints that lose all packets. */
   #isolated: readonly string[] = []
@@ -42,7 +42,7 @@ export class NodeFaults {
     return { nowMs, wallMs: () => wallMs() + this.clockOffsetMs }
   }
 
-  /** @param groups ids of sets, or `arbiter`. */
+  /** @param groups the Raft groups to isolate, given as set ids or `arbiter`. */
   isolate(groups: readonly string[]): void {
     this.#isolated = groups.map(group => (group === 'arbiter' ? 'arbiter/' : `router/${group}/`))
   }
@@ -57,7 +57,7 @@ export class NodeFaults {
     this.#ports.block(ms)
   }
 
-  /** Removes all faults after this long, unless it is called again. */
+  /** Removes all faults after `leaseMs`, unless the lease is renewed before then. */
   renew(leaseMs: number): void {
     this.#cancelLease?.()
     this.#cancelLease = this.#ports.after(leaseMs, () => this.stop())

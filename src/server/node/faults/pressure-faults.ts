@@ -39,7 +39,9 @@ export class PressureFaults {
     return this.#held.length * stepBytes
   }
 
-  /** @param pressure undefined: removes the faults and releases all memory. */
+  /**
+   * @param pressure the pressure to apply. If omitted, removes the faults and releases all memory.
+   */
   set(pressure = none): void {
     const { stalledShare, heldBytes } = this.#pressure
     this.#pressure = pressure

@@ -4,7 +4,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { textOf } from '#config/text-of.ts'
 import { processFaultMaxMs } from '#services/control/control-source.ts'
 
-/** What a shell reports for SIGKILL. */
+/** The exit code that a shell reports after SIGKILL. */
 const killedExitCode = 137
 
 const fileIn = (nodeFolder: string): string => join(nodeFolder, 'down-until')
@@ -18,8 +18,8 @@ export function crash(nodeFolder: string, downMs: number): void {
 }
 
 /**
- * Waits for the end of the outage that `crash` has begun. Only one start waits, so an operator can
- * end the outage with a restart.
+ * Waits until the outage started by `crash` is over. Only the first restart waits, so an operator
+ * can end the outage by restarting again.
  */
 export async function stayDown(
   nodeFolder: string,

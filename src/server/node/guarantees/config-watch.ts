@@ -11,7 +11,7 @@ import { isDeployment } from '#config/guarantees/guarantees.ts'
 import { homeZoneOf } from '#config/rules/zone-rules.ts'
 import type { ClusterConfig } from '#config/schema/schema.ts'
 
-/** The configuration file of a node as it is now. */
+/** The current state of a node's configuration file. */
 export interface PresentFile {
   /** The configuration in the file, or the startup configuration if the file cannot be used. */
   readonly config: ClusterConfig
@@ -23,7 +23,7 @@ export interface PresentFile {
 }
 
 interface WatchOptions {
-  /** The configuration with which the node has started. */
+  /** The configuration that the node started with. */
   readonly config: ClusterConfig
   readonly nodeId: string
   /**
@@ -71,7 +71,9 @@ export class ConfigWatch {
     return { ...this.#parsed, changed: [...this.#parsed.changed, ...this.#changedFiles] }
   }
 
-  /** The number of lines in the `revisions` file beside the configuration; 0: it is unreadable. */
+  /**
+   * Counts the lines in the `revisions` file next to the configuration. Returns 0 if unreadable.
+   */
   revision(): number {
     const { configFile } = this.#options
     if (configFile === undefined) return 0

@@ -5,8 +5,8 @@ import type { ClusterConfig } from '#config/schema/schema.ts'
 import type { NodeStatus } from '#services/control/control-source.ts'
 
 /**
- * Resolves with the time of the newest backup of a cluster that can be restored, and rejects if
- * there is none. It must not block: a network folder can hang.
+ * Resolves with the time of a cluster's newest restorable backup, and rejects if there is none. It
+ * must not block: a network folder can hang.
  */
 export type CheckRepository = (clusterId: string) => Promise<number>
 
@@ -26,7 +26,10 @@ export class RepositoryWatch {
   #dueAtMs = 0
   #running: Promise<void> | undefined
 
-  /** @param checkRepository undefined if another node on the machine is responsible for this. */
+  /**
+   * @param checkRepository runs the check. Undefined if another node on this machine is responsible
+   * for it.
+   */
   constructor(config: ClusterConfig, checkRepository: CheckRepository | undefined) {
     this.#config = config
     this.#checkRepository = config.backup.to === undefined ? undefined : checkRepository
@@ -46,7 +49,7 @@ export class RepositoryWatch {
   async check(clusterId: string, lastMs: number, isUrgent: boolean): Promise<void> {
     const isDue = lastMs !== this.#checkedBackupMs || performance.now() >= this.#dueAtMs
     if (!isUrgent && (!isDue || this.#running !== undefined)) return
-    // A check that has begun earlier may have missed what the caller asks about.
+    // Do not reuse a running check, because it may have missed what the caller is asking about.
     await this.#running
     this.#running ??= this.#run(clusterId, lastMs).finally(() => {
       this.#running = undefined
@@ -75,7 +78,10 @@ export class RepositoryWatch {
   }
 }
 
-/** @param mounts in the format of fstab(5). A later mount hides those at and below its folder. */
+/**
+ * @param mounts the mount table, in fstab(5) format. A later mount hides earlier mounts at or below
+ * its mount point.
+ */
 export function isOnNetwork(path: string, mounts: string): boolean {
   const types = mounts.split('\n').flatMap(line => {
     const [, escaped = '', type = ''] = line.split(' ')

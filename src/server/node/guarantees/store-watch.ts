@@ -37,7 +37,7 @@ export class StoreWatch {
     this.#node = node
   }
 
-  /** Whether the cluster has that store. */
+  /** Whether the cluster uses the bundled SeaweedFS. */
   get exists(): boolean {
     return this.#config.files.s3.credentialsFile === installed.storeKey
   }

@@ -17,7 +17,7 @@ import {
 } from './disk-growth.ts'
 
 const sampleEveryMs = timeUnits.h
-/** After a longer outage, earlier growth is a poor predictor. */
+/** The longest outage after which earlier samples are still used to predict growth. */
 const outageMaxDays = 2 * growthDays
 /** The forecast reports no date that is more than this many days ahead. */
 const horizonDays = 730
@@ -25,7 +25,7 @@ const horizonDays = 730
 export interface DiskForecastOptions {
   readonly folder: DataFolder
   readonly nodeId: string
-  /** Updated in place. */
+  /** The live configuration, which is updated in place. */
   readonly config: {
     readonly retention: Retention
     readonly storage: { readonly reserveBytes: number }
@@ -38,8 +38,8 @@ export interface DiskForecastOptions {
   readonly log: Log
   wallMs(): number
   /**
-   * The space of the disk; undefined until it is measured. `spareBytes` is the free space above the
-   * reserve.
+   * Returns the disk usage, or undefined until it is measured. `spareBytes` is the free space above
+   * the reserve.
    */
   space(): { readonly usedBytes: number; readonly spareBytes: number } | undefined
 }
@@ -52,7 +52,7 @@ export interface Forecast {
    * machine restarts.
    */
   readonly diskId: number
-  /** The first of the nodes in this data directory that share it. */
+  /** The id of the first node in this data directory that uses the disk. */
   readonly diskName: string
   /** The daily growth of the data. Undefined while there are too few samples. */
   readonly growthBytesPerDay: number | undefined
@@ -100,7 +100,7 @@ export class DiskForecast {
     }
   }
 
-  /** `current` for the status of the node, without the metrics that are unknown. */
+  /** Returns `current` as metrics for the node status, omitting unknown values. */
   metrics(): Record<string, number> {
     const { diskId, growthBytesPerDay, fullInMs } = this.current ?? {}
     return {
@@ -112,7 +112,7 @@ export class DiskForecast {
 
   /**
    * Takes a sample if one is due. It never rejects.
-   * @param ownBytes the size of this node's data that is subject to retention.
+   * @param ownBytes returns the size of this node's data that is subject to retention.
    */
   async check(ownBytes: () => number): Promise<void> {
     const atMs = this.#options.wallMs()
@@ -167,7 +167,7 @@ export class DiskForecast {
     return others
   }
 
-  /** A missing or damaged file is an empty history. */
+  /** A missing or damaged file is treated as an empty history. */
   async #read(nodeId: string): Promise<DiskHistory | undefined> {
     try {
       const text = await readFile(this.#options.folder.diskHistoryFile(nodeId), 'utf8')

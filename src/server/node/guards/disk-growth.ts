@@ -11,18 +11,24 @@ export interface DiskSample {
 
 /** The maximum number of sample-to-sample deltas used to estimate growth. */
 export const growthDays = 14
-/** This many samples always include two monthly cleanups. */
+/** The number of samples kept, which is enough to always include two monthly cleanups. */
 export const samplesMax = 70
-/** With fewer deltas, an import that runs past midnight could dominate the estimate. */
+/**
+ * The minimum number of deltas. With fewer, an import that runs past midnight could dominate the
+ * estimate.
+ */
 const changesMin = 5
 /**
  * Once messages expire, a disk that has not grown in this many sample intervals has stopped
  * growing.
  */
 const recentChanges = 4
-/** Messages stay a little longer than their policy says, and the growth is an estimate. */
+/**
+ * A margin for the plateau, because messages stay a little longer than their policy says, and the
+ * growth is an estimate.
+ */
 const plateauTolerance = 1.1
-/** A cleanup may be this late, because months have different lengths. */
+/** The factor by which a cleanup period may vary, because months have different lengths. */
 const periodTolerance = 1.15
 
 type Figure = 'usedBytes' | 'retainedBytes'
@@ -70,7 +76,7 @@ const mean = (values: readonly number[]): number =>
 
 /**
  * The long-term growth in bytes per day; undefined with too few samples.
- * @param samples ascending by day, at most one for each day.
+ * @param samples the samples in chronological order, at most one per day.
  */
 export function growthPerDay(samples: readonly DiskSample[], figure: Figure): number | undefined {
   return trendOf(samples, figure)?.net

@@ -3,7 +3,7 @@ import type { Log, Metrics } from '@ringset/core/base/ports.ts'
 
 export interface DiskGuardOptions {
   readonly directory: string
-  /** Below this much free space, the disk counts as nearly full. 0: never. */
+  /** Below this much free space, the disk counts as nearly full. 0 disables the check. */
   readonly reserveBytes: number
   readonly log: Log
   readonly metrics: Metrics
@@ -18,7 +18,7 @@ interface DiskSpace {
   readonly sizeBytes: number
 }
 
-/** Delay between hand-overs: a failed one blocks its group each time. */
+/** The delay between leadership transfers, because each failed attempt briefly blocks its group. */
 const restMs = 10_000
 /** The free space must exceed the reserve by this share before the disk counts as free again. */
 const marginShare = 0.1
@@ -47,7 +47,7 @@ export class DiskGuard {
     return this.#spareBytes
   }
 
-  /** The result of the last check; undefined before the first one. */
+  /** The result of the last check; undefined until the first check. */
   get space(): { usedBytes: number; spareBytes: number } | undefined {
     const usedBytes = this.#usedBytes
     return usedBytes === undefined ? undefined : { usedBytes, spareBytes: this.#spareBytes }
@@ -59,7 +59,8 @@ export class DiskGuard {
   }
 
   /**
-   * Call it every second. Only one check runs at a time, because a failing disk may not respond.
+   * Must be called every second. Only one check runs at a time, because a failing disk may not
+   * respond.
    */
   async check(): Promise<void> {
     if (this.#checking) return

@@ -20,7 +20,9 @@ export class IsolationGuard {
   readonly #address: string
   readonly #log: Log
   #table: RoutingTable | undefined
-  /** One for each node on another machine; empty if this machine does not depend on them. */
+  /**
+   * One endpoint per node on another machine. Empty if this machine does not depend on those nodes.
+   */
   #needed: readonly EndpointId[] = []
   #aloneSinceMs: number | undefined
   #wasIsolated = false

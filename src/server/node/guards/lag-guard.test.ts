@@ -5,7 +5,8 @@ const options = lagGuardOptions(250)
 const late = options.lateMs + 1
 
 /**
- * Reports late turns at these times, and returns the times at which the guard requests a hand-over.
+ * Reports event loop stalls at these times, and returns the times at which the guard requests a
+ * hand-over.
  */
 function asks(guard: LagGuard, turns: readonly (readonly [number, number])[]): number[] {
   return turns.flatMap(([nowMs, lateMs]) => {

@@ -1,12 +1,12 @@
 export interface LagGuardOptions {
   /** Event loop lag above this value puts leadership at risk. About half an election timeout. */
   readonly lateMs: number
-  /** The number of late turns within `withinMs` that triggers a leadership transfer. */
+  /** The number of event loop stalls within `withinMs` that triggers a leadership transfer. */
   readonly times: number
-  /** The window in which late turns are counted. */
+  /** The window in which stalls are counted. */
   readonly withinMs: number
   /**
-   * Delay between hand-overs: if all processes are slow, the leadership must not move repeatedly.
+   * The delay between leadership transfers, which prevents flapping when all processes are slow.
    */
   readonly restMs: number
 }
@@ -14,7 +14,7 @@ export interface LagGuardOptions {
 /** A leader with this many commands in flight is lagging because of its own load. */
 const busyCommands = 128
 
-/** The work of a process. */
+/** The load on a process. */
 export interface ProcessLoad {
   /** The number of messages that its gateways have refused since its start. */
   readonly shedMessages: number
@@ -22,7 +22,7 @@ export interface ProcessLoad {
   readonly commands: number
 }
 
-/** @param electionMinMs minimum election timeout. */
+/** @param electionMinMs the minimum election timeout. */
 export function lagGuardOptions(electionMinMs: number): LagGuardOptions {
   return { lateMs: electionMinMs / 2, times: 3, withinMs: 5_000, restMs: 60_000 }
 }
@@ -39,15 +39,15 @@ export class LagGuard {
   readonly #load: () => ProcessLoad
   #shedMessages = 0
 
-  /** @param load is called only in late turns. */
+  /** @param load returns the process's load. It is called only after a stall. */
   constructor(options: LagGuardOptions, load: () => ProcessLoad) {
     this.#load = load
     this.#options = options
   }
 
   /**
-   * The event loop was late by `lateMs`.
-   * @returns whether to transfer leadership now. The caller confirms it with `handedOver`.
+   * Records that the event loop was late by `lateMs`.
+   * @returns whether to transfer leadership now. The caller reports the transfer with `handedOver`.
    */
   turn(nowMs: number, lateMs: number): boolean {
     const { lateMs: limitMs, times, withinMs } = this.#options

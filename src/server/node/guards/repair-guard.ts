@@ -14,7 +14,7 @@ export interface RepairGuardOptions {
   repair(): void
 }
 
-/** Delay between hand-overs: a failed one blocks its group each time. */
+/** The delay between leadership transfers, because each failed attempt briefly blocks its group. */
 const restMs = 10_000
 
 /**
@@ -30,12 +30,12 @@ export class RepairGuard {
     this.#options = options
   }
 
-  /** Call it every second. */
+  /** Must be called every second. */
   check(): void {
     if (this.#repairing) return
     const { damaged, replicas, repair, log } = this.#options
     const allowed = damaged() && replicas().every(mayLeave)
-    // Requires two positive checks in a row: after a pause of the process, the first one may be
+    // Requires two positive checks in a row: after a pause of the process, the first check may be
     // based on old data.
     if (allowed && this.#allowedBefore) {
       this.#repairing = true

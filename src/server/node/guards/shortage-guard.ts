@@ -12,12 +12,15 @@ export interface ResourceReading {
   readonly processor: CpuShares
   /** The congestion of the links to other nodes, by node id. */
   readonly congestions: ReadonlyMap<string, Congestion>
-  /** The links that take a detour: node id → the id of the forwarding node. */
+  /** Maps each node that is reached by a detour to the id of the forwarding node. */
   readonly detours: ReadonlyMap<string, string>
   readonly uptimeMs: number
 }
 
-/** Healthy disks, including those of cloud providers, sync within a few tens of milliseconds. */
+/**
+ * The threshold for a slow write. Healthy disks, including those of cloud providers, sync within a
+ * few tens of milliseconds.
+ */
 export const slowWriteMs = 250
 export const hungWriteMs = 5_000
 export const starvedLagMs = 250
@@ -34,7 +37,7 @@ export function shortagesOf(reading: ResourceReading): Shortage[] {
 }
 
 function diskShortage({ writes, lagMs }: ResourceReading): Shortage[] {
-  // A starved process also notices the end of a write late.
+  // Subtract the lag, because a starved process is also late to notice that a write completed.
   const isHung = writes.pendingMs - 2 * lagMs >= hungWriteMs
   if (!isHung && writes.recentMs - 2 * lagMs < slowWriteMs) return []
   const figure = isHung ? writes.pendingMs : writes.recentMs

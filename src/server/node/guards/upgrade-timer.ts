@@ -17,8 +17,8 @@ interface UpgradeTimerOptions {
  * Measures how long this node has been newer than the cluster version, across restarts. The start
  * is kept in a file, because the previous version could not read it in the replicated state.
  *
- * That version does not delete the file after a rollback. So the file is renewed every hour, and
- * one that is older than a day belongs to an earlier attempt.
+ * The previous version does not delete the file after a rollback. So the file is renewed every
+ * hour, and a file that is older than a day belongs to an earlier attempt.
  */
 export class UpgradeTimer {
   readonly #options: UpgradeTimerOptions
@@ -33,7 +33,10 @@ export class UpgradeTimer {
     this.#savedMs = savedMs
   }
 
-  /** Never rejects. @param level the cluster's level; undefined without a routing table. */
+  /**
+   * Never rejects. @param level the cluster's feature level, or undefined if there is no routing
+   * table.
+   */
   async check(level: number | undefined, wallMs: number): Promise<void> {
     const { path, knownLevel, log, onMeasured } = this.#options
     if (level === undefined || level >= knownLevel) return onMeasured(0)

@@ -10,7 +10,7 @@ import type { NodeParts } from '../node-parts.ts'
 const collectorsMax = 3
 /** The monitor port has no authentication, so these intervals bound the work that it can cause. */
 const intervalsMs = { own: 250, cluster: 5_000 } as const
-/** Prometheus also treats a sample of this age as stale. */
+/** The age at which findings become stale. Prometheus uses the same limit for its samples. */
 const staleMs = 300_000
 
 /** Runs the health checks for `/readyz` and `/metrics`, on demand only. */
@@ -38,7 +38,10 @@ export class HealthWatch {
     })
   }
 
-  /** A scrape must not wait for other nodes, so it gets what the previous scrape has collected. */
+  /**
+   * A scrape must not wait for other nodes, so this returns the findings collected after the
+   * previous scrape.
+   */
   findings(): Finding[] {
     const ageMs = performance.now() - this.#cluster.atMs
     if (ageMs >= intervalsMs.cluster && this.#isCollector()) void this.#collect()

@@ -11,13 +11,13 @@ export interface MonitorPortOptions {
   readonly clock: Clock
   readonly log: Log
   readonly timeouts?: HttpTimeouts
-  /** In the Prometheus text format. */
+  /** Returns the metrics in the Prometheus text format. */
   metrics(): string
   /** Why the node, or one of its gateways, should get no new clients; empty if it is ready. */
   unreadiness(gateway?: string): readonly string[]
   /** The newest routing table, for `/drained`. A relay has none. */
   table?(): RoutingTable | undefined
-  /** The machines that this one cannot reach directly, for `/unreachable`. */
+  /** The machines that this machine cannot reach directly, for `/unreachable`. */
   unreachableHosts?(): readonly string[]
 }
 
@@ -78,7 +78,8 @@ export async function openMonitorPort(options: MonitorPortOptions): Promise<Moni
 
 /**
  * Sends one space-separated line for the proxy's shell script: the epoch, and the drained nodes.
- * @param query `features` adds the word without which a 3.0.0 proxy sends no PROXY header.
+ * @param query if `features`, adds the word that a 3.0.0 proxy needs before it sends a PROXY
+ * header.
  */
 function sendDrained(
   response: ServerResponse,
@@ -92,7 +93,10 @@ function sendDrained(
   else send(response, 200, `${[table.epoch, ...nodes, ...features].join(' ')}\n`)
 }
 
-/** A long poll: sends one line of hosts as soon as there is one, or an empty line after a while. */
+/**
+ * A long poll. Responds with a line of hosts as soon as any is unreachable, or with an empty line
+ * after a timeout.
+ */
 function sendUnreachable(
   response: ServerResponse,
   options: MonitorPortOptions,

@@ -18,7 +18,7 @@ import { metricHelp } from './metric-help.ts'
  * All metrics of a node in the Prometheus text format. The cost depends on the number of roles, not
  * on the number of users or connections.
  *
- * @param roles undefined while the node starts.
+ * @param roles the node's roles, or undefined while the node is starting.
  */
 export function nodeMetrics(
   parts: NodeParts,

@@ -31,7 +31,7 @@ export function watchPublicCertificate(
 function presented(host: string, port: number, name: string): Promise<PeerCertificate | undefined> {
   return new Promise(resolve => {
     const servername = isIP(name) === 0 ? name : ''
-    // An expired certificate must be read too. Nothing is sent.
+    // Skip verification, so that an expired certificate can be read. No data is sent.
     const socket = connect({ host, port, servername, rejectUnauthorized: false }).unref()
     setTimeout(() => socket.destroy(), connectMs).unref()
     socket.on('error', () => {}).once('close', () => resolve(undefined))

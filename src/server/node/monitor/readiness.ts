@@ -18,7 +18,7 @@ export class Readiness {
    * Why a running node is not ready. A later loss of a leader does not count: all nodes of the set
    * would be unready at once, even for their other sets (I-5).
    *
-   * @param gateway only this one counts, for the load balancer of its set.
+   * @param gateway if set, only this gateway is considered. Used by its set's load balancer.
    */
   reasons(view: TableView, { routers, transfers }: NodeRoles, gateway?: string): string[] {
     if (view.epoch === 0) return ['the node has no routing table']

@@ -1,6 +1,9 @@
 import { readFileSync } from 'node:fs'
 
-/** How the recent time was spent. The first three are shares of the elapsed time, from 0 to 1. */
+/**
+ * How the recent time was spent. The first three fields are shares of the elapsed time, from 0 to
+ * 1.
+ */
 export interface CpuShares {
   /** The fraction of time in which the main thread ran. */
   readonly running: number
@@ -80,7 +83,7 @@ function numbersIn(text = ''): number[] {
   return (text.match(/\d+/g) ?? []).map(Number)
 }
 
-/** A sandbox may forbid these files. */
+/** Reads a file if possible. A sandbox may deny access to these files. */
 function optionalText(path: string): string | undefined {
   try {
     return readFileSync(path, 'utf8')

@@ -34,8 +34,8 @@ export class Exposition {
   readonly #families = new Map<string, string[]>()
 
   /**
-   * @param common labels of all series.
-   * @param help descriptions, by the name that is passed to the other methods.
+   * @param common the labels to add to every series.
+   * @param help the metric descriptions, keyed by the names that are passed to the other methods.
    */
   constructor(common: Labels, help: Readonly<Record<string, string>>) {
     this.#common = common

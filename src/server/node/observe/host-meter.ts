@@ -2,12 +2,12 @@ import { readFileSync } from 'node:fs'
 import { availableParallelism, cpus, freemem, totalmem } from 'node:os'
 
 export interface HostReading {
-  /** CPUs that this process may use. */
+  /** The number of CPUs that this process may use. */
   readonly processors: number
   /** CPU time across all of the machine's CPUs since boot. */
   readonly busyMs: number
   readonly idleMs: number
-  /** In a container with a memory limit, both refer to that limit. */
+  /** In a container with a memory limit, both memory values refer to that limit. */
   readonly memoryBytes: number
   readonly availableBytes: number
 }

@@ -21,7 +21,7 @@ export interface LogRotationOptions {
   readonly path: string
   /** File descriptor of the log. */
   readonly output: number
-  /** Read at each check. */
+  /** The limits, which are reread on each check. */
   readonly limits: { readonly fileBytes: number }
   readonly log: Log
   nowMs(): number
@@ -43,7 +43,7 @@ export class LogRotation {
     this.#options = options
   }
 
-  /** Call it every second. Never rejects. */
+  /** Must be called every second. Never rejects. */
   async check(): Promise<void> {
     const { log, nowMs, path } = this.#options
     if (nowMs() < this.#notBeforeMs) return

@@ -4,7 +4,7 @@ import { LineWriter } from './line-writer.ts'
 
 export interface LogOptions {
   readonly level: 'debug' | 'info' | 'warn' | 'error'
-  /** File descriptor of the log. Default: stdout. */
+  /** The log's file descriptor. Default: stdout. */
   readonly file?: number
   /** Facts that every line contains, such as the node id. */
   readonly base?: LogFacts

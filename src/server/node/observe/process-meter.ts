@@ -6,7 +6,7 @@ export interface ProcessReading {
   readonly heapUsedBytes: number
   /** User and system time since the process started. */
   readonly cpuMicros: number
-  /** Delay of ticks since about ten seconds before the last reading. */
+  /** The distribution of tick delays, going back about ten seconds before the last reading. */
   readonly eventLoopDelayMs: Distribution
 }
 
@@ -19,8 +19,8 @@ export class ProcessMeter {
   #reading: ProcessReading['eventLoopDelayMs'] = { count: 0, mean: 0, p50: 0, p99: 0, max: 0 }
 
   /**
-   * Records that a timer fired `lateMs` late. The process reports its own timers, because a monitor
-   * with one more timer would wake it up 20 times a second.
+   * Records that a timer fired `lateMs` late. Existing timers are used for this, because a
+   * dedicated monitoring timer would wake the process 20 times a second.
    */
   late(lateMs: number): void {
     this.#delays.record(Math.max(1, Math.round(lateMs * 1e6)))

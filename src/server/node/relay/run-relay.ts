@@ -7,7 +7,10 @@ import { Exposition } from '../observe/exposition.ts'
 import { createLog } from '../observe/log.ts'
 import { createMetrics, type MetricsRegistry } from '../observe/metrics.ts'
 
-/** Starts a relay in this process, with its log and monitoring port. Rejects like `Relay.start`. */
+/**
+ * Starts a relay in this process, with its log and monitoring port. Rejects with the errors of
+ * `Relay.start`.
+ */
 export async function runRelay(folder: string): Promise<{ stop(): Promise<void> }> {
   const log = createLog({ level: 'info' })
   const metrics = createMetrics()

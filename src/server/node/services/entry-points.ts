@@ -71,7 +71,7 @@ export class EntryPoints {
     const roles = node.roles.filter(role => role.role === 'api')
     if (roles.length === 0) return
     followArbiters(parts)
-    // The arbiters may be down on the first call. After a failure, each call asks again.
+    // The arbiters may be down on the first call. If this fails, later calls retry it.
     routes.confirmTable().catch(() => {})
     const { startApiServer } = await import('#services/api/api.ts')
     const dispatcher = await administration.dispatcher()
@@ -190,13 +190,15 @@ export function allowedPages({ cluster, entry, nodes }: ClusterConfig): AllowedP
   return { origins: cluster.origins, loopback: entry.signIn === 'demo', entryPoints }
 }
 
-/** The remaining descriptors are reserved for clients of gateways on the same node. */
+/** The share of file descriptors for HTTP. The rest is reserved for this node's gateway clients. */
 const descriptorShare = 0.5
-/** One for the socket and one for a chat page file. */
+/** A connection needs one descriptor for its socket and one for a chat page file. */
 const descriptorsPerConnection = 2
 /** One address may have this share of an entry point's connections. */
 const addressShare = 0.1
-/** An address may download this much, one compressed chat page, for each anonymous request. */
+/**
+ * The download allowance per anonymous request and address: the size of one compressed chat page.
+ */
 const pageLoadBytes = 384 * 1024
 
 function connectionLimits({ limits, cluster, entry, nodes }: ClusterConfig, servers: number) {

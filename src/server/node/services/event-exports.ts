@@ -14,7 +14,7 @@ import { type Sink, testEvent } from '#services/adapters/events/sink.ts'
 import { largestEventBytes } from '#services/foundation/events/event-format.ts'
 import type { NodeParts } from '../node-parts.ts'
 
-/** Kept for each sink: this many successful attempts, and as many failed ones. */
+/** The number of successful attempts kept for each sink. As many failed attempts are kept too. */
 const keptAttempts = 50
 
 /** The sink test timeout, which is shorter than the control call's timeout. */
@@ -45,7 +45,7 @@ export function openRequestLog(
 }
 
 /**
- * A node's exporters: one for each sink and each set of which the node has a logic. It also
+ * A node's exporters: one for each sink and each set for which the node has a logic. It also
  * connects the request log of the node to its sinks.
  */
 export class EventExports {
@@ -123,7 +123,10 @@ export class EventExports {
     }
   }
 
-  /** Uses a new connection. Rejects with SINK_UNKNOWN, SINK_FAILED or NOT_IN_PRODUCTION. */
+  /**
+   * Tests a sink over a new connection. Rejects with SINK_UNKNOWN, SINK_FAILED or
+   * NOT_IN_PRODUCTION.
+   */
   async test(id: string): Promise<string> {
     const { config, node } = this.#parts
     const sinkConfig = sinksOf(config).find(sink => sink.id === id)
@@ -143,7 +146,7 @@ export class EventExports {
     }
   }
 
-  /** Does not wait for receivers: one that hangs must not delay node shutdown. */
+  /** Does not wait for receivers, because a hanging receiver must not delay node shutdown. */
   close(): void {
     this.#isClosed = true
     this.#stopExcept([])

@@ -9,7 +9,7 @@ import type { Forwarder } from '#services/foundation/devices/forwarder.ts'
 import type { RouteHandler } from '../control/route-handler.ts'
 import type { NodeParts } from '../node-parts.ts'
 
-/** A `Sync` device takes up to two descriptors. The third one remains for other clients. */
+/** A `Sync` device takes up to two descriptors. A third is left for other clients. */
 const descriptorsPerDevice = 3
 
 export function openDispatcher(

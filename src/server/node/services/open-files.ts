@@ -25,7 +25,7 @@ export function openFiles(parts: NodeParts, routes: RouteHandler): Files {
   })
 }
 
-/** For the server API, whose callers do not know an entry point's address. */
+/** File access for the server API, whose callers do not know an entry point's address. */
 export function apiFiles(
   parts: NodeParts,
   routes: RouteHandler,

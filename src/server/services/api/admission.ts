@@ -9,11 +9,11 @@ import { isStruct } from '@ringset/net/rpc/plain.ts'
 
 /* Cheap checks on a request before its much more expensive conversion (ADR 310). */
 
-/** A user can name all members of a group that is not large. */
+/** Shape limits for user requests. They are enough to list all members of a regular-size group. */
 export const userShape: ShapeLimits = { values: 6_000, depth: 32 }
 /**
- * Shape limits for requests made with an API key. That many values of three bytes fill the largest
- * request.
+ * Shape limits for requests made with an API key. At three bytes each, that many values fill the
+ * largest allowed request.
  */
 export const keyShape: ShapeLimits = { values: 262_144, depth: 32 }
 
@@ -28,7 +28,7 @@ export interface FieldRules {
 
 const rulesByField = new Map<DescField, FieldRules>()
 
-/** `getOption` decodes the option again at each call. */
+/** Caches the rules, because `getOption` decodes the option on every call. */
 export function rulesOf(field: DescField): FieldRules {
   return getOrInsert(rulesByField, field, () => {
     const words = getOption(field, values)
@@ -40,7 +40,7 @@ export function rulesOf(field: DescField): FieldRules {
   })
 }
 
-/** Throws BAD_REQUEST. A list that declares no limit can have no item. */
+/** Throws BAD_REQUEST. A list that declares no limit must be empty. */
 export function checkItems(field: DescField, count: number): void {
   const { itemsMax } = rulesOf(field)
   if (count <= itemsMax) return
@@ -84,7 +84,7 @@ export function admitBinary(schema: DescMessage, bytes: Uint8Array, limits: Shap
 
   const scanStruct = (owner: DescField, struct: DescMessage, end: number): void => {
     let fields = 0
-    /** @param type undefined for a map entry: a string, and a `Value` as field 2. */
+    /** @param type the message type, or undefined for a map entry with a `Value` as field 2. */
     const scan = (type: DescMessage | undefined, to: number, depth: number): void => {
       while (reader.pos < to) {
         checkItems(owner, Math.floor(++fields / fieldsPerStructValue))
@@ -148,7 +148,10 @@ function wireTypeOf(field: DescField | undefined): WireType {
   return field && !field.message && !hasLength ? WireType.Varint : WireType.LengthDelimited
 }
 
-/** The decoder follows the declared type, so it would find fields in bytes that were skipped. */
+/**
+ * Rejects a mismatched wire type. The decoder trusts the declared type, so it would find fields in
+ * bytes that this scan skipped.
+ */
 function checkWireType(field: DescField | undefined, wireType: WireType): void {
   if (wireType === wireTypeOf(field)) return
   throw new RingsetError('BAD_REQUEST', `${field?.jsonName ?? 'a key'} has the wrong wire type`)

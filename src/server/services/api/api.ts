@@ -10,14 +10,14 @@ import { GrpcTransport } from './grpc-transport.ts'
 import { httpTransport } from './http-transport.ts'
 
 export interface ApiServerOptions {
-  /** The web pages that may call it from another origin; by default none. */
+  /** The web pages that may call the API from another origin; by default none. */
   readonly pages?: AllowedPages
   readonly dispatcher: Dispatcher
   readonly clock: Clock
   readonly host: string
   readonly httpPort: number
   readonly grpcPort?: number | undefined
-  /** Without it, the ports are not encrypted. */
+  /** The TLS certificate. If omitted, the ports are not encrypted. */
   readonly certificate?: Certificate | undefined
   /** Limits per port. */
   readonly limits: HttpLimits

@@ -38,7 +38,7 @@ export interface Caller extends Omit<ApiOperator, 'via'> {
   readonly actsAs?: string
   /** The sign-in id, for a user token. */
   readonly signInId?: number | undefined
-  /** Whether it may use this uid, group or room. */
+  /** Whether the caller may use this uid, group or room. */
   owns(name: string): boolean
   hasScope(scope: string): boolean
   /** Charges additional calls against the rate limit. */
@@ -58,8 +58,8 @@ export class CallLimits {
   readonly ofKeys: Limiter
   readonly ofUsers: Limiter
   /**
-   * The limiter for `Sync` calls. Other users decide how often a user calls `Sync`, so it does not
-   * count for `ofUsers`.
+   * The limiter for `Sync` calls. Their rate depends on other users' activity, so they do not count
+   * against `ofUsers`.
    */
   readonly ofSync: Limiter
   readonly ofHandlers: Limiter
@@ -75,7 +75,7 @@ export class CallLimits {
   }
 }
 
-/** A key, and its use of this server. */
+/** An API key, and its resource usage on this server. */
 export class KeyCaller implements Caller {
   readonly via = 'api'
   readonly isPerson = false
@@ -126,7 +126,7 @@ export class KeyCaller implements Caller {
     }
   }
 
-  /** Later calls wait longer, so a batch may exceed the capacity of the bucket. */
+  /** Charges extra calls. A batch may overdraw the token bucket, which makes later calls wait. */
   charge(calls: number): void {
     this.callsOf('plain').charge(calls)
   }
@@ -138,8 +138,8 @@ export class KeyCaller implements Caller {
   }
 
   /**
-   * Its name in `TenantWork`, where a key without a tenant counts as its own tenant. Undefined for
-   * a user.
+   * The caller's name in `TenantWork`, where a key without a tenant counts as its own tenant.
+   * Undefined for a user.
    */
   get payingTenant(): string | undefined {
     return this instanceof UserCaller ? undefined : this.key.tenant || `key ${this.name}`
@@ -250,7 +250,8 @@ export class UserCallers {
 
   /**
    * Rejects with BAD_TOKEN, TOKEN_EXPIRED, TOKEN_REVOKED, BANNED, and the errors of the set.
-   * @param isConnected the call only uses a connection, which a ban or a sign-out would end.
+   * @param isConnected true if the call only uses an existing connection, which a ban or sign-out
+   * would close.
    */
   async authenticate(token: string, isConnected: boolean): Promise<KeyCaller> {
     const claim = this.#tokens.claimOf(token)
@@ -261,7 +262,7 @@ export class UserCallers {
     return this.of(uid, issuedAtMs)
   }
 
-  /** The caller with a token that has been checked. */
+  /** Returns the caller for a token that has already been verified. */
   of(uid: string, issuedAtMs: number): KeyCaller {
     const known = this.#byUid.get(uid)
     const caller =

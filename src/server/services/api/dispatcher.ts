@@ -68,7 +68,7 @@ interface Answered {
 export interface PlannedCall {
   readonly title: string
   readonly effects: readonly string[]
-  /** Resolves with a summary of the result. The caller writes the entry of the audit log. */
+  /** Resolves with a summary of the result. The caller writes the audit log entry. */
   run(): Promise<string>
 }
 
@@ -94,7 +94,7 @@ export interface DispatcherOptions {
   readonly nodeId: string
   readonly methods: MethodTable
   readonly audit: AuditLog
-  /** Resolves when the table has no key that was revoked before this process started. */
+  /** Resolves once the table reflects all key revocations made before this process started. */
   confirmKeys(): Promise<void>
   /** Throws while this node cannot reach the rest of the cluster. */
   refuseIfIsolated?(): void
@@ -114,7 +114,7 @@ export class Dispatcher {
   readonly #botCallers: BotCallers
   readonly #userCallers: UserCallers
   readonly #options: DispatcherOptions
-  /** Actor and title of the recent entries about test users. */
+  /** The actors and titles of recent audit log entries about test users. */
   readonly #probeEntries = new LRUCache<string, true>({ max: 100, ttl: 600_000 })
   readonly #answers = new RememberedAnswers()
   readonly #failures: FailureLog
@@ -134,7 +134,7 @@ export class Dispatcher {
     this.#bugs = new FailureLog(log, 'api_failed', 'error')
   }
 
-  /** The methods, for an operator in this process. They reject like `serve`. */
+  /** The methods, for an operator in this process. They reject with the same errors as `serve`. */
   callsOf(operator: ApiOperator): ApiCalls {
     return apiCalls(async (method, given) => {
       const request = encodePlain(method.input, given)
@@ -144,7 +144,7 @@ export class Dispatcher {
 
   /**
    * Checks and describes a console call without executing it. Rejects with BAD_REQUEST.
-   * @param json the request, as in the HTTP API.
+   * @param json the request, in the same JSON form as in the HTTP API.
    */
   async plan(operator: ApiOperator, name: string, json: object): Promise<PlannedCall> {
     const described = ServerApi.methods.find(({ localName }) => localName === name)
@@ -179,7 +179,10 @@ export class Dispatcher {
     return binaryOf(method.output, answer)
   }
 
-  /** A call that an entry point has admitted: see `serveMethods`. Rejects like `serve`. */
+  /**
+   * Serves a call that an entry point has admitted: see `serveMethods`. Rejects with the same
+   * errors as `serve`.
+   */
   async serveEntry(call: EntryCall, name: MethodName, json: object): Promise<object> {
     const { uid, signInId, asAdministrator, idempotencyKey } = call
     const method = ServerApi.method[name]
@@ -209,7 +212,7 @@ export class Dispatcher {
     }
   }
 
-  /** @param caller undefined if the call was not authenticated. */
+  /** @param caller the caller, or undefined if the call was not authenticated. */
   #record(name: string, caller: Caller | undefined, startMs: number, problem?: Plain<Problem>) {
     const uid = caller?.actsAs
     const tenants = this.#ports.table().table?.tenants ?? []
@@ -231,7 +234,7 @@ export class Dispatcher {
     this.#options.methods.close()
   }
 
-  /** Rejects with API_KEY_INVALID, API_KEY_EXPIRED, NO_TABLE, and as `UserCallers` does. */
+  /** Rejects with API_KEY_INVALID, API_KEY_EXPIRED, NO_TABLE, and the errors of `UserCallers`. */
   async authenticate(authorization: string | undefined, method?: DescMethod): Promise<KeyCaller> {
     this.#options.refuseIfIsolated?.()
     const secret = secretOf(authorization)
@@ -247,7 +250,7 @@ export class Dispatcher {
     return this.#keyCallers.authenticate(authorization)
   }
 
-  /** A call with a key or a token. Never rejects. */
+  /** Serves a call made with a key or a token. Never rejects. */
   async dispatch(incoming: Incoming): Promise<Outcome> {
     const startMs = this.#ports.clock.nowMs()
     const method = incoming.method.name
@@ -330,7 +333,7 @@ export class Dispatcher {
       requirePermission(await this.authenticate(authorization, described), described, users)
     // The key may have been revoked, or have lost a scope, while a slow request arrived.
     await verify()
-    // `Sync` uses a connection to a gateway, which confines a guest itself.
+    // `Sync` uses a connection to a gateway, which enforces the guest rules itself.
     const mayBeGuest = actsAs && principalOf(caller) === 'user' && classOf(described) !== 'sync'
     if (mayBeGuest && (await this.#userCallers.isGuest(actsAs))) {
       const sessions = sessionsOfGuest(actsAs, described, users, request)
@@ -395,7 +398,7 @@ export class Dispatcher {
     }
   }
 
-  /** The test users of drills and of `roll` share an entry, or they would hide all others. */
+  /** Test users from drills and `roll` share one audit entry, so that they do not flood the log. */
   #auditTitle(method: Method<object, object>, request: object, caller: Caller): string | undefined {
     const { audit } = method
     if (audit === undefined || caller.hasAuditEntry || caller.actsAs) return undefined

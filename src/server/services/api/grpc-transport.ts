@@ -97,13 +97,13 @@ export class GrpcTransport {
       const secure = options.certificate?.secure(plain, ['h2'])
       if (secure === undefined) this.#open(connection, plain)
       secure?.on('error', ignoreError).once('secure', () => {
-        // Only `tls.Server` resets this flag, for which HTTP/2 would wait.
+        // Reset the flag by hand. Only `tls.Server` would reset it, and HTTP/2 waits for that.
         this.#open(connection, Object.assign(secure, { secureConnecting: false }))
       })
     })
   }
 
-  /** Lets in-flight calls finish and stops clients from starting new ones. */
+  /** Lets in-flight calls finish and stops clients from starting new calls. */
   drain(): void {
     for (const { grpc } of this.#connections) grpc?.tryShutdown(() => {})
   }
@@ -148,7 +148,9 @@ export class GrpcTransport {
     connection.socket.destroy()
   }
 
-  /** Each connection has its own server, because a call cannot name a paced connection. */
+  /**
+   * Each connection has its own server, because a call cannot identify its rate-limited connection.
+   */
   #open(connection: Connection, socket: Socket): void {
     const grpc = droppingEndedStreams(
       new Server({
@@ -182,7 +184,7 @@ export class GrpcTransport {
     })
   }
 
-  /** @param reference is weak, because the server keeps the check: see `dispose`. */
+  /** @param reference a weak reference, because the server retains the check: see `dispose`. */
   #headerCheck(reference: WeakRef<Connection>): (headerBytes: number) => boolean {
     let sumBytes = 0
     return headerBytes => {
@@ -205,8 +207,8 @@ export class GrpcTransport {
   }
 
   /**
-   * Each request counts as one call against the key's limit. The next one is read when its response
-   * is sent.
+   * Each request counts as one call against the key's limit. The next request is read only after
+   * the response has been sent.
    */
   async #reflect(
     connection: Connection,
@@ -255,7 +257,7 @@ export class GrpcTransport {
       },
       connection: {
         hold: () => {},
-        // The library also reports this after the response.
+        // The library emits `cancelled` after a normal response too.
         onClose(listener) {
           if (stream.cancelled) listener()
           else stream.once('cancelled', listener)

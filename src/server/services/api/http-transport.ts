@@ -17,7 +17,7 @@ import { jsonRequests } from './wire.ts'
 
 const methodsByPath = new Map(ServerApi.methods.map(method => [pathOf(method), method]))
 const descriptionPath = '/openapi.json'
-/** `Sync` as Server-Sent Events. */
+/** The path that serves `Sync` as Server-Sent Events. */
 export const eventsPath = '/v1/events'
 
 const preflightHeaders = {
@@ -25,7 +25,7 @@ const preflightHeaders = {
   'access-control-max-age': '600'
 }
 
-/** Serves the methods as `POST /v1/NAME` with JSON, and their description without a key. */
+/** Serves the methods as `POST /v1/NAME` with JSON. The API description needs no key. */
 export function httpTransport(
   dispatcher: Dispatcher,
   server: () => HttpServer,
@@ -116,8 +116,8 @@ function sendDescription(server: HttpServer, response: ServerResponse, descripti
 }
 
 /**
- * Returns the query as JSON. A client that reconnects keeps its URL, so the header has the later
- * position.
+ * Returns the query as JSON. A reconnecting client reuses its URL, so the position in the header
+ * takes precedence.
  */
 function queryOf({ url = '', headers }: IncomingMessage): string {
   const fields = Object.fromEntries(new URLSearchParams(url.slice(eventsPath.length)))

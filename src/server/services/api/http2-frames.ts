@@ -18,7 +18,7 @@ export class Http2Frames {
   #filledBytes = 0
   #skippedBytes = prefaceBytes
 
-  /** Returns the size of the DATA frames that begin in this part of the connection. */
+  /** Returns the size of the DATA frames that begin in this chunk. */
   take(chunk: Buffer): number {
     let dataBytes = 0
     for (let at = 0; at < chunk.length; ) {

@@ -12,13 +12,13 @@ const ownAccount = (): RingsetError =>
     'only another administrator can perform this action on your account'
   )
 
-/** Throws FORBIDDEN if an operator names their own account. */
+/** Throws FORBIDDEN if an operator targets their own account. */
 export function refuseOwn({ uid }: Pick<Caller, 'uid'>, method: AnyMethod, request: object): void {
   if (method.locksOut && uid !== undefined && method.names(request).includes(uid))
     throw ownAccount()
 }
 
-/** Rejects with FORBIDDEN if an API key names the administrator who has created it. */
+/** Rejects with FORBIDDEN if an API key targets the administrator who created it. */
 export async function refuseCreator(call: Call, method: AnyMethod, request: object): Promise<void> {
   const { key } = call.caller
   if (!method.locksOut || key === undefined) return
@@ -43,7 +43,7 @@ export async function keepAnAdministrator(call: Call, uid: string): Promise<void
   throw new RingsetError('FORBIDDEN', text)
 }
 
-/** Accounts have no index by role. */
+/** Scans for administrators, because accounts have no index by role. */
 async function* administrators({ config, accounts }: Call): AsyncGenerator<string> {
   yield* config.entry.administrators
   let after: string | undefined

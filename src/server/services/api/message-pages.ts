@@ -8,7 +8,7 @@ export interface MessagePage {
   readonly messages: readonly Message[]
   readonly latest: number
   readonly stale: boolean
-  /** The msgid that the next page lies before or after. Undefined at the end. */
+  /** The msgid from which the next page continues. Undefined on the last page. */
   readonly next: number | undefined
 }
 
@@ -22,7 +22,10 @@ type IsFull = (count: number) => boolean
 const runMessages = 32
 const readMessagesMax = 1_000
 
-/** The newest `limit` content messages before a msgid. @param readsMax for one range of them. */
+/**
+ * Returns the newest `limit` content messages before a msgid.
+ * @param bound the limits on the page. `readsMax` caps the reads for one range of messages.
+ */
 export async function contentBefore(
   read: ReadPage,
   before: number,

@@ -12,7 +12,8 @@ import type { SyncConnection, SyncDevices } from './sync/sync.ts'
 
 export interface ApiFiles {
   /**
-   * A signed URL. Without `reader`, for any attachment of a message. Rejects with FILE_NOT_FOUND.
+   * Returns a signed download URL. Without `reader`, any message attachment is accessible. Rejects
+   * with FILE_NOT_FOUND.
    */
   address(
     reader: string | undefined,
@@ -60,7 +61,9 @@ interface Actor extends MessageCalls, Pick<NodeBackend, 'group' | 'readPage'> {
 /** One authorized call. */
 export interface Call extends ApiPorts {
   readonly caller: Caller
-  /** Reads and writes for the call: as `caller.actsAs` if it has one, otherwise as a back end. */
+  /**
+   * Performs the call's reads and writes, as `caller.actsAs` if set, and otherwise as a back end.
+   */
   readonly actor: Actor
   /** Defined if the call has an `Idempotency-Key`. */
   readonly idempotency: Idempotency | undefined
@@ -85,7 +88,9 @@ export interface Origin {
 export interface Idempotency {
   /** The value of the `Idempotency-Key` header. */
   readonly given: string
-  /** Derived from the method and the header. For routers that compare the content themselves. */
+  /**
+   * Derived from the method and the header. Use it where routers compare the content themselves.
+   */
   readonly id: string
   /** Like `id`, but also derived from the request content. */
   readonly contentId: string
@@ -94,42 +99,47 @@ export interface Idempotency {
 /** How the audit log records the calls of a method. */
 export interface Audit<Request> {
   /**
-   * `people`: only the calls of operators. Use it for routine back-end calls, which would fill the
-   * log.
+   * With `people`, only operators' calls are recorded. Use it for routine back-end calls, which
+   * would fill the log.
    */
   readonly of: 'all' | 'people'
-  /** Undefined for a call that continues a recorded one. It must not contain a secret. */
+  /**
+   * Returns the entry's title, which must not contain secrets. Returns undefined for a call that
+   * continues an already recorded call.
+   */
   title(request: Request): string | undefined
 }
 
-/** What the console shows before and after a call. It offers only methods that have this. */
+/**
+ * What the console shows before and after a call. The console offers only methods that define this.
+ */
 export interface Confirmation<Request, Response> {
   effects(request: Request): readonly string[]
   result(response: Response, request: Request): string
 }
 
-/** The holder of a connect token, or of a bot's key. */
+/** The kind of caller: a user with a connect token, or a bot with its key. */
 export type Principal = 'user' | 'bot'
 
 /** Opens a method to callers who act as a user (`Call.actor`). */
 export interface UserRule {
-  /** Who may call it at an API server. For entry points, `serveMethods` decides. */
+  /** Who may call the method at an API server. For entry points, `serveMethods` decides. */
   readonly principals: readonly Principal[]
   /** The field of the request that names the acting user; empty if it has none. */
   readonly ownField: 'from' | 'uid' | 'owner' | ''
   /**
-   * Guests may call it too. The conversation that a request names must then be within the scope of
-   * the guest, and the method must show no other names (ADR 370).
+   * Whether guests may call the method. The conversation that a request names must then be within
+   * the scope of the guest, and the method must show no other names (ADR 370).
    */
   readonly admitsGuests?: boolean
 }
 
 export interface Method<Request, Response, State = unknown> {
-  /** Without it, only API keys and operators can call the method. */
+  /** If omitted, only API keys and operators can call the method. */
   readonly users?: UserRule | undefined
   /**
    * Every uid, group and room whose data the call reads or changes. A key with a tenant must own
-   * all. Data that the request does not name must be filtered with `call.caller.owns`.
+   * all of them. Data that the request does not name must be filtered with `call.caller.owns`.
    */
   names(request: Request): readonly string[]
   /**
@@ -146,7 +156,7 @@ export interface Method<Request, Response, State = unknown> {
   resolve?(request: Request): Request
   /** The uids for which a typo would look like a success: see `refuseMistakenUids`. */
   targets?(request: Request): readonly string[]
-  /** @param state see `ApiExtension.open`. */
+  /** @param state the state returned by `ApiExtension.open`. */
   run(request: Request, call: Call, state: State): Promise<Response>
 }
 
@@ -168,7 +178,10 @@ export interface ApiExtension<State = unknown> {
   textSender?(phone: string, call: Call, state: State): SendText
 }
 
-/** A key that can act as a user could reach the other tenants. Throws TENANT_NOT_ISOLATED. */
+/**
+ * Throws TENANT_NOT_ISOLATED for a tenant's key unless tenants are isolated. By acting as a user,
+ * the key could otherwise reach other tenants.
+ */
 export function requireIsolation({ caller, config }: Call): void {
   if (caller.key?.tenant && !config.cluster.isolateTenants)
     throw new RingsetError('TENANT_NOT_ISOLATED')
@@ -221,7 +234,10 @@ export function ownsItem(call: Call, { session, about }: PlacedItem): boolean {
   return [session, about?.session].every(one => one === undefined || ownsSession(call, one))
 }
 
-/** `names` of a request about one conversation. @param uid may be empty in a group. */
+/**
+ * Implements `names` for a request about one conversation.
+ * @param uid the acting user, which may be empty for a group.
+ */
 export function namesAt(uid: string, place: ConversationFields): readonly string[] {
   return [...namesOfSession(sessionAt(uid, place)), ...(uid === '' ? [] : [uid])]
 }

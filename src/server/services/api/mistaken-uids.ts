@@ -27,8 +27,8 @@ export function ignoreUnknownUser(error: RingsetError): undefined {
 
 /**
  * Any uid can be banned or erased, so a call with a mistyped uid would succeed and leave the user
- * signed in. The call does not go to the similar user instead: both may exist. Rejects with
- * USER_UNKNOWN.
+ * signed in. The call is not redirected to the similar uid, because both users may exist. Rejects
+ * with USER_UNKNOWN.
  */
 export async function refuseMistakenUids(call: Call, uids: readonly string[]): Promise<void> {
   const refuse = async (uid: string): Promise<void> => {

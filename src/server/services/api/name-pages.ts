@@ -10,7 +10,7 @@ const slotsAtOnce = 32
 
 /**
  * A page of the users or groups that the caller owns. It iterates by slot, so it is complete even
- * while slots move. `isPartial`: it has skipped slots of an unavailable set.
+ * while slots move. `isPartial` means that the slots of an unavailable set were skipped.
  */
 export async function namePage(
   call: Call,

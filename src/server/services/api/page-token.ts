@@ -10,8 +10,8 @@ const keyOf = (secret: Buffer): Buffer =>
   createHmac('sha256', secret).update('ringset page token').digest()
 
 /**
- * Encrypts a position in a list: it can name a conversation outside the caller's tenant.
- * @param list `pageCursorOf` accepts the token only with the same value.
+ * Encrypts a page cursor, because it can name a conversation outside the caller's tenant.
+ * @param list identifies the list. `pageCursorOf` accepts the token only for the same list.
  */
 export function pageTokenOf({ tokenKeys }: ApiPorts, position: string, list = ''): string {
   const nonce = randomBytes(nonceBytes)
@@ -22,7 +22,7 @@ export function pageTokenOf({ tokenKeys }: ApiPorts, position: string, list = ''
   return Buffer.concat([nonce, ...text, cipher.getAuthTag()]).toString('base64url')
 }
 
-/** The position in a token; empty without a token. Throws BAD_REQUEST. */
+/** Decrypts a token's page cursor. Returns an empty string without a token. Throws BAD_REQUEST. */
 export function pageCursorOf(
   { tokenKeys }: ApiPorts,
   token: string | undefined,

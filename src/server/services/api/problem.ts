@@ -106,7 +106,7 @@ export function problemOf(thrown: unknown): Plain<Problem> {
   }
 }
 
-/** For `Retry-After`. */
+/** Returns the value of the `Retry-After` header. */
 export function retryAfterOf({ retryAfterMs }: Plain<Problem>): string | undefined {
   return retryAfterMs === undefined ? undefined : String(Math.ceil(retryAfterMs / 1_000))
 }

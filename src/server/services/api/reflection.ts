@@ -7,7 +7,7 @@ import { ServerApi } from '@ringset/net/rpc/gen/ringset/api/v1/api_pb.ts'
 
 // The gRPC Server Reflection Protocol: https://grpc.io/docs/guides/reflection/
 
-/** Both versions have the same messages. */
+/** Both protocol versions use the same messages. */
 export const reflectionPaths = ['v1', 'v1alpha'].map(
   version => `/grpc.reflection.${version}.ServerReflection/ServerReflectionInfo`
 )

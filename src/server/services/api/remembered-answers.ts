@@ -7,7 +7,7 @@ const entryBytes = 400
 interface RememberedAnswer {
   readonly contentId: string
   readonly atMs: number
-  /** JSON. Undefined while the call is in progress. */
+  /** The response as JSON. Undefined while the call is in progress. */
   answer: string | undefined
 }
 
@@ -46,7 +46,7 @@ export class RememberedAnswers {
     return undefined
   }
 
-  /** @param answer undefined if a retry must be executed. */
+  /** @param answer the response to cache, or undefined if a retry must be executed again. */
   end(owner: string, id: string, answer: string | undefined): void {
     const entry = this.#remove(owner, id)
     if (entry !== undefined && answer !== undefined) this.#add(owner, id, { ...entry, answer })

@@ -56,7 +56,7 @@ const rules: {
   createUpload: [bot, 'from']
 }
 
-/** Those that guests may call too: see `UserRule.admitsGuests`. */
+/** The methods that guests may call too: see `UserRule.admitsGuests`. */
 const ofGuests: ReadonlySet<string> = new Set<MethodName>([
   'getKey',
   'sync',

@@ -38,7 +38,7 @@ export type RequestFormat = (
   limits: ShapeLimits
 ) => Promise<AdmittedRequest>
 
-/** @param contentType the header, which may name a charset. */
+/** @param contentType the `Content-Type` header, which may specify a charset. */
 export function jsonRequests(contentType?: string): RequestFormat {
   return async (schema, body, limits) => {
     const json = await textOfBody(body, contentType)
@@ -142,7 +142,7 @@ function plainValue(field: DescField, value: unknown, name: string): unknown {
 /**
  * The JSON form of a response, with only the fields of the schema. It differs from the standard
  * mapping in two ways that its parsers accept: defaults are present, and 64-bit integers are
- * numbers. All are below 2^53.
+ * numbers. All such integers are below 2^53.
  */
 export function jsonOf(schema: DescMessage, message: object): JsonObject {
   const json: JsonObject = {}

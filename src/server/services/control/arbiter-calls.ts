@@ -13,9 +13,9 @@ import { atLeader } from './leader-calls.ts'
 export interface TableCluster<N> {
   sample(options?: { readonly isBrief?: boolean }): Promise<ClusterSample>
   /**
-   * The table of the node that had the newest one in the last sample; undefined if that node does
-   * not respond. Much cheaper than a sample.
-   * @param epoch wait up to `waitMs` for a newer table than this.
+   * Reads the table from the node that was most up to date in the last sample. Returns undefined if
+   * that node does not respond. Much cheaper than a sample.
+   * @param epoch the call waits up to `waitMs` for a table newer than this epoch.
    */
   tableOfNewest(epoch: number, waitMs: number): Promise<RoutingTable | undefined>
   /** Throws NODE_UNKNOWN. */
@@ -50,13 +50,13 @@ export class ArbiterCalls<N> {
   readonly #cluster: TableCluster<N>
   readonly #plainTimeoutMs: number
   readonly #over: AbortSignal | undefined
-  /** The leader at the last request or status. */
+  /** The leader as of the last request or status. */
   #leader: string | undefined
   #lookedAtMs = Number.NEGATIVE_INFINITY
 
   /**
-   * @param timeoutMs for finding a leader and a responding node.
-   * @param over abort it to stop waiting.
+   * @param timeoutMs how long to wait for a leader and a responsive node.
+   * @param over a signal that cancels waiting.
    */
   constructor(cluster: TableCluster<N>, timeoutMs: number, over?: AbortSignal) {
     this.#cluster = cluster
@@ -94,8 +94,8 @@ export class ArbiterCalls<N> {
   }
 
   /**
-   * The newest table of any node. Waits for it.
-   * @param epoch minimum epoch. Throws UNREACHABLE, NO_TABLE.
+   * Returns the newest table on any node. Throws UNREACHABLE, NO_TABLE.
+   * @param epoch the minimum epoch to wait for.
    */
   async table(epoch = 1): Promise<RoutingTable> {
     const isRecent = performance.now() - this.#lookedAtMs < recentLookMs
@@ -105,15 +105,15 @@ export class ArbiterCalls<N> {
 
   /**
    * Like `table`, but reads from one node only.
-   * @param epoch minimum epoch.
-   * @param known wait up to `waitMs` for a table that is newer than this epoch.
+   * @param epoch the minimum acceptable epoch.
+   * @param known the call waits up to `waitMs` for a table newer than this epoch.
    */
   async tableOfNewest(epoch: number, known = 0, waitMs = 0): Promise<RoutingTable | undefined> {
     const table = await this.#cluster.tableOfNewest(known, waitMs)
     return table !== undefined && table.epoch >= epoch ? table : undefined
   }
 
-  /** Waits until the responding nodes have a table. Returns the nodes that may lack it. */
+  /** Waits until all responsive nodes have this epoch. Returns the nodes that may not have it. */
   async spread(epoch: number): Promise<string[]> {
     let behind: readonly NodeSample[] = []
     const hasSpread = async (): Promise<boolean> => {

@@ -23,7 +23,7 @@ export function backupFactsOf(
   const lastOf = ({ metrics }: Reporter) =>
     1_000 * (metrics.backup_last_success_timestamp_seconds ?? 0)
   const lastMs = Math.max(0, ...nodes.map(lastOf))
-  // A node that was down has missed the backup that followed a failure.
+  // Ignore failures on nodes that were down and so missed a later successful backup.
   const hasFailed = nodes.some(node => node.metrics.backup_failed && lastOf(node) === lastMs)
   const states = nodes.flatMap(({ backups }) => backups ?? [])
   const isScheduled = nodes.some(({ metrics }) => metrics.backup_scheduled)

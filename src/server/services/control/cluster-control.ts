@@ -10,7 +10,7 @@ import { boundedSlowdown, ownSlowdown } from './slowdown.ts'
 
 export interface NodePlace {
   readonly id: string
-  /** `host:port` of its control interface. */
+  /** The `host:port` of the node's control interface. */
   readonly controlAddress: string
 }
 
@@ -18,7 +18,7 @@ export interface NodePlace {
 export interface NodeSample extends NodePlace {
   readonly status: NodeStatus | undefined
   readonly error: ErrorCode | undefined
-  /** The wall clock of this process when it asked for `status`, and when that arrived. */
+  /** The local wall-clock times at which `status` was requested and received. */
   readonly sentAtMs?: number
   readonly receivedAtMs?: number
 }
@@ -36,7 +36,9 @@ export interface ClusterSample {
 interface SampleOptions {
   /** Never use a cached result, regardless of `staleAfterMs`. */
   readonly isFresh?: boolean
-  /** The nodes may skip the deployment's health checks. Callers that poll should set it. */
+  /**
+   * If true, the nodes may skip the deployment's health checks. Callers that poll should set it.
+   */
   readonly isBrief?: boolean
 }
 
@@ -45,13 +47,13 @@ interface ClusterControlOptions {
   readonly credential: string
   readonly timeoutMs?: number
   /**
-   * `nodes` is only a seed list: each sample also has the nodes that these report, at the address
-   * where they respond, and omits nodes that have left the cluster.
+   * If true, `nodes` is only a seed list. Each sample then also includes the nodes that the seeds
+   * report, at whichever address responds, and omits nodes that have left the cluster.
    */
   readonly follow?: boolean
   /**
    * A sample waits at most this long for a node, and then uses its previous result. The request
-   * continues. For live views, which a stalled node must not delay.
+   * continues in the background. This keeps a stalled node from delaying live views.
    */
   readonly staleAfterMs?: number
 }
@@ -66,11 +68,11 @@ const discoverMs = 2_000
  * time.
  */
 const absentMs = 100
-/** If a set is down, each node would wait for it in turn. */
+/** Stop after this many timeouts. If a set is down, trying every node would time out every time. */
 const apiTimeoutsMax = 2
 /** Timeout for a table to propagate to a responsive node. */
 const spreadMs = 5_000
-/** Shorter than the timeout for a call. */
+/** How long one call waits for a newer table. It must be shorter than the call timeout. */
 const tableWaitMs = 1_000
 
 /** Timeouts are scaled to this multiple of the typical status latency, or of a node's lag. */
@@ -87,14 +89,14 @@ export class ClusterControl {
     const key = randomUUID()
     return this.any(node => node.callApi(method, request, key), apiTimeoutsMax)
   })
-  /** Node id → a client for each known address. The one that responded last is first. */
+  /** Maps a node id to a client for each known address, starting with the last to respond. */
   readonly #clients = new Map<string, ControlClient[]>()
   readonly #follows: boolean
   /** Nodes that the last sample has omitted. */
   #absent = new Map<string, NodeSample>()
   readonly #connect: (address: string, nodeId: string) => ControlClient
   readonly #staleAfterMs: number | undefined
-  /** With `staleAfterMs`: the last result of each node, and the request in progress. */
+  /** Each node's last result and in-flight request. Used only with `staleAfterMs`. */
   readonly #previous = new Map<string, NodeSample>()
   readonly #asking = new Map<string, Promise<NodeSample>>()
   #table: RoutingTable | undefined
@@ -147,7 +149,7 @@ export class ClusterControl {
   /**
    * Discovers all nodes from a list of seed addresses. If none responds, throws the first refusal,
    * or else UNREACHABLE.
-   * @param addresses separated by commas.
+   * @param addresses a comma-separated list of control addresses.
    */
   static async discover(
     addresses: string,
@@ -182,7 +184,7 @@ export class ClusterControl {
     }
   }
 
-  /** Adds the addresses that nodes report. Returns the ids of the nodes with a new one. */
+  /** Adds the addresses that nodes report. Returns the ids of the nodes with a new address. */
   #learn(reports: readonly NodeStatus[]): Set<string> {
     const changed = new Set<string>()
     for (const { nodeId, nodes } of reports) {
@@ -307,9 +309,9 @@ export class ClusterControl {
   }
 
   /**
-   * The table of the node that had the newest one in the last sample. Undefined if no node had one,
-   * or if that node does not respond.
-   * @param epoch wait up to `waitMs` for a newer table than this.
+   * Reads the table from the node that was most up to date in the last sample. Returns undefined if
+   * no node had a table, or if that node does not respond.
+   * @param epoch the call waits up to `waitMs` for a table newer than this epoch.
    */
   async tableOfNewest(epoch = 0, waitMs = 0): Promise<RoutingTable | undefined> {
     const client = this.#clients.get(this.#newest ?? '')?.[0]
@@ -341,7 +343,7 @@ export class ClusterControl {
     return (await Promise.all(waits)).flat()
   }
 
-  /** The first response from any node, or the error of the last one when all fail. */
+  /** Returns the first response from any node. If all nodes fail, throws the last error. */
   async any<T>(
     ask: (client: ControlClient) => Promise<T>,
     timeoutsMax = Number.POSITIVE_INFINITY
@@ -382,10 +384,10 @@ function worthAnother(error: unknown): boolean {
 }
 
 /**
- * The responsive nodes, plus unresponsive ones that still belong to the cluster. Configurations may
- * still list a node that has left. The table is authoritative for nodes with replicas, and the
- * configuration of the most recently started process for nodes with only gateways, logics or entry
- * points.
+ * The responsive nodes, plus unresponsive nodes that still belong to the cluster. Configurations
+ * may still list a node that has left. The table is authoritative for nodes with replicas. For
+ * nodes with only gateways, logics or entry points, the configuration of the most recently started
+ * process decides.
  */
 function presentNodes(nodes: readonly NodeSample[], table: RoutingTable): NodeSample[] {
   const [youngest] = nodes

@@ -24,8 +24,8 @@ import { type StoppedRaftGroup, stoppedRaftGroups, stoppedText } from './histori
 import type { HandlerStatsView, HandlerView, RelayView, SinkView } from './service-views.ts'
 
 /**
- * A replica missing more entries than this is lagging. Arbiters write few entries, each a routing
- * table.
+ * A replica missing more entries than this is lagging. The arbiters' limit is lower, because they
+ * write few entries and each is a routing table.
  */
 export const behindEntriesMax = { router: 1_000, arbiter: 20 } as const
 
@@ -94,7 +94,7 @@ export interface LogicView {
 export interface EntryView {
   readonly id: string
   readonly node: string
-  /** Its web address. */
+  /** The entry point's URL. */
   readonly url: string
   /** Whether it serves the web console. */
   readonly console: boolean
@@ -274,7 +274,7 @@ export function clusterStatus(sample: ClusterSample): ClusterStatus {
   }
 }
 
-/** The sets of the routing table. The others have no leader and no data. */
+/** Returns the sets in the routing table. Unlisted sets have no leader and no data. */
 export function listedSets({ sets }: Pick<ClusterStatus, 'sets'>): SetView[] {
   return sets.filter(({ state }) => state !== 'unlisted')
 }
@@ -295,7 +295,10 @@ function relayViews({ nodes }: ClusterSample): RelayView[] {
   })
 }
 
-/** The table keeps the gateways and logics of a node that has left the cluster, as `down`. */
+/**
+ * Removes the gateways and logics of nodes that have left the cluster, which the table still lists
+ * as `down`.
+ */
 function withoutRetired(table: RoutingTable, { nodes }: ClusterSample): RoutingTable {
   const ids = new Set(nodes.map(({ id }) => id))
   const stays = ({ nodeId, state }: ProcessEntry): boolean => state !== 'down' || ids.has(nodeId)
@@ -306,8 +309,8 @@ function withoutRetired(table: RoutingTable, { nodes }: ClusterSample): RoutingT
 }
 
 /**
- * The feature level that some nodes know and the cluster does not have yet, and the nodes that are
- * older or do not respond. Undefined when no upgrade is in progress.
+ * Returns the feature level that some nodes support but the cluster has not reached, along with the
+ * nodes that are older or unresponsive. Returns undefined if no upgrade is in progress.
  */
 export function pendingLevel({
   level,

@@ -21,7 +21,9 @@ import { ownSlowdown } from './slowdown.ts'
 export interface ControlClientOptions {
   /** `host:port` of a node's control interface, or `node@host:port`. */
   readonly address: string
-  /** The expected node. Default: the one in `address`, or any. */
+  /**
+   * The expected node id. Defaults to the id in `address`. Without either, any node is accepted.
+   */
   readonly nodeId?: string
   /** An admin or node credential, in PEM format. */
   readonly credential: string
@@ -93,7 +95,7 @@ const storeCalls: ReadonlySet<CallName> = new Set([
   'replayRevocations'
 ])
 const storeTimeoutMs = 30_000
-/** Longer than the time for which a node retries a request to the routers. */
+/** The timeout for API calls. It exceeds the time for which a node retries a router request. */
 const apiTimeoutMs = 30_000
 const maxAnswerBytes = 16 * 1024 * 1024
 /**
@@ -155,7 +157,7 @@ export class ControlClient {
     })
   }
 
-  /** @param isBrief skip the deployment's health checks. */
+  /** @param isBrief if true, skips the deployment's health checks. */
   status(isBrief = false): Promise<NodeStatus> {
     return this.calls.status({ isBrief })
   }
@@ -196,7 +198,7 @@ export class ControlClient {
     return await this.#table({ epoch, newerThan: undefined, waitMs: 0 })
   }
 
-  /** Waits up to `waitMs` for a table newer than `epoch`, then returns the newest one. */
+  /** Waits up to `waitMs` for a table newer than `epoch`, then returns the newest table. */
   async tableAfter(epoch: number, waitMs: number): Promise<RoutingTable> {
     return await this.#table({ epoch: undefined, newerThan: epoch, waitMs })
   }
@@ -231,7 +233,7 @@ export class ControlClient {
     return await this.#unary(wireOf(NodeControl.method[name]), request, deadline)
   }
 
-  /** A server API method. See `ClusterControl.api`. */
+  /** Calls a server API method. See `ClusterControl.api`. */
   async callApi(method: DescMethod, request: object, idempotencyKey: string): Promise<unknown> {
     await this.#connected(this.#deadline(this.#timeoutMs))
     const isToken = method.name === 'IssueToken'

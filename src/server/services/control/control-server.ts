@@ -40,7 +40,7 @@ export interface ControlServerOptions {
   readonly unauthenticatedConnections?: number
   readonly source: ControlSource
   readonly log: Log
-  /** Executes a server API call. Without it, the port has only `source`. */
+  /** Executes a server API call. If omitted, the port serves only `source`. */
   readonly serveApi?: (operator: ApiOperator, call: EncodedCall) => Promise<Buffer>
   /** Called after a call with an admin credential succeeds. */
   readonly onAdminCall?: (name: CallName, request: never, admin: string) => void
@@ -52,16 +52,16 @@ export interface ControlServer {
   close(): Promise<void>
 }
 
-/** The largest request contains one journal position per slot. */
+/** The request size limit. The largest request contains one journal position per slot. */
 const maxRequestBytes = 2 * 1024 * 1024
 const maxConcurrentCalls = 100
 const maxDrainMs = 86_400_000
 const maxWaitMs = 10_000
-/** Limit per call. */
+/** The maximum number of slots per call. */
 const maxSlots = tableLimits.slotTotal
 const closeGraceMs = 1000
 const unauthenticatedMax = 256
-/** Generous, because a CPU-starved command handshakes with all nodes at once. */
+/** The timeout is generous, because a CPU-starved command handshakes with all nodes at once. */
 const handshakeMs = 10_000
 
 /** Starts one node's control interface. Throws ALREADY_RUNNING when the port is in use. */
@@ -76,7 +76,9 @@ export async function startControlServer(options: ControlServerOptions): Promise
     })
   )
   const streams = new WatchStreams(options.source)
-  /** Maps a connection's remote address, in gRPC's format, to its certificate holder. */
+  /**
+   * Maps a connection's remote address, in gRPC's format, to the operator named in its certificate.
+   */
   const operators = new Map<string, ApiOperator>()
   const served = handlers(options, streams, operators)
   for (const method of NodeControl.methods) {

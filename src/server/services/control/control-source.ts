@@ -20,7 +20,7 @@ export interface Callable<Name extends CallName> {
   readonly calls: Pick<ControlCalls, Name>
 }
 
-/** One value for each call. */
+/** Builds a record with one value for each call name. */
 export function forEachCall<T>(of: (name: CallName) => T): Record<CallName, T> {
   const names = Object.keys(NodeControl.method).filter(name => name !== 'watch') as CallName[]
   return Object.fromEntries(names.map(name => [name, of(name)])) as Record<CallName, T>
@@ -61,7 +61,7 @@ export interface Members {
  * fixed time.
  */
 export interface ControlSource extends ControlCalls {
-  /** Cheap, because it is called often. */
+  /** Must be cheap, because it is called often. */
   sight(): NodeObservation
 }
 

@@ -25,7 +25,7 @@ export function refusalFrames({ message }: RingsetError): Buffer {
   return Buffer.concat([emptySettings, goAway, text])
 }
 
-/** The reverse of `refusalFrames`. @param first the first bytes from a control port. */
+/** The reverse of `refusalFrames`. @param first the first bytes received from a control port. */
 function refusalIn(first: Buffer): RingsetError | undefined {
   const start = emptySettings.length
   if (!first.subarray(0, start).equals(emptySettings)) return undefined
@@ -37,8 +37,8 @@ function refusalIn(first: Buffer): RingsetError | undefined {
 let parsed: { readonly text: string; readonly credential: Credential } | undefined
 
 /**
- * Mutual TLS for the connections to one node. The credentials of grpc-js would do the same, but do
- * not report why a handshake failed, and cannot abort one that a paused node does not answer.
+ * Mutual TLS for the connections to one node. The built-in grpc-js credentials do not report why a
+ * handshake failed, and cannot abort a handshake with a paused node.
  */
 export class NodeCredentials extends ChannelCredentials {
   /** Error of the last connection attempt, if its handshake failed. */
@@ -48,7 +48,10 @@ export class NodeCredentials extends ChannelCredentials {
   readonly #sockets = new Set<Socket>()
   #closed = false
 
-  /** Throws BAD_CREDENTIAL. @param nodeId the expected node; empty: any. */
+  /**
+   * Throws BAD_CREDENTIAL. @param nodeId the expected node id, or an empty string to accept any
+   * node.
+   */
   constructor(text: string, nodeId: string) {
     super()
     if (parsed?.text !== text) parsed = { text, credential: parseCredential(text) }
@@ -57,7 +60,7 @@ export class NodeCredentials extends ChannelCredentials {
     this.#nodeId = nodeId
   }
 
-  /** gRPC would wait for an unresponsive node, and leave handshakes in progress. */
+  /** Destroys the sockets, because gRPC would keep waiting for unfinished handshakes. */
   close(): void {
     this.#closed = true
     for (const socket of this.#sockets) socket.destroy()

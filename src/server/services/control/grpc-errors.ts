@@ -9,7 +9,7 @@ import {
 import { type ErrorCode, errorCodes } from '@ringset/core/base/error-codes/error-codes.ts'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 
-// The library would write to stderr, but it also returns all errors to the caller.
+// Silence the library's stderr logging, since it also returns all errors to the caller.
 setLogVerbosity(logVerbosity.NONE)
 
 const codeKey = 'ringset-code'
@@ -53,7 +53,10 @@ export function toGrpcError(error: unknown): StatusObject {
   }
 }
 
-/** The error that a caller receives for a failed call. @param peer used in the message. */
+/**
+ * The error that a caller receives for a failed call. @param peer the name of the peer, for the
+ * error message.
+ */
 export function fromGrpcError(error: ServiceError, peer: string): RingsetError {
   const sent = error.metadata?.get(codeKey)[0]
   const reason = error.metadata?.get(reasonKey)[0]?.toString()

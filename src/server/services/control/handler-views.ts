@@ -34,7 +34,8 @@ export function handlerViews(sample: Pick<Sample, 'nodes'>): HandlerView[] {
   for (const use of uses) getOrInsert(byInstance, `${use.key} ${use.id}`, () => []).push(use)
   const views = [...byInstance.values()].map((own): HandlerView => {
     const { instance, version, names, key, tenant } = own[0]!
-    // An instance reports the same counts to all gateways. Otherwise each gateway has its own.
+    // If an instance reports counts, all gateways see the same values. Otherwise each counts
+    // itself.
     const reported = own.filter(({ hasOwnCounts }) => hasOwnCounts)
     const count = (field: 'pending' | 'requests' | 'failures' | 'concurrency'): number =>
       reported.length > 0
@@ -119,15 +120,13 @@ export interface HandlerRoute {
   readonly avoided: readonly { readonly instance: string; readonly state: string }[]
   /** The part of the canary rule that selects the user; empty if none does. */
   readonly rule: string
-  /**
-   * How much longer a gateway refuses the user's requests after instances were lost; otherwise 0.
-   */
+  /** How much longer a gateway will refuse the user's requests after losing instances, or 0. */
   readonly pausedForMs: number
 }
 
 /**
  * The instances that receive a user's requests, as a gateway of the user's set chooses them.
- * @param tenant empty for a user without one.
+ * @param tenant the user's tenant, or an empty string if the user has none.
  */
 export function handlerRoutes(
   sample: Sample,

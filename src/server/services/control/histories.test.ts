@@ -5,7 +5,7 @@ import { type Copy, messagesLacking, type NodeHistories, stoppedRaftGroups } fro
 const voters = [1, 2, 3, 4, 5]
 const table = { arbiters: voters.map(replicaId => ({ replicaId })), sets: [] }
 
-/** Why five arbiters have stopped, if the `lost` ones wait for a leader to heal them. */
+/** Why five arbiters have stopped, if the `lost` replicas wait for a leader to heal them. */
 function causeWith(lost: readonly number[], leader: number): string | undefined {
   const nodes = voters.map(replica => {
     const log = { commit: 9, lastIndex: 9 }

@@ -18,7 +18,7 @@ export interface NodeHistories extends Pick<NodeStatus, 'nodeId' | 'bootId' | 'p
   readonly arbiters: readonly ArbiterFacts[]
 }
 
-/** The data of one replica that responds. */
+/** The data held by one responsive replica. */
 export interface Copy {
   readonly node: NodeHistories
   readonly raft: ReplicaStatus
@@ -29,7 +29,7 @@ export interface Copy {
 
 /** A Raft group that cannot recover without an operator. */
 export interface StoppedRaftGroup {
-  /** Empty for the arbiters. */
+  /** The set id, or an empty string for the arbiter group. */
   readonly set: string
   /**
    * - `diverged`: its replicas have different histories.
@@ -45,8 +45,8 @@ export interface StoppedRaftGroup {
 
 /**
  * The stopped groups, beginning with the arbiters.
- * @param givesUpSilent replicas that do not respond count as lost. Sets that are being retired
- * are then included too.
+ * @param givesUpSilent if true, treats unresponsive replicas as lost, and also includes sets that
+ * are being retired.
  */
 export function stoppedRaftGroups(
   nodes: readonly NodeHistories[],
@@ -77,7 +77,10 @@ export function stoppedRaftGroups(
   )
 }
 
-/** The replicas of a group that respond. @param set empty for the arbiters. */
+/**
+ * The replicas of a group that respond. @param set the set id, or an empty string for the arbiter
+ * group.
+ */
 export function copiesOf(nodes: readonly NodeHistories[], set: string): Copy[] {
   return nodes.flatMap(node => {
     const roles =
@@ -113,7 +116,7 @@ function causeOf(
   const lost = copies.flatMap(({ raft, lineage }) => (lineage.needsHealing ? raft.replica : []))
   if (leader !== undefined) {
     const { raft, router, arbiter } = leader
-    // Replicas may vote before they learn of their loss. Their leader can then commit nothing.
+    // Replicas may vote before they notice their data loss. Their leader can then commit nothing.
     const distrusted = raft.peers.flatMap(peer => (peer.quarantined ? peer.replica : []))
     if (lacksMajority(raft, id => lost.includes(id) && distrusted.includes(id))) return 'minority'
     return router?.fence || router?.history?.contradictsTable || arbiter?.stateLost
@@ -129,7 +132,7 @@ function causeOf(
 /** Whether the responsive replicas have no leader, and are too few to elect one. */
 function isUnreachable(copies: readonly Copy[], listed: readonly ReplicaEntry[]): boolean {
   const sound = copies.filter(({ raft, lineage }) => !raft.damaged && !lineage.needsHealing)
-  // The caller may be the one who is cut off from the other replicas.
+  // If a replica has a leader, it may be the caller that is cut off from the other replicas.
   if (sound.some(({ raft }) => raft.leader !== 0 && raft.membership === 'voter')) return false
   const [furthest] = sound.toSorted((a, b) => b.raft.commit - a.raft.commit)
   if (!furthest?.raft.lastIndex) return 2 * sound.length <= listed.length
@@ -142,7 +145,10 @@ function lacksMajority(raft: ReplicaStatus, isLost: (replica: number) => boolean
   )
 }
 
-/** Whether `a` is a better copy of the history of `b`. Ties are broken so that exactly one wins. */
+/**
+ * Whether `a` has the same history as `b`, and is the better copy. Ties are broken so that exactly
+ * one copy wins.
+ */
 export function contains(a: Copy, b: Copy): boolean {
   if (a === b || relationOf(a.lineage, b.lineage) !== 'compatible') return false
   const common = commonIndex(a.lineage, b.lineage)
@@ -172,7 +178,7 @@ export function messagesOf({ router }: Copy): number {
 }
 
 /**
- * The nodes that have the history of a head. A copy from before the fork belongs to several
+ * Lists the nodes that share the history of `head`. A copy from before the fork belongs to several
  * histories.
  */
 export function nodesWith({ copies }: StoppedRaftGroup, head: Copy): string {

@@ -2,7 +2,7 @@ import type { ClusterControl, ClusterSample } from './cluster-control.ts'
 
 /** Each node records one data point per interval of this length. */
 export const historyStepMs = 5_000
-/** One hour. */
+/** The number of data points kept, which covers one hour. */
 export const historyPoints = 720
 /** Upper bounds of the ack latency buckets: 0.5 ms to 65 s. */
 export const ackBoundsMs = Array.from({ length: 18 }, (_, i) => 2 ** (i - 1))
@@ -10,7 +10,7 @@ export const ackBoundsMs = Array.from({ length: 18 }, (_, i) => 2 ** (i - 1))
 type Figures = Readonly<Record<string, number>>
 
 export interface ClusterPoint {
-  /** End of its period, in ms since 1970. */
+  /** The end of the data point's interval, in ms since 1970. */
   readonly atMs: number
   /** Values summed across nodes, or the maximum for `epoch` and names ending in `Share`. */
   readonly values: Figures
@@ -53,14 +53,14 @@ export class ClusterHistory {
     return this.#newest.get(nodeId)?.values ?? {}
   }
 
-  /** Slot → its share of its set's messages, for the sets that this node leads. */
+  /** Returns each slot's share of its set's messages, for the sets that this node leads. */
   slotSharesOf(nodeId: string): Figures {
     return this.#slotShares.get(nodeId) ?? {}
   }
 
   async #fetchNode(control: ClusterControl, id: string): Promise<void> {
     this.#fetching.add(id)
-    // After its clock was set back, the newest point of a node is in the future.
+    // If a node's clock was set back, its newest point may lie in the future.
     const afterMs = Math.min(this.#newest.get(id)?.atMs ?? 0, Date.now() + 60_000)
     const asked = control.node(id).calls.readHistory({ afterMs })
     // A node that is unresponsive, or too old to support the call, has no new points.

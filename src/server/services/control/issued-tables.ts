@@ -28,7 +28,7 @@ export async function issuedTable(
 
 /**
  * Lists the nodes with a table that the arbiters have not committed: newer than their newest table,
- * or a different one with the same epoch.
+ * or a different table with the same epoch.
  */
 export function foreignTables(
   { nodes }: ClusterSample,

@@ -9,9 +9,9 @@ interface LedGroup<V extends Led> {
   readonly group: string
   /** Temporary errors, after which the call is retried. */
   readonly passing: readonly ErrorCode[]
-  /** Timeout of the call with all its retries. */
+  /** The overall timeout, including retries. */
   readonly timeoutMs: number
-  /** Abort to stop waiting. */
+  /** A signal that cancels waiting. */
   readonly over?: AbortSignal | undefined
 }
 

@@ -50,7 +50,7 @@ export interface HandlerStatsView {
   readonly tenant: string
   /** The handler's version. Empty for the requests that no instance has received. */
   readonly version: string
-  /** Whether the routing table has this version as the stable one. */
+  /** Whether the routing table marks this version as stable. */
   readonly isStable: boolean
   /** Whether `app canary undo` has rejected this version. */
   readonly isRejected: boolean
@@ -72,8 +72,8 @@ export interface HandlerStatsView {
 export interface SinkView {
   readonly id: string
   /**
-   * `held`: the cluster is not in production. `scanning`: an archive gets the messages from before
-   * its first start.
+   * `held` means that the cluster is not in production. `scanning` means that an archive is being
+   * backfilled with messages from before its first start.
    */
   readonly state: 'ok' | 'held' | 'paused' | 'failing' | 'behind' | 'scanning'
   /** The number of undelivered events, and the age of the oldest. */
@@ -87,6 +87,6 @@ export interface SinkView {
   readonly warning: string
   /** The error of the last attempt; empty if it succeeded. */
   readonly error: string
-  /** The nodes that export to it. */
+  /** The nodes that export to this sink. */
   readonly exporters: readonly string[]
 }

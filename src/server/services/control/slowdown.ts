@@ -2,7 +2,7 @@
 export const slowdownMax = 15
 /** A measurement covers at least this much CPU time. */
 const measuredMs = 200
-/** Timeouts already allow for a machine that is this much slower than an idle one. */
+/** Timeouts already allow for a machine that is this much slower than when idle. */
 const toleratedSlowdown = 2
 
 let last = { busyMs: 0, processorMs: 0, slowdown: 1 }

@@ -17,7 +17,7 @@ afterEach(async () => {
   for (const close of closers.splice(0).reverse()) await close()
 })
 
-/** A node whose epoch is the number of reads of its state. */
+/** A fake node whose epoch counts how often its state has been read. */
 async function watched() {
   let looks = 0
   const source = {

@@ -36,7 +36,7 @@ export interface ApiOptions extends SignInOptions, DeviceOptions {
 
 type Addresses = Pick<SignedIn, 'gateways' | 'fallbacks' | 'relays' | 'isDrained'>
 
-/** The names of `entry.signIn` for clients, which need to know what to ask the user for. */
+/** Maps `entry.signIn` values to the names that tell clients which credentials to ask for. */
 const methods = {
   none: 'none',
   demo: 'demo',

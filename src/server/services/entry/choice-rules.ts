@@ -10,9 +10,9 @@ import { CountryDatabase } from './countries.ts'
 export interface ClientTraits {
   /** IP address. */
   readonly address: string
-  /** Empty if unknown. */
+  /** The client's SDK version, or an empty string if it is unknown. */
   readonly sdkVersion: string
-  /** Empty if the client has none. */
+  /** The client's environment, or an empty string if it has none. */
   readonly environment: string
 }
 
@@ -35,7 +35,7 @@ export interface GatewayFacts
 export class ChoiceRules {
   /** Keyed by id. Gateways that were added after this process started are missing. */
   readonly gateways: ReadonlyMap<string, GatewayFacts>
-  /** Set id → the zone in which it keeps its leader. */
+  /** The zone in which each set keeps its leader, keyed by set id. */
   readonly homeZones: ReadonlyMap<string, string | undefined>
   readonly #countries: CountryDatabase | undefined
   readonly #entry: ClusterConfig['entry']

@@ -8,7 +8,7 @@ const hostsMax = 50
  * any port, because sets can be added while the page is open. Pictures and recordings load from the
  * file store, or locally if not yet sent.
  *
- * @param relays their addresses for clients.
+ * @param relays the relays' client-facing addresses.
  */
 export function contentPolicy(
   { table }: TableView,

@@ -254,7 +254,7 @@ describe('requests of one address', () => {
     expect((await get(behind, from('9.9.9.9'))).status).toBe(200)
     expect((await get(behind, from('9.9.9.8'))).status).toBe(200)
     expect((await get(behind, from('9.9.9.9'))).status).toBe(429)
-    // Some proxies append the client port, even to the addresses of other trusted proxies.
+    // Some proxies append the client port, even to other trusted proxies' addresses.
     expect((await get(behind, from('9.9.9.9:1234'))).status).toBe(429)
     expect((await get(behind, from('9.9.9.9, 127.0.0.2:443'))).status).toBe(429)
     expect((await get(behind, from('[2001:db8::1]:1'))).status).toBe(200)

@@ -24,7 +24,7 @@ import { refuseForeignHosts, refuseForeignPages } from './known-hosts.ts'
 import { addPage } from './page-files.ts'
 
 export interface EntryServerOptions extends ApiOptions, Pick<EntryContext, 'callMethod'> {
-  /** Without it, the server speaks plain HTTP. */
+  /** The TLS certificate. If omitted, the server uses plain HTTP. */
   readonly certificate?: Certificate | undefined
   readonly at: HostPort
   readonly pages: AllowedPages
@@ -66,10 +66,10 @@ export async function startEntryServer(options: EntryServerOptions): Promise<Ent
   const app = Fastify({
     trustProxy: settings.trustedProxies.length > 0 && settings.trustedProxies,
     bodyLimit: maxBodyBytes,
-    // The token of an incoming webhook contains an encoded group name and a secret.
+    // An incoming webhook's token is long: it contains an encoded group name and a secret.
     routerOptions: { maxParamLength: 128 },
-    // A request with a field of the wrong type is an error; by default, Fastify converts it. zod
-    // has generated the schemas, so validating them would only slow down startup.
+    // Reject fields of the wrong type, which Fastify would coerce by default. The schemas come from
+    // zod, so validating them would only slow down startup.
     ajv: { customOptions: { coerceTypes: false, validateSchema: false, meta: false } },
     // Handles paths that cannot be decoded.
     frameworkErrors: (thrown, _, reply) => {
@@ -148,7 +148,7 @@ async function addServices(
     if (!reply.hasHeader('cache-control')) reply.header('cache-control', 'no-store')
   })
   api.addHook('onRequest', async ({ routeOptions: { url } }) => {
-    // These two only describe the entry point.
+    // These two routes are exempt, because they only describe the entry point.
     if (url === '/v1/sign-in' || url === '/v1/openapi.json') return
     options.refuseIfIsolated?.()
     requireOpen(options.table().table)
@@ -204,7 +204,7 @@ function handleErrors(app: FastifyInstance, log: Log, metrics: Metrics): void {
   )
 }
 
-/** `GET /v1/files/:id` is `getFilesById`. */
+/** Derives an operation id: `GET /v1/files/:id` becomes `getFilesById`. */
 function operationIdOf(method: string, url: string): string {
   const path = url.replace(/^\/v1/, '').replaceAll(':', 'by-')
   return method.toLowerCase() + path.replaceAll(/\W+(\w?)/g, (_, first) => first.toUpperCase())

@@ -10,7 +10,7 @@ export function readForwardedFor(app: FastifyInstance, log: Log, metrics: Metric
     const { headers, socket } = request
     const { 'x-forwarded-for': list } = headers
     if (typeof list !== 'string') return
-    // Some proxies add the port of the client, which differs for each of its connections.
+    // Strip the client port that some proxies add, because it differs for each connection.
     headers['x-forwarded-for'] = list.split(',').map(withoutPort).join(', ')
     // A request through a trusted proxy lists both the proxy's address and the client's.
     if ((request.ips?.length ?? 0) > 1) return

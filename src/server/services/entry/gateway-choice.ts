@@ -25,7 +25,7 @@ export interface RankedGateway {
   readonly standby: boolean
   /** See `gatewayRank`. */
   readonly rank: number
-  /** Undefined if it is unknown. */
+  /** The gateway's load, if known. */
   readonly load: GatewayLoad | undefined
   readonly addresses: readonly string[]
 }
@@ -45,7 +45,9 @@ export interface GatewayChoice {
   readonly pool: string
   /** The network or the country of the client, if it has a zone. */
   readonly network: string | undefined
-  /** That zone, or else the set's home. Undefined: no zone is preferred. */
+  /**
+   * The preferred zone: the zone of `network`, or else the set's home. Undefined if there is none.
+   */
   readonly zone: string | undefined
   /** The gateways of the user's set, best first. */
   readonly gateways: readonly RankedGateway[]
@@ -57,7 +59,7 @@ export interface GatewayChoice {
 
 /** The maximum number of gateways in a response; clients never try more. */
 const gatewaysMax = 16
-/** Number of other sets in a response. */
+/** The number of fallback sets in a response. */
 const fallbackSets = 3
 const defaultPool = 'default'
 
@@ -68,7 +70,7 @@ const reserve = 0.05
  * order.
  */
 const stepsPerDoubling = 4
-/** A room skips a gateway that has this many more connections than the least loaded one. */
+/** A room skips a gateway that has this many more connections than the least loaded gateway. */
 const roomSurplus = 5_000
 
 export interface ChoiceInputs {
@@ -194,10 +196,7 @@ function orderOfRoom(gateways: readonly RankedGateway[], room: string): RankedGa
   )
 }
 
-/**
- * Free connection capacity per gateway, rounded. An unknown number counts as the average of the
- * known ones.
- */
+/** Returns each gateway's rounded spare capacity. Gateways with unknown load get the average. */
 function freeConnections(gateways: readonly RankedGateway[]): (id: string) => number {
   const known = new Map<string, number>()
   let sum = 0
@@ -211,7 +210,7 @@ function freeConnections(gateways: readonly RankedGateway[]): (id: string) => nu
   return id => known.get(id) ?? average
 }
 
-/** The costs are infinite for a weight of 0. */
+/** Sorts by ascending cost. Costs can be infinite, for a weight of 0. */
 function byCost<T>(items: readonly T[], cost: (item: T) => number): T[] {
   return items
     .map(item => ({ item, cost: cost(item) }))
@@ -220,8 +219,8 @@ function byCost<T>(items: readonly T[], cost: (item: T) => number): T[] {
 }
 
 /**
- * Exponentially distributed with the rate `weight`: the chance of having the lowest cost is
- * proportional to the weight.
+ * Returns a cost that is exponentially distributed with rate `weight`, so the chance of having the
+ * lowest cost is proportional to the weight.
  */
 function costOf(uid: string, name: string, weight: number): number {
   const state = extendHash(extendHash(emptyHash, `gateway/${name}/`), uid)

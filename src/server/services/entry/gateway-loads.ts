@@ -27,8 +27,8 @@ const waitMs = 100
 const validMs = 10_000
 
 /**
- * The load of the gateways. It is requested only at a sign-in, so an idle cluster sends no packets
- * for it. Each node has one instance.
+ * Tracks gateway load. Gateways are queried only during a sign-in, so an idle cluster sends no load
+ * queries. Each node has one instance.
  */
 export class GatewayLoads implements Role {
   readonly #env: RoleEnv
@@ -39,7 +39,7 @@ export class GatewayLoads implements Role {
     this.#env = env
   }
 
-  /** Undefined if it is unknown. */
+  /** Returns a gateway's load, or undefined if it is unknown. */
   of(gatewayId: string): GatewayLoad | undefined {
     const answer = this.#answers.get(transferEndpoint(gatewayId))
     if (answer === undefined || this.#env.nowMs() - answer.atMs > validMs) return undefined

@@ -37,7 +37,7 @@ export async function refuseForeignPages(
   })
 }
 
-/** A proxy adds at least one of these. It may make the entry point public. */
+/** Headers that reveal a proxy, which may expose the entry point publicly. */
 const proxyHeaders = ['forwarded', 'via', 'x-forwarded-for', 'x-forwarded-host']
 
 /**

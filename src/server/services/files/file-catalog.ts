@@ -49,7 +49,7 @@ export class FileCatalog {
     this.#sweeps = records.collection(fileRecords.sweep)
   }
 
-  /** Makes this process delete files that are due for deletion. */
+  /** Registers the tasks that delete files when they become due. */
   handleTasks(): void {
     const { records } = this.#options
     records.onDue(this.#files, async file => void (await this.#purge(file)))
@@ -98,7 +98,10 @@ export class FileCatalog {
     return id
   }
 
-  /** Changes a record and its deletion time. False if it has changed since it was read. */
+  /**
+   * Changes a record and its deletion time. Returns false if the record has changed since it was
+   * read.
+   */
   change(
     file: Item<FileRecord>,
     fields: Partial<FileRecord>,
@@ -131,7 +134,7 @@ export class FileCatalog {
     }
   }
 
-  /** @param purge returns false if the record has changed. */
+  /** @param purge deletes the file, and returns false if its record has changed in the meantime. */
   async #end(
     ref: FileRef,
     purge: (file: Item<FileRecord>) => Promise<boolean>,
@@ -158,7 +161,10 @@ export class FileCatalog {
     else if (file.value.state !== 'attached') await this.#purge(file)
   }
 
-  /** False if the record has changed: the file may just have been attached to a message. */
+  /**
+   * Deletes a file. Returns false if its record has changed, because it may just have been attached
+   * to a message.
+   */
   async #purge(file: Item<FileRecord>): Promise<boolean> {
     const { owner, key: id, value } = file
     const store = this.#options.store()

@@ -24,7 +24,7 @@ export class FileQuota {
     return (await this.#usage.get(uid))?.value ?? 0
   }
 
-  /** Throws FILE_QUOTA_EXCEEDED. @param quotaBytes 0 for no limit. */
+  /** Throws FILE_QUOTA_EXCEEDED. @param quotaBytes the user's quota, or 0 for no limit. */
   async charge(
     id: string,
     { uid, session, sizeBytes }: { uid: string; session: string; sizeBytes: number },

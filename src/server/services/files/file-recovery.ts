@@ -26,7 +26,9 @@ const uploadIdleMs = 60_000
 /** File operations for backups and takeovers. Calls reject with the store's errors. */
 export class FileRecovery {
   readonly files: Files
-  /** A new upload aborts the previous one, which an interrupted takeover may have left behind. */
+  /**
+   * The upload in progress. A new upload aborts it, in case an interrupted takeover left it behind.
+   */
   #upload: Upload | undefined
 
   constructor(files: Files) {
@@ -44,8 +46,8 @@ export class FileRecovery {
   }
 
   /**
-   * `missing` includes a wrong size. A deletion changes the record before the store, so the record
-   * is read last.
+   * A file with the wrong size counts as `missing`. A deletion changes the record before the store,
+   * so the record is read last.
    */
   async stateOf(ref: FileRef): Promise<'present' | 'missing' | 'deleted'> {
     const sizeBytes = await this.files.store?.raw.sizeOf(checkedId(ref.id))
@@ -75,7 +77,10 @@ export class FileRecovery {
     return false
   }
 
-  /** False if the file is not missing. A trial may write here, once it owns the store. */
+  /**
+   * Starts restoring a file. Returns false if the file is not missing. A trial may write here, once
+   * it owns the store.
+   */
   async #begin(ref: FileRef): Promise<boolean> {
     const { id } = ref
     const store = this.files.requireStore()

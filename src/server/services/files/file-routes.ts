@@ -61,7 +61,7 @@ const address = z.object({
   expiresInMs: z.int()
 })
 
-/** A cluster without uploads and deletions notices a takeover of its store within this time. */
+/** How often the store's owner is checked, so that even an idle cluster notices a takeover. */
 const ownerPollMs = 10_000
 
 /** Whether the API key or bot key with this hash may still upload a file for this user. */
@@ -200,7 +200,9 @@ function addContents(
   )
 }
 
-/** A page may load many thumbnails at once. */
+/**
+ * The limit on concurrent downloads. It is high, because a page may load many thumbnails at once.
+ */
 const downloadsPerReader = 128
 
 function downloadLimits({ settings }: Files, env: LimiterEnv) {
@@ -270,7 +272,7 @@ function addDownloads(context: EntryContext, files: Files): void {
         'cache-control': `private, max-age=${Math.floor(lifetimeMs / 1_000)}`
       })
       const content = paced(stream, {
-        // Only sent bytes count: a player asks for the rest of a video, and reads a part of it.
+        // Charge only the bytes sent: a player may request a whole video but read only part.
         onBytes: sizeBytes => downloadBytes.of(reader).charge(sizeBytes),
         onProgress: () => extendDeadline(request)
       })

@@ -30,7 +30,7 @@ export const markerName = 'ringset-owner.json'
 
 /** A store without ownership checks, plus the calls that backups need. */
 export interface RawStore extends FileStore {
-  /** Its path or URL, for operators. */
+  /** The store's path or URL, for operators. */
   readonly location: string
   /** Undefined if the file does not exist. */
   sizeOf(id: string): Promise<number | undefined>

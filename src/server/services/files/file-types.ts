@@ -18,7 +18,7 @@ export const essenceOf = (type: string): string => type.split(';')[0]!.trim().to
 /** The media type implied by a file extension. */
 export const typeOfName = (name: string): string | undefined => send.mime.getType(name) ?? undefined
 
-/** Throws FILE_TYPE_REFUSED. @param accepted see `files.types`. */
+/** Throws FILE_TYPE_REFUSED. @param accepted the allowed media types, from `files.types`. */
 export function checkType(accepted: readonly string[], type: string): void {
   const family = `${type.split('/')[0]}/*`
   if (accepted.length === 0 || accepted.includes(type) || accepted.includes(family)) return

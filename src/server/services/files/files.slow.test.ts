@@ -104,7 +104,10 @@ class FileWorld extends UserWorld {
     }
   }
 
-  /** All records but those of the store, the newest message with files and the revocation log. */
+  /**
+   * All records except the store's record, the record of the newest message with files, and the
+   * revocation log.
+   */
   get records(): string[] {
     const keys = ['s1', 's2'].flatMap(setId => this.rowsWith(setId, '/record/'))
     return keys.filter(key => !/file-(session|store)|\/revocation\//.test(key))
@@ -284,7 +287,10 @@ it.each([{ downloadsPerMinute: 1 }, { downloadBytesPerMinute: 1_024 }])(
   }
 )
 
-/** An S3 store that returns these statuses in turn, and then succeeds. 0 resets the connection. */
+/**
+ * An S3 store that returns these statuses in turn, and then succeeds. A status of 0 resets the
+ * connection.
+ */
 async function unreliableStore(statuses: number[]) {
   const requests: string[] = []
   const text = JSON.stringify({ family: [new UserWorld().view.table!.clusterId], term: 0 })

@@ -26,7 +26,7 @@ import { paced, peek } from './paced-stream.ts'
 import { S3Store } from './s3-store.ts'
 
 export interface FilesOptions extends OwnerOptions {
-  /** Updated in place. */
+  /** The live configuration, which is updated in place. */
   readonly config: Pick<ClusterConfig, 'files' | 'nodes'>
   /** Used unless the configuration has an S3 store. */
   readonly filesFolder: string
@@ -65,9 +65,9 @@ const uploadMarginMs = 120_000
 /** The attachments: see docs/reference/rules.md. Calls also reject with router errors. */
 export class Files {
   readonly catalog: FileCatalog
-  /** Defined if the entry points serve the bytes. */
+  /** The folder store. Set only if the entry points serve file contents themselves. */
   readonly folder: FolderStore | undefined
-  /** Updated in place. */
+  /** The live settings, which are updated in place. */
   readonly settings: ClusterConfig['files']
   readonly store: OwnedStore | undefined
   readonly #options: FilesOptions
@@ -108,9 +108,10 @@ export class Files {
   }
 
   /**
-   * With one of these signatures, `receive` needs no token. Each file is received only once.
-   * @param keyHash of the API key or bot key that has begun the upload. The URL is valid only as
-   * long as that key.
+   * Returns the signatures that authorize `receive` without a token. Each file can be received only
+   * once.
+   * @param keyHash the hash of the API key or bot key that started the upload. The URL is valid
+   * only as long as that key is.
    */
   uploadSignatures(id: string, keyHash = ''): string[] {
     return this.#options.tokenKeys.value.map(key =>
@@ -173,7 +174,10 @@ export class Files {
     this.#options.metrics.count('files_uploaded_total')
   }
 
-  /** Copies a file that the user may read into a new upload for `to`. Throws like `reserve`. */
+  /**
+   * Copies a file that the user may read into a new upload for `to`. Throws the same errors as
+   * `reserve`.
+   */
   async copy(uid: string, from: FileRef, to: string): Promise<string> {
     const original = await this.#readable(uid, from)
     const id = await this.reserve(uid, { ...original, session: to })
@@ -196,8 +200,8 @@ export class Files {
 
   /**
    * A signed URL, or a signed path at the entry points. Throws FILE_NOT_FOUND.
-   * @param uid undefined for a back end, which may read all messages.
-   * @param shownName the name in the message. The upload may have had another one.
+   * @param uid the reader, or undefined for a back end, which may read all messages.
+   * @param shownName the file name shown in the message, which may differ from the uploaded name.
    */
   async address(uid: string | undefined, ref: FileRef, download: boolean, shownName?: string) {
     const { name: uploadedName, inlineType } = await this.#readable(uid, ref)
@@ -251,7 +255,10 @@ export class Files {
     throw new RingsetError('FORBIDDEN', 'the user is not a member of this conversation')
   }
 
-  /** Only one call for a file gets to run `write`, which returns the inline type. */
+  /**
+   * Runs `write`, which returns the inline type. For any one file, only a single call gets to run
+   * it.
+   */
   async #fill(
     uid: string,
     ref: FileRef,
@@ -309,7 +316,7 @@ export class Files {
   }
 }
 
-/** All reasons look the same to the user. */
+/** Swallows refusals, so that the user cannot tell why access was denied. */
 function unlessRefusal(error: RingsetError): undefined {
   const refusals = ['FORBIDDEN', 'NOT_MEMBER', 'GROUP_NOT_FOUND', 'MEMBER_REMOVED']
   if (refusals.includes(`${error.facts?.reason ?? error.code}`)) return undefined

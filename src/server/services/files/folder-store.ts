@@ -23,7 +23,7 @@ import { markerName, type Presentation, type RawStore } from './file-store.ts'
 
 export interface FolderOptions {
   readonly directory: string
-  /** Updated in place. */
+  /** The live settings, which are updated in place. */
   readonly settings: { readonly reserveBytes: number }
   /** The accepted cluster secrets. The first one is used for signing. */
   readonly tokenKeys: Current<readonly Buffer[]>
@@ -40,7 +40,9 @@ export interface SignedQuery {
   readonly signature: string
 }
 
-/** A file store backed by a directory. Entry points serve them to the holders of a signed path. */
+/**
+ * A file store backed by a directory. Entry points serve the files to anyone with a signed path.
+ */
 export class FolderStore implements RawStore {
   readonly directory: string
   readonly #options: FolderOptions
@@ -69,7 +71,8 @@ export class FolderStore implements RawStore {
     try {
       await this.checkRoom(0)
       await this.#create(id, async path => {
-        // Opened first: a stream that fails early could create its file after the clean-up.
+        // Open the file first. Otherwise a stream that fails early could create it after the
+        // cleanup.
         const fd = await open(path, 'wx', 0o600)
         await pipeline(content, createWriteStream(path, { fd, flush: true }))
       })
@@ -154,7 +157,7 @@ export class FolderStore implements RawStore {
     return `/v1/files/${id}/content?${new URLSearchParams({ ...query, signature })}`
   }
 
-  /** The remaining lifetime of a signed path. Throws FORBIDDEN. */
+  /** Verifies a signed path, and returns its remaining lifetime. Throws FORBIDDEN. */
   verify(id: string, query: SignedQuery): number {
     const { clock, tokenKeys } = this.#options
     const given = Buffer.from(query.signature, 'base64url')

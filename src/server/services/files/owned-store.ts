@@ -16,13 +16,14 @@ export interface OwnerOptions {
   /** The ids of some attachments, if there are any. */
   someFiles?(): Promise<readonly string[]>
   /**
-   * Called when a related cluster has taken over. @param knownEpoch from before the store was read.
+   * Called when a related cluster has taken over.
+   * @param knownEpoch the routing table's epoch from before the store was read.
    */
   onTakenOver(knownEpoch: number): void
 }
 
 const markerSchema = z.object({
-  /** The ancestors of the owner, and then the owner. */
+  /** The ids of the owning cluster's ancestors, followed by its own id. */
   family: z.array(z.string().regex(/^[0-9a-f]{12}$/)).min(1),
   /** The number of takeovers. It distinguishes a takeover from an old copy of the store. */
   term: z.int().min(0)
@@ -30,7 +31,7 @@ const markerSchema = z.object({
 
 export interface Ownership {
   readonly relation: 'none' | 'own' | 'related' | 'unrelated'
-  /** A cluster's id; empty for `none`. */
+  /** The owning cluster's id, or an empty string if the relation is `none`. */
   readonly owner: string
   readonly term: number
 }
@@ -46,9 +47,7 @@ export class OwnedStore implements FileStore {
   /** False for the folder in the data directory, which a trial may change too. */
   readonly isShared: boolean
   readonly #options: OwnerOptions
-  /**
-   * For each store that the cluster has owned, its last term. Unused while the marker is correct.
-   */
+  /** The last term of each store that the cluster has owned. Unused while the marker is correct. */
   readonly #terms: Collection<number>
   readonly #key: string
   #isTermStored = false
@@ -104,7 +103,7 @@ export class OwnedStore implements FileStore {
     if (this.isShared) mustBeProduction(table)
     const { relation, term } = await this.ownership()
     if (relation === 'own') {
-      // The marker may come from another node that has crashed, or with a copy of the store.
+      // The marker may have been written by a node that then crashed, or copied with the store.
       if (this.isShared && !this.#isTermStored) this.#storeTerm(term).catch(() => {})
       return
     }

@@ -11,7 +11,7 @@ export interface Pace {
 
 /** The window over which transfer speed is measured. */
 const paceWindowMs = 30_000
-/** Slower clients could hold connections open at almost no cost. */
+/** The minimum transfer rate. Slower clients could hold connections open at almost no cost. */
 const minBytesPerSecond = 4_096
 
 /**

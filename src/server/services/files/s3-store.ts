@@ -10,7 +10,7 @@ type S3Settings = ClusterConfig['files']['s3']
 
 /** The idle timeout for store requests. */
 const silenceMs = 60_000
-/** Larger than one backup chunk. */
+/** The response size limit, which must exceed the size of a backup chunk. */
 const answerBytesMax = 2 * 1024 * 1024
 /** Retry backoff for requests without a body. */
 const backoff = { retries: 3, minTimeout: 70, factor: 4, randomize: true } as const

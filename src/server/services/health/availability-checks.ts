@@ -58,7 +58,7 @@ function absenceOf({ id, controlAddress, status, error }: NodeSample, facts: Fac
   return { text: `node ${id} is unreachable`, remedy }
 }
 
-/** All groups except lost and fenced ones, which have their own checks. */
+/** Returns all groups except those that are lost or fenced, which have their own checks. */
 export const activeRaftGroups = ({ status }: Facts) =>
   groupsOf(status).filter(({ view }) => view.stopped === undefined)
 
@@ -102,7 +102,9 @@ const leaders = topic('leaders', {
   }
 })
 
-/** @param judge returns the words that follow the name of the replica, or a falsy value. */
+/**
+ * @param judge returns the text to show after the replica's name, or a falsy value if all is well.
+ */
 const perReplica =
   (
     judge: (
@@ -286,7 +288,7 @@ const gateways = topic('gateways', {
 })
 
 const relays = topic('relays', {
-  // Only a warning, because its clients connect directly.
+  // Only a warning, because the relay's clients can connect directly.
   RelayUnlinked: {
     severity: 'warning',
     alertMinutes: 5,

@@ -28,19 +28,22 @@ export interface Case {
 export interface Check {
   /** A stable name. Its Prometheus alert has the prefix `Ringset`. */
   readonly code: string
-  /** The heading under which `ringset doctor` lists it. */
+  /** The heading under which `ringset doctor` lists the check. */
   readonly topic: string
   readonly severity: Severity
   /** Defaults to no user impact. */
   readonly impact?: Impact
   /** An alert fires when a case has lasted this long. Default: no alert. */
   readonly alertMinutes?: number
-  /** Fails `/readyz` of the node; `gateways` also fails it per gateway. Needs the `node` scope. */
+  /**
+   * Makes a finding fail the node's `/readyz`. With `gateways`, the per-gateway readiness checks
+   * fail too. Requires the `node` scope.
+   */
   readonly unready?: 'node' | 'gateways'
   /**
-   * Who reports it to Prometheus. `node`: each node, from its own report. `cluster` (default): the
-   * nodes that collect all reports. `observer`: no node, because a node cannot tell whether the
-   * fault is its own; alerts.yml has a handwritten rule.
+   * Who reports the check to Prometheus. `node`: each node, from its own report. `cluster`
+   * (default): the nodes that collect all reports. `observer`: no node, because a node cannot tell
+   * whether the fault is its own; alerts.yml has a handwritten rule.
    */
   readonly scope?: 'node' | 'cluster' | 'observer'
   readonly remedy: string

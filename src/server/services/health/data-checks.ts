@@ -4,7 +4,7 @@ import type { ClusterStatus } from '../control/cluster-status.ts'
 import { fenceText } from '../control/histories.ts'
 import { type Check, ofCluster, perNode, topic } from './check.ts'
 
-/** Counters of broken invariants. */
+/** Counters of invariant violations, which must stay at zero. */
 const mustBeZero = ['table_conflicts_total', 'router_misrouted_total']
 const rerun = 'rerun the interrupted `ringset restore` or `ringset recover`'
 const heldBack =

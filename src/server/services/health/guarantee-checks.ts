@@ -29,7 +29,7 @@ export const guaranteeChecks = topic('backups', {
     find: casesAt('fail')
   },
   PromiseNotMade: { severity: 'warning', remedy: askDoctor, find: casesAt('warn') },
-  // Unlike the guarantee, it also applies to a cluster without scheduled backups.
+  // Unlike the guarantee, this check also applies to a cluster without scheduled backups.
   BackupTooOld: {
     severity: 'notice',
     alertMinutes: 0,
@@ -77,8 +77,8 @@ export function guaranteeFindings(sample: ClusterSample): Finding[] {
 
 /**
  * The guarantee that removing a replica would weaken. A replica that is down protects nothing, so
- * its removal never does.
- * @param set empty for the arbiters.
+ * its removal never weakens a guarantee.
+ * @param set the set id, or an empty string for the arbiter group.
  */
 export function weakenedByRemoval(sample: ClusterSample, set: string, replica: number): string[] {
   if (sample.nodes.every(({ status }) => !status?.configurationId)) return []

@@ -3,7 +3,7 @@ import type { ClusterSample } from '../control/cluster-control.ts'
 import { handlerProblems } from './handler-checks.ts'
 
 it('examines many handlers in linear time, and reports a bounded number', () => {
-  // Quadratic work for this many would take hours, and exceed the timeout of the test.
+  // With this many handlers, quadratic work would take hours and time the test out.
   const stableVersions = Array.from({ length: 40_000 }, (_, i) => {
     return { tenant: 'acme', name: `orders.n${i}`, version: '1' }
   })

@@ -12,7 +12,10 @@ import { type CheckBody, type Facts, topic } from './check.ts'
  * A handler is impaired once its recent errors reach both this count and this fraction of requests.
  */
 const errorsMin = { count: 5, share: 0.05 } as const
-/** One key can create thousands of handlers, and each problem becomes a stored alert. */
+/**
+ * The limit on reported problems. One key can create thousands of handlers, and each problem
+ * becomes a stored alert.
+ */
 const problemsMax = 100
 /** This many restarts within five minutes indicate a crash loop. */
 const restartsMin = 3
@@ -138,7 +141,7 @@ function impairment(
   what: string
 ): HandlerProblem[] {
   const errors = sum(rows, outcomes)
-  // A user above a limit can make any number of requests, which must not hide the errors.
+  // Exclude rate-limited requests. A user can make any number of them, which would hide the errors.
   const requests = sum(rows) - sum(rows, ['limited'])
   if (errors < Math.max(errorsMin.count, requests * errorsMin.share)) return []
   const text = `handler ${subject}: ${errors} of ${requests} requests in the last 30 s ${what}`

@@ -39,7 +39,10 @@ export function checksOf(features: readonly { readonly checks?: readonly Check[]
 
 /** The headline: whether users are served. */
 export interface Service {
-  /** `impaired`: some requests are late or fail. `down`: the users of a set get no service. */
+  /**
+   * `impaired` means that some requests are slow or failing, and `down` that a set's users get no
+   * service.
+   */
   readonly level: 'served' | 'impaired' | 'down'
   /** A sentence without a full stop. */
   readonly text: string

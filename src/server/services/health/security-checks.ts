@@ -4,7 +4,9 @@ import type { NodeStatus } from '../control/control-source.ts'
 import { type Case, type Check, type Facts, perNode, topic } from './check.ts'
 
 export const renewRemedy = 'run `ringset deploy pki renew`, then copy the files to their machines'
-/** ACME renews a public certificate 15 to 30 days before it expires. */
+/**
+ * When to warn about a public certificate. ACME normally renews it 15 to 30 days before it expires.
+ */
 export const publicWarningDays = 14
 
 /** Describes a certificate that has expired or expires soon; otherwise returns nothing. */
@@ -29,7 +31,7 @@ const nodeCertificates = (isExpired: boolean) =>
     ].flatMap(({ hasExpired, ...found }) => (hasExpired === isExpired ? found : []))
   })
 
-/** The keys that a node accepts. It uses the first one. */
+/** The keys that a node accepts. The first key in each list is the active key. */
 const keyKinds = {
   'cluster secret': ({ secretIds }: NodeStatus) => secretIds,
   'certificate authority': ({ authorityIds }: NodeStatus) => authorityIds

@@ -7,7 +7,7 @@ const reportsRefillMs = 3_600_000
 
 /**
  * A warning about a sink. Only a cluster in production calls its sinks.
- * @param judge returns the words that follow the name of the sink, or false.
+ * @param judge returns the text to show after the sink's name, or false if all is well.
  */
 const perSink = (remedy: string, judge: (sink: SinkView) => string | false): CheckBody => ({
   severity: 'warning',

@@ -26,8 +26,8 @@ export function groupsOf(
 }
 
 /**
- * A gateway's connections. If it does not respond, the leader of its set knows them from the lease;
- * they no longer count after the lease has expired. Undefined if neither knows.
+ * Returns a gateway's connection count. If the gateway does not respond, the count comes from its
+ * lease at the set's leader, until that lease expires. Returns undefined if neither is available.
  */
 export function connectionsOf(
   sample: ClusterSample,

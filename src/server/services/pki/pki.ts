@@ -79,7 +79,7 @@ export class Pki {
 
   /**
    * Stores the authorities, and updates all credentials: each trusts these authorities, and has a
-   * certificate from the current one. After a crash, retry the call.
+   * certificate from the current authority. After a crash, retry the call.
    */
   async setAuthorities(authorities: Rotating<KeyPair>): Promise<StoredCredential[]> {
     const credentials = this.credentials()
@@ -106,7 +106,10 @@ export class Pki {
     return loadCredential(path)
   }
 
-  /** Replaces key and certificate, and keeps the subject. @param days default: as before. */
+  /**
+   * Replaces the key and certificate, keeping the subject.
+   * @param days the new lifetime. Defaults to the old certificate's lifetime.
+   */
   renew(old: StoredCredential, days = lifetimeDays(old)): Promise<StoredCredential> {
     return this.issue({ role: old.role, name: old.name, hosts: hostsOf(old) }, days, old.path)
   }
@@ -137,7 +140,7 @@ export function hostsOf({ certificate, name }: Credential): string[] {
   return all.filter(host => host !== name && host !== nodeServerName)
 }
 
-/** Excludes the day by which certificates are backdated. */
+/** Returns a certificate's lifetime, excluding the day by which it was backdated. */
 function lifetimeDays({ certificate: { validFrom, validTo } }: Credential): number {
   return Math.max(1, Math.round((Date.parse(validTo) - Date.parse(validFrom)) / 86_400_000) - 1)
 }

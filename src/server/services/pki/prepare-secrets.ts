@@ -79,7 +79,7 @@ function makePrivate(path: string): void {
   try {
     chmodSync(path, 0o600)
   } catch {
-    // The file has another owner or the disk is read-only. `ringset doctor` warns if other users
-    // can read it.
+    // Ignore the error: the file may have another owner, or the disk may be read-only. `ringset
+    // doctor` warns if other users can read it.
   }
 }

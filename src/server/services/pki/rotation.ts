@@ -13,8 +13,8 @@ import type { NodeStatus } from '../control/control-source.ts'
 import type { Pki } from './pki.ts'
 
 /**
- * `begin`: a new key is accepted. `switch`: it is used. `finish`: the old key is no longer
- * accepted. Processes that are at most one step apart accept each other.
+ * After `begin`, the new key is accepted. After `switch`, it is used. After `finish`, the old key
+ * is no longer accepted. Processes that are at most one step apart accept each other.
  */
 export const rotationSteps = ['begin', 'switch', 'finish'] as const
 export type RotationStep = (typeof rotationSteps)[number]

@@ -20,7 +20,10 @@ export interface RelayLimits extends OriginLimits {
   readonly connections: number
   /** The maximum size of a client's WebSocket message. */
   readonly frameBytes: number
-  /** Time from accept to the RELAY packet. From then on, the timeouts of the gateway apply. */
+  /**
+   * The time allowed from accept to the RELAY packet. From then on, the timeouts of the gateway
+   * apply.
+   */
   readonly handshakeMs: number
 }
 
@@ -34,7 +37,10 @@ export interface ClientPortsOptions extends Instruments {
 
 /** The maximum number of connections that no gateway has accepted yet. */
 const greetingsMax = 4_000
-/** The maximum number of reads from such a connection, including those after a refusal. */
+/**
+ * The maximum number of reads from a connection that no gateway has accepted, including reads after
+ * a refusal.
+ */
 const greetingReadsMax = 256
 /** The maximum length of an allowed origin. */
 const originCharactersMax = 300
@@ -67,7 +73,7 @@ export class ClientPorts {
     return listenOn(server, at, this.#options.log)
   }
 
-  /** The clients then connect through another relay, or directly. */
+  /** Closes the ports. Clients then reconnect through another relay, or directly. */
   async close(): Promise<void> {
     const closed = this.#servers.map(server => new Promise(resolve => server.close(resolve)))
     for (const client of this.#clients) client.destroy()

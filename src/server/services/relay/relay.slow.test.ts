@@ -50,7 +50,7 @@ it.each([1, 2])('a client that does not read stalls no other (%i relays)', async
   const hub = await harness.startRelay('hub')
   const { tcpPort, wsPort } = hops === 1 ? hub : await harness.startRelay('edge', hub)
   const [slow, slowId] = await enter(harness, new RawPeer(tcpPort))
-  // There are two links, so one of these shares the slow client's link.
+  // There are two links, so one of these clients shares the slow client's link.
   const others = [
     await enter(harness, new RawPeer(wsPort, 'ws', { compress: true })),
     await enter(harness, new RawPeer(wsPort, 'ws'))

@@ -13,10 +13,10 @@ import { joinTunnel } from './tunnel.ts'
 import { Upstreams } from './upstreams.ts'
 
 export interface RelayStatus {
-  /** Clients of this relay and of the relays that connect through it. */
+  /** The number of clients of this relay and of the relays that connect through it. */
   readonly connections: number
   readonly links: number
-  /** Gateways that it can reach now. */
+  /** The number of gateways that the relay can currently reach. */
   readonly gateways: number
 }
 
@@ -33,8 +33,8 @@ export class Relay {
   readonly #linkPort: RelayPort | undefined
 
   /**
-   * @param folder as `ringset deploy relay init` writes it.
    * Rejects with CONFIG_INVALID, BAD_CREDENTIAL and a `listenFailure`.
+   * @param folder the folder that `ringset deploy relay init` created.
    */
   static async start(folder: string, env: Instruments): Promise<Relay> {
     const relay = new Relay(folder, env)

@@ -10,8 +10,8 @@ const closingMs = 1_000
 /** The offset of the packet kind in a frame header. */
 const kindOffset = 5
 /**
- * The rate of a client's inputs that are not forwarded, such as WebSocket pings. The gateway cannot
- * charge them to the user, so the relay closes a connection that exceeds it.
+ * The rate limit for client inputs that are not forwarded, such as WebSocket pings. The gateway
+ * cannot charge them to the user, so the relay closes a connection that exceeds it.
  */
 const unforwardedRate = { perSecond: 10, capacity: 256 }
 

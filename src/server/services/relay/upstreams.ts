@@ -8,13 +8,13 @@ import type { Current } from '@ringset/net/reloaded.ts'
 import type { Credential } from '@ringset/net/tls/credential.ts'
 
 export interface UpstreamsOptions {
-  /** `name@host:port` of gateways to start with, or of the relays to connect through. */
+  /** The seed gateways, or the relays to connect through, each as `name@host:port`. */
   readonly upstreams: readonly string[]
   readonly areRelays: boolean
   readonly credential: Current<Credential>
   readonly log: Log
   readonly metrics: Metrics
-  /** Ids of the relays that are linked to this one. */
+  /** Returns the ids of the relays that connect through this relay. */
   behind(): readonly string[]
 }
 
@@ -50,7 +50,10 @@ class DirectoryCopy {
 
 interface Upstream {
   readonly target: string
-  /** All gateways share one. Each relay has its own, with the gateways that it reaches. */
+  /**
+   * The upstream's directory. Gateways all share one copy, whereas each relay has its own, which
+   * lists the gateways that it reaches.
+   */
   readonly copy: DirectoryCopy
   readonly links: Set<RelayLink>
   failures: number
@@ -99,7 +102,7 @@ export class Upstreams {
    * Finds a route to the gateway with this client address. The address is only looked up in the
    * directory and never dialed.
    *
-   * @param id the gateway's id, if it matters. Gateways behind a load balancer share an address.
+   * @param id selects a specific gateway, since gateways behind a load balancer share an address.
    */
   routeTo(address: string, id?: string): Route | undefined {
     const hops = this.#options.areRelays ? this.#upstreams.values() : [undefined]

@@ -5,7 +5,7 @@ import { expect, it } from 'vitest'
 import type { ServiceContext } from '../foundation/context/context.ts'
 import { defaultGroups, fullRetryMs } from './default-groups.ts'
 
-/** The group has room at the third attempt. */
+/** Simulates a full group that has room on the third attempt. */
 function fullGroup() {
   let wallMs = 1_000
   let attempts = 0

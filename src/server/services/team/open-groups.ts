@@ -8,7 +8,7 @@ import { LRUCache } from 'lru-cache'
 import type { ServiceContext } from '../foundation/context/context.ts'
 import { readAvailable } from '../foundation/records/sets.ts'
 
-/** One request returns this many groups, and examines this many pages of 200. */
+/** The maximum number of groups that a request returns, and of 200-group pages that it examines. */
 const resultsMax = 50
 const pagesMax = 5
 /**
@@ -77,7 +77,7 @@ export async function findOpenGroups(
     isPartial ||= page.isPartial
     next = page.next
     if (next === undefined) break
-    // The position must not reveal a name of another tenant, so it skips all of them.
+    // Skip past the other tenant's names, so that the page cursor reveals none of them.
     const prefix = directory.prefixOf(next)
     if (prefix !== own && prefix !== '') next = `${prefix}\u{10ffff}`
   }

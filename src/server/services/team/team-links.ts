@@ -11,10 +11,10 @@ import { isTaken } from '../foundation/users/known-users.ts'
 import { mayStillInvite } from '../foundation/users/link-sources.ts'
 import { currentUid } from '../foundation/users/retired-uids.ts'
 
-/** The page uses the personal link of a new account immediately. */
+/** A new account's personal link is short-lived, because the page uses it immediately. */
 const personalLinkMs = 600_000
 
-/** The id of such a link ends with the first slot of its tenant, in four more digits. */
+/** A link's id may end with four extra digits, which encode its tenant's first slot. */
 const isId = (text: string): boolean => /^[0-9a-f]{12}([0-9a-f]{4})?$/.test(text)
 
 interface Joining {
@@ -58,8 +58,8 @@ export class TeamLinks {
   }
 
   /**
-   * Yields one id for each set that can store the link. The creator's set is first: each use needs
-   * it.
+   * Yields one id for each set that can store the link. The creator's set comes first, because
+   * every use of the link needs that set.
    */
   *#newIds(prefix: string, creatorUid: string | undefined): Generator<string> {
     const view = this.#context.table()
@@ -88,7 +88,7 @@ export class TeamLinks {
   /**
    * Deletes a page of the links with this prefix that predate a change to its tenant. Rejects with
    * SET_UNAVAILABLE if a set does not answer.
-   * @returns `after` of the next page; undefined at the end.
+   * @returns the `after` value for the next page, or undefined after the last page.
    */
   async deleteOlder(prefix: string, epoch: number, after?: string): Promise<string | undefined> {
     const { items, next, isPartial } = await this.#links.find({ after })
@@ -100,7 +100,7 @@ export class TeamLinks {
     return next
   }
 
-  /** The command that changes a tenant deletes its links, and may have been interrupted. */
+  /** Detects a link left over from an interrupted tenant change, which should have deleted it. */
   #hasLostTenant({ prefix, epoch = 0 }: StoredTeamLink): boolean {
     const split = this.#context.table().table?.splits?.find(one => one.prefix === prefix)
     return this.#context.directory.prefixOf(prefix) !== prefix || epoch < (split?.changedEpoch ?? 0)
@@ -111,7 +111,10 @@ export class TeamLinks {
     return { links: items.map(({ key, value, dueAtMs }) => shown(key, value, dueAtMs)), ...page }
   }
 
-  /** Rejects with INVITATION_INVALID. @param owns receives the link's prefix. */
+  /**
+   * Rejects with INVITATION_INVALID. @param owns returns whether the caller may manage links with
+   * the given tenant prefix.
+   */
   async revoke(id: string, owns: (prefix: string) => boolean): Promise<void> {
     const found = isId(id) && (await this.#links.get(this.#ownerOf(id), id))
     if (!found || !owns(found.value.prefix)) {
@@ -141,7 +144,7 @@ export class TeamLinks {
   #nameFor({ prefix }: StoredTeamLink, userName: string): string {
     const name = accountUid(userName) ?? ''
     const uid = name.startsWith(prefix) ? name : prefix + name
-    // Nothing proves that an e-mail address belongs to this person.
+    // Refuse e-mail addresses, because nothing proves that the address belongs to this person.
     const isValid = uid !== prefix && uid === accountUid(uid) && !name.includes('@')
     if (isValid && this.#context.directory.prefixOf(uid) === prefix) return uid
     throw new RingsetError(
@@ -152,9 +155,9 @@ export class TeamLinks {
 
   /**
    * Creates an account, and resolves with the code of its personal link. The use is counted first,
-   * so a crash can waste one but not exceed the limit. A retry with the same `attempt` gets the
+   * so a crash can waste a use but not exceed the limit. A retry with the same `attempt` gets the
    * same personal link while that is unused. Rejects with ACCOUNT_EXISTS.
-   * @param check may refuse the uid before anything changes.
+   * @param check called before anything changes, and may throw to refuse the uid.
    */
   async join({ code, user, name, attempt }: Joining, check: (uid: string) => Promise<void>) {
     const { id, link } = await this.#find(code)

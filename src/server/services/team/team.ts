@@ -22,7 +22,7 @@ interface TeamOptions extends ServiceContext {
   readonly changeSettings: ChangeSettings | undefined
 }
 
-/** Each search queries every set. */
+/** The rate limit for group searches, each of which queries every set. */
 const groupSearchesPerMinute = 120
 
 const text = z.string().max(256)

@@ -54,7 +54,7 @@ export function encodeRecord(
   return value
 }
 
-/** The chain after an encoded record. */
+/** Returns the chain checksum that follows an encoded record. */
 export function chainOf(value: Buffer): number {
   return getU32(value, value.length - trailerBytes)
 }

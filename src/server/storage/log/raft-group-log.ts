@@ -38,7 +38,9 @@ export class RaftGroupLog {
   #tail: LogEntry[] = []
   #tailFirst: number
   #tailBytes = 0
-  /** Entries stay in memory for hours when there is little traffic. */
+  /**
+   * Entries are stored in an arena, because they can stay in memory for hours under light traffic.
+   */
   readonly #arena = new ByteArena()
   #last: number
   /** The first entry that is not in a record yet. */
@@ -65,7 +67,7 @@ export class RaftGroupLog {
     return this.#start
   }
 
-  /** Chain of the newest record. */
+  /** The chain checksum of the newest record. */
   get chain(): number {
     return this.#records.at(-1)?.chain ?? this.#start.chain
   }
@@ -97,7 +99,7 @@ export class RaftGroupLog {
     return this.#runs[low]!.term
   }
 
-  /** Entries from ≤ index < to: at least one, then as many as fit in `maxBytes` of data. */
+  /** Returns as many entries in [from, to) as fit in `maxBytes` of data, but at least one. */
   entries(from: number, to: number, maxBytes: number): LogEntry[] {
     const end = Math.min(to, this.#last + 1)
     const found: LogEntry[] = []
@@ -122,7 +124,7 @@ export class RaftGroupLog {
     this.#trimTail()
   }
 
-  /** Adds a record that was found in the database at the start. */
+  /** Adds a record that was found in the database at startup. */
   restore(record: LogRecord): void {
     const first = record.entries[0]!.index
     for (const entry of record.entries) this.#push(entry)
@@ -133,7 +135,7 @@ export class RaftGroupLog {
   }
 
   /**
-   * Damaged records at and after the end of the restored log. They are deleted before the next
+   * Marks damaged records at or after the end of the restored log for deletion before the next
    * append.
    */
   discard(firsts: readonly number[]): void {
@@ -167,8 +169,7 @@ export class RaftGroupLog {
     assert(term !== undefined, 'a stored record has a term')
     this.#start = { index: newest.last, term, chain: newest.chain }
     this.#records.splice(0, dropped)
-    // Removing items from the front of an array costs time in proportion to its length, so the
-    // removal waits until there are more of them.
+    // Removing items from the front of an array takes linear time, so removals are batched.
     const dead = newest.last - this.#tailFirst + 1
     if (dead * 4 >= this.#tail.length) this.#dropTail(dead)
     let runs = 0

@@ -10,7 +10,8 @@ import type {
 import { sameMeta } from '../rows/state-rows.ts'
 
 /**
- * One atomic write, applied to the live image immediately and to the durable one when it completes.
+ * One atomic write, applied to the live image immediately and to the durable image when it
+ * completes.
  */
 export type MemoryChange = (image: RaftGroupImage) => void
 
@@ -87,7 +88,7 @@ export class RaftGroupImage {
   }
 
   /**
-   * Number of chunks already received of this snapshot; undefined when another one or none is being
+   * Returns how many chunks of this snapshot were received, or undefined if it is not being
    * received.
    */
   heldChunks(meta: SnapshotMeta, snapshotId: number): number | undefined {

@@ -54,7 +54,7 @@ export class MemoryDisk {
     return true
   }
 
-  /** The state of a group that a crash now would leave. Read-only. */
+  /** Returns the state in which a crash right now would leave a group. It must not be modified. */
   durable(groupId: string): RaftGroupImage | undefined {
     return this.#images.get(groupId)
   }
@@ -74,7 +74,7 @@ export class MemoryDisk {
     return store
   }
 
-  /** Completes the oldest operation and runs its callback. False when there was none. */
+  /** Completes the oldest operation and runs its callback. Returns false if there is none. */
   complete(): boolean {
     const operation = this.#queue.shift()
     if (operation === undefined) return false
@@ -92,8 +92,8 @@ export class MemoryDisk {
   }
 
   /**
-   * The process crashes: no more callbacks run. Returns the disk for the next process: all synced
-   * writes, and the first `keepUnsynced` of the later ones, completed or not.
+   * Simulates a crash, after which no more callbacks run. Returns the disk for the next process:
+   * all synced writes, and the first `keepUnsynced` of the later writes, completed or not.
    */
   crash(keepUnsynced: number): MemoryDisk {
     this.#dead = true
@@ -265,7 +265,7 @@ class MemoryGroupStore implements ReplicaStore {
     this.#change(image => image.finishInstall(hardState), true, done)
   }
 
-  /** Changes `#image` now, and the others when the write completes. */
+  /** Changes `#image` now, and the other images when the write completes. */
   #change(change: MemoryChange, sync: boolean, done: () => void): void {
     change(this.#image)
     this.#queue(change, sync, () => {

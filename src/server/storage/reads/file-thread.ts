@@ -40,9 +40,9 @@ parentPort.on('message', ({ reads, totalBytes }) => {
 })`
 
 /**
- * Reads parts of files in a thread of its own, which the first read starts. All reads of a turn
- * share one message. In Node's thread pool, each read would wake a thread, which costs several
- * times as much as the read, and the next log write would wait behind them.
+ * Reads parts of files in a thread of its own, which the first read starts. All reads in one event
+ * loop turn share one message. In Node's thread pool, each read would wake a thread, which costs
+ * several times as much as the read, and the next log write would wait behind them.
  */
 export class FileThread {
   #worker: Worker | undefined
@@ -67,7 +67,7 @@ export class FileThread {
     })
   }
 
-  /** Rejects the reads in progress, and all later ones. */
+  /** Rejects all pending and future reads. */
   async close(): Promise<void> {
     this.#isClosed = true
     await this.#worker?.terminate()

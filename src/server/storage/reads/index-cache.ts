@@ -10,7 +10,7 @@ interface Cached {
 export class IndexCache {
   sizeBytes = 0
   readonly #limitBytes: number
-  /** The cached indexes, by table. The next one to evict is first. */
+  /** The cached indexes, keyed by table, in eviction order. */
   readonly #cached = new Map<PlacedTable, Cached>()
 
   constructor(limitBytes: number) {

@@ -60,7 +60,9 @@ export class PointReads {
   /** The next update, if it has not started yet. */
   #nextUpdate: Promise<void> | undefined
 
-  /** LevelDB has just been opened, and has thereby moved its write-ahead logs into tables. */
+  /**
+   * Must be called right after LevelDB opens, when it has moved its write-ahead logs into tables.
+   */
   constructor(options: PointReadsOptions) {
     this.#options = options
     this.#manifest = new ManifestReader(options.directory)
@@ -80,8 +82,8 @@ export class PointReads {
   }
 
   /**
-   * Records the keys of a batch, and must precede the write of each batch. @param hashes `hashOf`
-   * its keys that may be read.
+   * Records a batch's keys. Must be called before each batch is written.
+   * @param hashes the `hashOf` values of the batch's keys that may be read later.
    */
   willWrite(batch: number, hashes: readonly number[], sizeBytes: number): void {
     this.#recent.add(batch, hashes, sizeBytes)
@@ -110,7 +112,7 @@ export class PointReads {
     for (const edit of edits) this.#apply(edit)
     this.#options.metrics.gauge('storage_table_bytes', this.#levels.sizeBytes)
     // The tables contain whole batches, in order, and each batch has a super record. After a loss
-    // of data, they may also have a record with the same number from before the start.
+    // of data, they may also have a record with the same number from before this process started.
     for (const batch of this.#recent.ends()) {
       const key = superKey(batch)
       const found = await this.#search(key, hashOf(key)).catch(() => undefined)
@@ -143,7 +145,10 @@ export class PointReads {
     return this.#counted(this.#options.level.getSync(key))
   }
 
-  /** Like `get`, but without blocking the event loop. The values are not older than the call. */
+  /**
+   * Like `get`, but without blocking the event loop. The values are at least as new as when the
+   * call was made.
+   */
   async getMany(keys: readonly Buffer[]): Promise<(Buffer | undefined)[]> {
     const values = new Array<Buffer | undefined>(keys.length)
     const recent: number[] = []

@@ -1,6 +1,9 @@
 /** The keys of consecutive batches. */
 interface Run {
-  /** The hashes of the keys. Undefined if they are forgotten, so any key may be among them. */
+  /**
+   * The hashes of the keys. Undefined once they have been discarded, in which case the run may
+   * contain any key.
+   */
   hashes: Set<number> | undefined
   lastBatch: number
   sizeBytes: number
@@ -30,8 +33,8 @@ export class RecentKeys {
   }
 
   /**
-   * Records the keys of a batch, and must precede its write. @param batch its sequence, above all
-   * earlier ones.
+   * Records a batch's keys. Must be called before the batch is written.
+   * @param batch the batch's sequence number, which must increase with each call.
    */
   add(batch: number, hashes: readonly number[], sizeBytes: number): void {
     const runs = this.#runs

@@ -38,7 +38,7 @@ export class TableLevels {
     return this.#byNumber.get(table.number) === table
   }
 
-  /** The tables whose range includes a key. Its versions may continue in the next table. */
+  /** The tables whose range includes a key. The key's versions may continue in the next table. */
   covering(key: Buffer): PlacedTable[] {
     const found = this.#levels[0]!.filter(
       ({ smallest, largest }) => compareTo(key, smallest) <= 0 && compareTo(key, largest) >= 0

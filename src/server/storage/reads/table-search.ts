@@ -45,7 +45,7 @@ export function hashOf(key: Buffer): number {
 
 /**
  * Compares `bytes[from … to)` and a key as LevelDB does. A loop is faster than a native call.
- * @param skipped this many bytes at the beginning of the key are left out.
+ * @param skipped the number of leading key bytes to ignore.
  */
 export function compareTo(
   key: Buffer,
@@ -64,14 +64,17 @@ export function compareTo(
 
 /** The index and the Bloom filters of a table. They take about 2% of its size. */
 export class TableIndex {
-  /** For each data block a key at or after its last one, without the common prefix. */
+  /** For each data block, a key at or after the block's last key, without the common prefix. */
   readonly #keys: Buffer
-  /** Where each key begins, and where the last one ends. */
+  /** The start offset of each key, followed by the end offset of the last key. */
   readonly #keyStarts: Uint32Array
-  /** Where each block begins in the file, and where the last one ends. */
+  /** The file offset of each block, followed by the end offset of the last block. */
   readonly #blockStarts: Uint32Array
   readonly #sharedBytes: number
-  /** The filters · the offset of each u32 · the offset of these offsets u32 · a shift u8. */
+  /**
+   * The filter block: the filters, their offsets (u32 each), the offset of that array (u32), and a
+   * shift (u8).
+   */
   readonly #filters: Buffer
   readonly #filterOffsetsAt: number
 
@@ -111,11 +114,11 @@ export class TableIndex {
   /**
    * The only block that can have a key's newest version. Undefined if the table lacks the key,
    * which the filters detect 99% of the time.
-   * @param key in the range of the table.
+   * @param key the key to find, which must be within the table's key range.
    */
   blockOf(key: Buffer, hash: number): Extent | undefined {
     const starts = this.#keyStarts
-    // The last block has all keys after the one before it. Its own key may be heavily truncated.
+    // The last block covers all keys after the previous block. Its index key may be truncated.
     let low = 0
     let high = starts.length - 2
     while (low < high) {
@@ -165,11 +168,11 @@ export function* readIndex(table: PlacedTable): TableRead<TableIndex> {
   const { index, others } = yield* readFrame(table)
   const filters = others.get(filterName)
   if (filters === undefined || index === compressedBlock) throw unsupported(table)
-  // The next read may overwrite the block.
+  // Copy the block, because the next read may overwrite it.
   return new TableIndex(table, Buffer.from(index), yield* readBlock(table, filters))
 }
 
-/** The newest version of a key in a data block. Throws like `readIndex`. */
+/** The newest version of a key in a data block. Throws the same errors as `readIndex`. */
 export function* readVersion(
   table: LiveTable,
   extent: Extent,
@@ -180,7 +183,7 @@ export function* readVersion(
   if (!seek(block, key) || compareTo(key, entryKey, 0, entryKeyEnd) !== 0) return undefined
   const sequence = entryKey.readUIntLE(entryKeyEnd + 1, 6)
   if (entryKey[entryKeyEnd] !== valueType) return { sequence, value: undefined }
-  // A view would keep the whole block in memory.
+  // Copy the value, because a view would keep the whole block in memory.
   return { sequence, value: Buffer.from(reader.raw(reader.remaining)) }
 }
 
@@ -190,8 +193,8 @@ let entryKeyEnd = 0
 const reader = new ByteReader(entryKey)
 
 /**
- * Finds the first entry of a block with this key or a later one. A key's versions are sorted with
- * the newest first. See `entriesOf` in level-table.ts for the layout.
+ * Finds a block's first entry whose key is at or after `key`. A key's versions are sorted newest
+ * first. See `entriesOf` in level-table.ts for the layout.
  */
 function seek(block: Buffer, key: Buffer): boolean {
   const restarts = block.readUInt32LE(block.length - 4)

@@ -24,7 +24,7 @@ import { RingsetError } from '@ringset/core/base/errors.ts'
 
 /** These files stay open and are never replaced, so their inode numbers cannot be reused. */
 const witnesses = ['meta', 'level/LOCK']
-/** Lets a running `rm -r` finish, which would otherwise delete the copy too. */
+/** This delay lets a running `rm -r` finish, which would otherwise delete the copy too. */
 const settleMs = 500
 const descriptors = '/proc/self/fd'
 const deletedSuffix = ' (deleted)'
@@ -113,7 +113,10 @@ export class DirectoryGuard {
     return files.map(({ dev, ino }) => `${dev}/${ino}`).join()
   }
 
-  /** LevelDB creates a write-ahead log before it deletes the last one. A log cleaner does not. */
+  /**
+   * Whether a write-ahead log exists. LevelDB always creates a new log before it deletes the old
+   * log, whereas an external log cleaner just deletes it.
+   */
   #hasLog(): boolean {
     const level = join(this.#directory, 'level')
     if (existsSync(join(level, this.#logName))) return true
@@ -147,7 +150,7 @@ function openFiles(): { link: string; path: string }[] {
     try {
       return { link, path: readlinkSync(link) }
     } catch {
-      // It was closed after the listing.
+      // The file was closed after it was listed.
       return []
     }
   })

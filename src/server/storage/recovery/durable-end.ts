@@ -55,7 +55,7 @@ export async function checkDurableEnd(
   throw damage ?? new RingsetError('DATA_DAMAGED', text, { file: logs.at(-1) })
 }
 
-/** The sweeper's batches have no super record. */
+/** Returns a batch's super record, if any. The sweeper's batches have none. */
 function superOf(batch: Buffer): SuperRecord | undefined {
   const reader = new ByteReader(batch, batchHeaderBytes)
   while (reader.remaining > 0) {

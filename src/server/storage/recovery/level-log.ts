@@ -25,8 +25,8 @@ export interface LogBlock {
 }
 
 /**
- * @param block shorter than `logBlockBytes` at the end of the file, where the last fragment may be
- * incomplete.
+ * @param block the block's bytes. The file's last block may be shorter than `logBlockBytes`, and
+ * its last fragment may be incomplete.
  */
 export function readLogBlock(block: Buffer): LogBlock {
   const fragments: Fragment[] = []
@@ -57,8 +57,9 @@ export function nextRecordAt(end: number): number {
 
 /**
  * The complete records of a log, each with the offsets of its first header and of its end.
- * @param file the log from the beginning of any block on. A record that began earlier is skipped.
- * @param onDamage the rest of the block is lost; not called for an incomplete end of the log.
+ * @param file the log's bytes, starting at any block boundary. A record that began earlier is
+ * skipped.
+ * @param onDamage called when the rest of a block is lost. It is not called for a truncated tail.
  */
 export function* readLogRecords(
   file: Buffer,

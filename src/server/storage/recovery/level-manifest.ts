@@ -86,7 +86,10 @@ export class ManifestReader {
     this.#directory = directory
   }
 
-  /** The complete edits since the last call. Throws like `readManifest`, without losing an edit. */
+  /**
+   * The complete edits since the last call. Throws the same errors as `readManifest`, without
+   * losing an edit.
+   */
   async read(): Promise<ManifestEdit[]> {
     const directory = this.#directory
     this.#path ??= join(directory, (await readFile(join(directory, 'CURRENT'), 'utf8')).trimEnd())

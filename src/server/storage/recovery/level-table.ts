@@ -59,7 +59,10 @@ export async function checkTableFrame(table: LiveTable): Promise<void> {
   }
 }
 
-/** Verifies a whole table in parts, and yields the rows of each. Throws like `checkTableFrame`. */
+/**
+ * Verifies a whole table in parts, and yields the rows of each. Throws the same errors as
+ * `checkTableFrame`.
+ */
 export async function* checkTable(
   table: LiveTable
 ): AsyncGenerator<{ sizeBytes: number; rows: TableRow[] }> {
@@ -184,9 +187,9 @@ function rowsOf(block: Buffer, table: LiveTable, offset: number): TableRow[] {
 }
 
 /**
- * Entries: length shared with the previous key · length of the rest · length of the value, all
- * varint · rest of the key · value. After them the offsets of the complete keys, and their number,
- * each u32.
+ * Parses a block's entries. Each has three varints (the key length shared with the previous key,
+ * the remaining key length and the value length), then the rest of the key, then the value. The
+ * block ends with the offsets of the complete keys and their count, each a u32.
  */
 function entriesOf(block: Buffer, table: LiveTable, offset: number): [Buffer, Buffer][] {
   return parsed(table, offset, () => {

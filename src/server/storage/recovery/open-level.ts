@@ -19,13 +19,13 @@ export interface LevelPlace {
   readonly log: Log
 }
 
-/** Timeout for checking tables before a start, newest first; the scrub checks the others. */
+/** The time budget for checking tables at startup, newest first. The scrub checks the rest. */
 const tableCheckMs = 2_000
 const tablesAtOnce = 8
-/** LevelDB itself rarely rereads a block: see `PointReads`. */
+/** The block cache is small, because LevelDB itself rarely rereads a block: see `PointReads`. */
 const blockCacheBytes = 1024 * 1024
 
-/** The file exists while the database is open, and after a crash. */
+/** Returns the path of a marker file, which exists while the database is open and after a crash. */
 function inUsePath(directory: string): string {
   return `${directory}.in-use`
 }
@@ -76,8 +76,8 @@ export async function mustBeOpenable(place: LevelPlace): Promise<void> {
 }
 
 /**
- * @param blocks checks the data, too: LevelDB may have aborted the process because a compaction had
- * parsed a damaged block, and would do so after each start.
+ * @param blocks if true, also checks the data blocks. LevelDB may have aborted because a compaction
+ * parsed a damaged block, and would abort again after every start.
  */
 async function checkTables({ tables }: LiveFiles, blocks: boolean): Promise<void> {
   const untilMs = performance.now() + tableCheckMs

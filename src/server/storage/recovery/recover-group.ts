@@ -22,17 +22,17 @@ import { mustBeDamage } from '../storage-errors.ts'
 /** A stored group, with the damage that affects only this group. */
 export interface FoundRaftGroup {
   readonly state: RaftGroupState
-  /** False: the group is known from the meta file only. */
+  /** False if the group is known only from the meta file. */
   readonly stored: boolean
   readonly stateChecksum: number
-  /** Records below the start that are not deleted yet. */
+  /** Log records before the start of the log that have not been deleted yet. */
   readonly sweepable: readonly number[]
   readonly damage: string | undefined
-  /** An earlier startup classified the log and rows as `Remains`. */
+  /** Whether an earlier startup classified the log and rows as `Remains`. */
   readonly remains: boolean
-  /** The rows are damaged: they do not match `applied`, or that is unknown. */
+  /** True if the rows are damaged, which means that they do not or may not match `applied`. */
   readonly rowsLost: boolean
-  /** The stored data must be replaced; set by `correct`. */
+  /** Whether the stored data must be replaced. Set by `correct`. */
   corrected: boolean
 }
 
@@ -40,13 +40,13 @@ export interface FoundRaftGroup {
 export interface Loss {
   readonly reason: string
   /**
-   * The remaining data does not match the state at any moment (a batch in the middle is missing),
-   * so the rows are unreliable.
+   * True if the rows are unreliable, because an intermediate batch is missing and the data matches
+   * no single point in time.
    */
   readonly rowsLost: boolean
   /**
-   * The term and vote may be older than those already sent to peers, because part of the directory
-   * is missing or from a different point in time.
+   * True if the term and vote may be older than those already sent to peers, because part of the
+   * directory is missing or from a different point in time.
    */
   readonly promisesLost: boolean
 }
@@ -136,8 +136,8 @@ function judge(
 }
 
 /**
- * A group that is not in the database. Its term and vote may be known, because the meta file is
- * written first.
+ * Creates the state of a group that is not in the database. Its term and vote may be known, because
+ * the meta file is written first.
  */
 export function freshRaftGroup(
   options: RecoverOptions,

@@ -17,7 +17,7 @@ export interface ScrubOptions {
   readonly directory: string
   /** The file that stores the scrub's progress across restarts. */
   readonly statePath: string
-  /** Incarnation of the data; after a loss the scrub starts again. */
+  /** The data's incarnation. If it changes after a data loss, the scrub starts over. */
   readonly incarnation: number
   /** Whether startup found damage and discarded data. */
   readonly wasDamaged: boolean
@@ -25,7 +25,7 @@ export interface ScrubOptions {
   readonly periodMs: number
   readonly log: Log
   readonly metrics: Metrics
-  /** A group is being healed, and the remains of its former copy are not deleted yet. */
+  /** Whether a group is being healed, and the remains of its former copy are not deleted yet. */
   healing(): boolean
   /** Called after each full pass over the directory. */
   onPass(): void
@@ -35,9 +35,9 @@ interface ScrubState {
   incarnation: number
   /** Number of the next file. */
   next: number
-  /** The current pass began with the first file. */
+  /** Whether the current pass began with the first file. */
   whole: boolean
-  /** Wall clock; 0 = never. */
+  /** The wall-clock time at which the last pass finished, or 0 if none has. */
   finishedAtMs: number
   /**
    * Number of damaged files found in the lifetime of the data directory: by the scrub, by reads and
@@ -225,7 +225,7 @@ export class Scrub {
     const { log, metrics } = this.#options
     const state = this.#state
     const file = String(damage.facts.file ?? damage.message)
-    // After a restart the same damage is found again.
+    // Do not count the same damage twice when it is found again after a restart.
     if (state.lastFound !== file) state.found++
     state.lastFound = file
     this.#damage = damage
@@ -258,7 +258,7 @@ export class Scrub {
       isCounted = known.lastFound !== ''
       this.#state = same ? known : { ...known, incarnation, next: -1, whole: false, lastFound: '' }
     } catch {
-      // The file does not exist yet, or is damaged itself. It is only an optimization.
+      // Ignore a missing or damaged state file, which is only an optimization.
     }
     if (wasDamaged && !isCounted) this.#state.found++
     metrics.gauge('storage_scrub_finished_ms', this.#state.finishedAtMs)

@@ -6,7 +6,7 @@ import { decodeSuper, type SuperRecord } from '../super-codec.ts'
 
 /** Information about the batches from the super records. */
 export interface FoundSupers {
-  /** The newest readable one. */
+  /** The newest readable super record. */
   readonly newest: SuperRecord | undefined
   /** Set when a batch between the floor and the newest is missing or damaged. */
   readonly gap: string | undefined

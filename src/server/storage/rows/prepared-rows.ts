@@ -1,9 +1,9 @@
 import type { WriteBatch } from '../write-batch.ts'
 import type { StoredRows } from './stored-rows.ts'
 
-/** About a millisecond of work. */
+/** The number of rows per slice, which is about a millisecond of work. */
 export const sliceRows = 192
-/** A busy process has long event loop turns, and must not fall behind its changes. */
+/** The limit on slices, so that a busy process with long event loop turns does not fall behind. */
 const slicesMax = 24
 
 /**

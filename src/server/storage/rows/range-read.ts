@@ -25,7 +25,7 @@ export class RangeReads {
   readonly #reading = new Set<Promise<void>>()
   #closed = false
 
-  /** @param unreadable rows cannot be read back; stops the process. */
+  /** @param unreadable called when rows cannot be read back. It stops the process. */
   constructor(
     level: Level,
     passesOver: RangeReadParts['passesOver'],
@@ -114,7 +114,7 @@ async function* slicesOf(
 
 /**
  * LevelDB skips an unreadable block, and reports it only at the end of an iteration. So the keys up
- * to the last one are reread.
+ * to `last` are reread.
  */
 async function mustBeWhole(
   { level, prefix, passesOver }: RangeReadParts,

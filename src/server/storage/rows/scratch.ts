@@ -1,8 +1,8 @@
 const sharedBytes = 1_024
 
 /**
- * Scratch memory for short-lived bytes. Views are cached, because creating one costs as much as a
- * row.
+ * Scratch memory for short-lived bytes. Views are cached, because creating a view costs as much as
+ * processing a row.
  */
 export class Scratch {
   readonly #memory = Buffer.allocUnsafeSlow(sharedBytes)

@@ -16,21 +16,23 @@ export class SmallRows {
   quarantine = false
   standing = false
 
-  /** @param fresh the database has no data for the group yet. */
+  /** @param fresh true if the database has no data for the group yet. */
   constructor(state: RaftGroupState, meta: MetaFile, fresh: boolean) {
     this.#state = state
     this.#meta = meta
     this.hardState = this.progress = this.logStart = fresh
   }
 
-  /** All rows have to be written: the recovery has corrected them. */
+  /** Marks all rows for writing, after recovery has corrected them. */
   markAll(): void {
     this.hardState = this.progress = this.logStart = this.install = this.quarantine = true
     this.membership = this.#state.membership !== undefined
     this.standing = this.#state.standing !== undefined
   }
 
-  /** @param installedChunks chunks of the current snapshot with all their rows stored. */
+  /**
+   * @param installedChunks how many of the current snapshot's chunks have all their rows stored.
+   */
   stage(batch: WriteBatch, installedChunks: number): void {
     const isRare = this.membership || this.install || this.quarantine || this.standing
     if (isRare || this.hardState || this.progress || this.logStart) {

@@ -62,7 +62,10 @@ export class LevelSnapshotSource implements SnapshotSource {
     await this.#iterator.close()
   }
 
-  /** True when no rows are left. A row larger than `maxBytes` is a chunk of its own. */
+  /**
+   * Fills a chunk, and returns true if no rows are left. A row larger than `maxBytes` is a chunk of
+   * its own.
+   */
   async #fill(writer: ChunkWriter, maxBytes: number): Promise<boolean> {
     for (;;) {
       while (this.#at < this.#rows.length) {

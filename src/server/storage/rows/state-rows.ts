@@ -31,9 +31,7 @@ export interface Quarantine {
 
 export interface Identity {
   readonly node: string
-  /**
-   * Random; changes when the data is lost. After a change a peer may not rely on earlier messages.
-   */
+  /** A random id that changes when data is lost. Peers must then not rely on earlier messages. */
   readonly incarnation: number
 }
 

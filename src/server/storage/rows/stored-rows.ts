@@ -6,7 +6,7 @@ import { rowDamaged, unseal } from '../seal.ts'
 import type { WriteBatch } from '../write-batch.ts'
 import { Scratch } from './scratch.ts'
 
-/** Reading the clock costs as much as one or two rows. */
+/** The number of rows between clock reads. Reading the clock costs as much as one or two rows. */
 const rowsBetweenLooks = 32
 
 const keyScratch = new Scratch()
@@ -34,14 +34,14 @@ export class StoredRows {
     return this.#reads.isAbsent(this.#rowKey(key))
   }
 
-  /** Like `get`, in another thread. */
+  /** Like `get`, but reads in another thread. */
   async getMany(keys: readonly string[]): Promise<(Buffer | undefined)[]> {
     const rowKeys = keys.map(key => Buffer.from(this.#rowKey(key)))
     const stored = await this.#reads.getMany(rowKeys)
     return stored.map((value, i) => checked(keys[i]!, rowKeys[i]!, value))
   }
 
-  /** @param value undefined deletes the row. */
+  /** @param value the row's new value, or undefined to delete the row. */
   stage(batch: WriteBatch, key: string, value: Buffer | undefined): void {
     const rowKey = this.#rowKey(key)
     batch.rowHashes.push(hashOf(rowKey))
@@ -61,8 +61,8 @@ export class StoredRows {
   }
 
   /**
-   * Moves rows into the batch until the time is up, but always at least a few. For rows that need
-   * not be written in one batch.
+   * Moves rows into the batch until the time is up, but always at least a few. Use this for rows
+   * that need not be written in one batch.
    */
   stageSome(batch: WriteBatch, rows: (readonly [string, Buffer])[], forMs: number): void {
     const untilMs = performance.now() + forMs
@@ -74,7 +74,10 @@ export class StoredRows {
     rows.splice(0, taken)
   }
 
-  /** Valid until the next call. For ASCII, a loop is faster than a call into native code. */
+  /**
+   * Builds a database key, which is valid until the next call. For ASCII, a loop is faster than a
+   * call into native code.
+   */
   #rowKey(key: string): Buffer {
     const { prefix } = this
     const rowKey = keyScratch.take(prefix.length + key.length)

@@ -38,7 +38,7 @@ export class Sweeper {
   /**
    * Frees the space of deleted log records. New records have higher keys, so LevelDB moves the old
    * files to its lowest level unread, and rarely merges them with their deletions.
-   * @param range all deleted records of a log.
+   * @param range the key range that covers all of a log's deleted records.
    */
   logDeleted({ gte, lt }: KeyRange): void {
     this.#add(async () => {
@@ -57,8 +57,8 @@ export class Sweeper {
 
   /**
    * Records the deletion of individual rows in a range. LevelDB frees their space only as new data
-   * arrives, so the range is compacted once they are a quarter of it. That rewrites at most three
-   * bytes for each one that it frees.
+   * arrives, so the range is compacted once deleted rows make up a quarter of it. That rewrites at
+   * most three bytes per byte freed.
    */
   rowsDeleted(range: KeyRange, sizeBytes: number): void {
     const key = range.gte.toString('latin1')
@@ -119,7 +119,7 @@ export class Sweeper {
   }
 
   /**
-   * Each slice begins at the first remaining key after the previous one. Otherwise LevelDB would
+   * Each slice begins at the first remaining key after the previous slice. Otherwise LevelDB would
    * iterate over all deleted keys.
    */
   async #sweep({ gte, lt }: KeyRange, compact: boolean): Promise<void> {

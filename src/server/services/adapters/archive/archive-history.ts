@@ -35,7 +35,9 @@ const pageRepliesMax = 20_000
 /** The number of rows examined per erasure step. */
 const erasedRows = 256
 
-/** The gaps of the ranges. Throws UnrecordedGaps if any other message is missing. */
+/**
+ * Returns the recorded gaps in the ranges. Throws UnrecordedGaps if any other message is missing.
+ */
 export async function checkRanges(
   { sql, foreignFrom }: Snapshot,
   ranges: readonly SessionRange[]
@@ -49,8 +51,8 @@ export async function checkRanges(
 }
 
 /**
- * The last message that has left the routers. A rewound archive lacks it whenever it lacks a recall
- * that has left them, so each read checks it.
+ * Returns the last message that the routers have dropped. Every read checks for it, because a
+ * rewound archive that is missing a dropped recall is also missing this message.
  */
 export function lastArchived({ session, first }: { session: string; first: number }): SessionRange {
   return { session, from: first - 1, to: first - 1 }
@@ -102,7 +104,9 @@ export async function readHistory(snapshot: Snapshot, query: ArchiveQuery): Prom
   return { messages, amendments, replies: threads.replies, newest, isComplete }
 }
 
-/** The replies to the first of these messages, and the messages that they cover. */
+/**
+ * Reads the replies to as many of these roots as fit in a page, and reports which roots it covered.
+ */
 async function repliesTo({ sql }: Snapshot, session: string, roots: readonly number[]) {
   const replies = await sql<{ root: number; msgid: number; from: string; withheld: boolean }>(
     `SELECT root, msgid, sender AS "from", withheld
@@ -129,7 +133,9 @@ async function breaksFor({ sql }: Snapshot, gaps: readonly Gap[]) {
   }))
 }
 
-/** The amendments of the first of these messages, and the last message that they cover. */
+/**
+ * Reads the amendments for as many targets as fit in a page, and reports the last target covered.
+ */
 async function amendmentsOf(
   { sql, foreignFrom }: Snapshot,
   session: string,
@@ -155,7 +161,7 @@ async function amendmentsOf(
   return { amendments: found.map(({ encoded }) => encoded), to }
 }
 
-/** What a user has written among the first rows of a range, and one reaction to each of them. */
+/** Finds a user's messages among the first rows of a range, along with one reaction to each. */
 export async function findSent(snapshot: Snapshot, range: SenderRange): Promise<SenderPage> {
   const { sql, isOwn } = snapshot
   const { session, uid, from, to } = range
@@ -185,7 +191,7 @@ export async function findSent(snapshot: Snapshot, range: SenderRange): Promise<
   return { withdrawals, hasGaps: gaps.length > 0, next: last + 1 }
 }
 
-/** Session → its newest row; 0 if it has none. */
+/** Maps each session to the msgid of its newest row, or to 0 if it has no rows. */
 export async function newestRows(
   { sql }: Snapshot,
   sessions: readonly string[]

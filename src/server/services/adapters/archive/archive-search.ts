@@ -45,7 +45,10 @@ export async function searchArchive(
   return { archivedTo, candidates, isComplete, hasGaps }
 }
 
-/** Only readable messages count: a page's position would reveal that another one matches. */
+/**
+ * Considers only readable messages, because the page cursor would otherwise reveal that an
+ * unreadable message matches.
+ */
 function findCandidates(sql: Sql, query: CandidateQuery): Promise<CandidateRow[]> {
   const { uid, keys, ranges, after, limit } = query
   const follows = `AND (sent_at < $8 OR sent_at = $8 AND
@@ -79,7 +82,7 @@ function findCandidates(sql: Sql, query: CandidateQuery): Promise<CandidateRow[]
   )
 }
 
-/** The messages and their amendments. `n`: the number of the candidate, from 1. */
+/** Reads the messages and their amendments. `n` is the candidate's 1-based index. */
 function readCandidates(sql: Sql, found: readonly CandidateRow[]) {
   const select = `SELECT n, msgid, target, encoded
     FROM unnest($1::text[], $2::bigint[]) WITH ORDINALITY AS c (conversation, id, n)

@@ -63,7 +63,10 @@ export class Archive {
     }
   }
 
-  /** Only for a cluster in production. After a failure, the next call checks the server again. */
+  /**
+   * Runs a write transaction. Only a production cluster may write. After a failure, the next call
+   * checks the server again.
+   */
   async write<T>(work: (sql: Sql) => Promise<T>): Promise<T> {
     const { cluster } = this
     try {
@@ -84,7 +87,7 @@ export class Archive {
     }
   }
 
-  /** Checks the server and migrates the schema. That is undone if `work` rejects. */
+  /** Checks the server and migrates the schema. The migration is rolled back if `work` rejects. */
   prepare<T>(work: (sql: Sql) => Promise<T>): Promise<T> {
     return this.database.transaction('write', async sql => {
       await checkServer(sql)

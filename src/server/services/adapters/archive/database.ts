@@ -8,7 +8,7 @@ export interface DatabaseOptions {
   readonly schema: string
   /** The timeout for a statement, and for acquiring a connection. */
   readonly timeoutMs: number
-  /** Default: `connectionsMax`. */
+  /** The pool size. Default: `connectionsMax`. */
   readonly connections?: number
 }
 
@@ -20,10 +20,11 @@ export type Sql = <Row extends pg.QueryResultRow>(
 
 const connectionsMax = 8
 /**
- * The server cancels a slow statement. The client gives up only if that response is missing too.
+ * The client's extra wait after the statement timeout. The server normally cancels a slow
+ * statement, so the client gives up only if that response never arrives.
  */
 const answerMs = 2_000
-/** The server releases the locks of a node that has stopped within a transaction. */
+/** The idle transaction timeout, after which the server releases the locks of a stalled node. */
 const idleMs = 30_000
 
 const modes = {
@@ -46,7 +47,7 @@ export class Database {
     this.#options = options
   }
 
-  /** Commits if `work` resolves. Rejects with its error, or with that of the driver. */
+  /** Commits if `work` resolves. Rejects with the error from `work` or from the driver. */
   async transaction<T>(mode: keyof typeof modes, work: (sql: Sql) => Promise<T>): Promise<T> {
     const { schema, timeoutMs } = this.#options
     if (this.#isClosed) throw new Error('the connections to the archive are closed')
@@ -105,11 +106,13 @@ export class Database {
   }
 }
 
-/** One array for each of the fields: the arguments of `unnest`. */
+/** Transposes the items into one array per field, for use as the arguments of `unnest`. */
 export function arraysOf<T>(items: readonly T[], ...fields: (keyof T)[]): unknown[][] {
   return fields.map(field => items.map(item => item[field]))
 }
 
-/** Whether the database lacks a table: it is new, or was emptied. */
+/**
+ * Whether the error reports a missing table, which means that the database is new or was emptied.
+ */
 export const isMissingTable = (error: unknown): boolean =>
   error instanceof pg.DatabaseError && error.code === '42P01'

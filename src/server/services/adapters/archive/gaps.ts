@@ -27,7 +27,10 @@ export class UnrecordedGaps extends RingsetError {
 /** One statement examines about this many rows. */
 const examinedRows = 200_000
 
-/** The ranges in the first three parameters; see `rangeArrays`. `n` counts them from 1. */
+/**
+ * The SQL for the ranges passed as the first three parameters (see `rangeArrays`). `n` is each
+ * range's 1-based index.
+ */
 export const givenRanges =
   'unnest($1::text[], $2::bigint[], $3::bigint[]) WITH ORDINALITY AS r (id, low, high, n)'
 export const rangeArrays = (ranges: readonly SessionRange[]): unknown[][] =>
@@ -40,7 +43,7 @@ const gapMessages = `least(last - first, last % ${eraMessages}) + 1`
 
 /**
  * The parts of the ranges that have no rows. The msgids that a break skips are not missing.
- * @param foreignFrom a break from this msgid on belongs to another timeline and is ignored.
+ * @param foreignFrom breaks at or after this msgid belong to another timeline, and are ignored.
  */
 export async function findHoles(
   sql: Sql,
@@ -84,7 +87,7 @@ export function gapsIn(sql: Sql, ranges: readonly SessionRange[]): Promise<Gap[]
   return sql<Gap>(`${select} ORDER BY 1, 2`, rangeArrays(ranges))
 }
 
-/** The parts of the gaps that lie in a hole; undefined unless they cover it. */
+/** Clips the gaps to a hole. Returns undefined unless they cover the whole hole. */
 export function explain(hole: SessionRange, gaps: readonly Gap[]): Gap[] | undefined {
   const parts: Gap[] = []
   let from = hole.from
@@ -131,7 +134,7 @@ async function insertGaps(sql: Sql, gaps: readonly Gap[]): Promise<void> {
   )
 }
 
-/** The next gaps that are not `deleted`, after the one given. */
+/** Lists the gaps that follow `after`, excluding `deleted` gaps. */
 export function listGaps(sql: Sql, after: SessionRange | undefined, limit: number): Promise<Gap[]> {
   return sql<Gap>(
     `SELECT ${gapColumns} FROM gaps WHERE (conversation, first) > ($1, $2) AND state <> 'deleted'

@@ -115,7 +115,9 @@ const removal = (table: string, condition = 'true'): string =>
        LIMIT ${movedRows}) AS page LIMIT ${movedRows})
    RETURNING ${names}`
 
-/** Runs the statements, the first of which is named `removed`. Returns true if no rows are left. */
+/**
+ * Runs the SQL statements, the first of which is named `removed`. Returns true if no rows are left.
+ */
 async function moveSome(
   sql: Sql,
   statements: string,
@@ -135,7 +137,8 @@ export function deleteSome(sql: Sql, ranges: readonly SessionRange[]): Promise<b
 
 /**
  * Like `deleteSome`, for messages that the cluster does not have. They may be the only copy.
- * @param formerOwner the cluster that has them; empty if a break has ended their timeline.
+ * @param formerOwner the cluster that has these messages, or an empty string if a break ended their
+ * timeline.
  */
 export function abandonSome(
   sql: Sql,
@@ -173,5 +176,5 @@ function textColumn(message: Message): string | null {
   return text === undefined ? null : withoutNul(text)
 }
 
-/** PostgreSQL's text type cannot contain this character. `encoded` keeps it. */
+/** Replaces NUL, which PostgreSQL's text type cannot store. The `encoded` column preserves it. */
 const withoutNul = (text: string): string => text.replaceAll('\0', '\ufffd')

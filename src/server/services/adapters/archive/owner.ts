@@ -23,7 +23,10 @@ export interface Owner {
   readonly replaced: readonly string[]
 }
 
-/** Throws FORMAT_TOO_OLD. @param locks a takeover waits for the end of this transaction. */
+/**
+ * Throws FORMAT_TOO_OLD. @param locks if true, locks the row, so that a takeover must wait for this
+ * transaction.
+ */
 export async function readOwner(sql: Sql, locks = false): Promise<Owner | undefined> {
   const [row] = await sql<Owner>(`SELECT * FROM cluster ${locks ? 'FOR SHARE' : ''}`)
   if (row === undefined) return undefined
@@ -53,7 +56,7 @@ export const isOwnedBy = ({ id, timeline }: Owner, { clusterId }: Identity): boo
   id === clusterId && timeline.at(-1)!.id === clusterId
 
 /**
- * The lowest msgid that may belong to a cluster from which this one does not descend. Throws
+ * The lowest msgid that may belong to a cluster from which this cluster does not descend. Throws
  * ARCHIVE_FOREIGN if they share no history.
  */
 export function foreignFrom({ id, timeline }: Owner, cluster: Identity): number {

@@ -12,7 +12,7 @@ interface StoredPosition extends ArchivePosition {
   readonly msgid: number | null
 }
 
-/** Slot → how much of it the archive has. */
+/** Returns how far each slot has been archived. */
 export async function readPositions(
   sql: Sql,
   slots: readonly number[],
@@ -29,8 +29,8 @@ export async function readPositions(
 }
 
 /**
- * Stores the positions after a batch. Call it before the messages are written, in their
- * transaction. Throws ARCHIVE_BEHIND if the archive lacks what precedes the batch.
+ * Stores the positions after a batch. Must be called before the messages are written, in the same
+ * transaction. Throws ARCHIVE_BEHIND if earlier messages are missing from the archive.
  */
 export async function advancePositions(
   sql: Sql,
@@ -70,7 +70,9 @@ export async function advancePositions(
   )
 }
 
-/** These slots lack rows despite their positions. Their leaders then refill them. */
+/**
+ * Deletes the positions of slots that turn out to be missing rows, so their leaders refill them.
+ */
 export async function dropPositions(sql: Sql, slots: readonly number[]): Promise<void> {
   await sql('DELETE FROM positions WHERE slot = ANY ($1) AND scan_after IS NULL', [slots])
 }

@@ -17,7 +17,10 @@ interface ArchiveHost {
   view(): TableView
   /** Handles a result as an event of the router. */
   run(event: () => void): void
-  /** Another cluster has taken over. @param knownEpoch of the table before the owner was read. */
+  /**
+   * Called when another cluster has taken over.
+   * @param knownEpoch the routing table's epoch from before the owner was read.
+   */
   onReplaced(knownEpoch: number): void
 }
 
@@ -72,7 +75,7 @@ export class RouterArchive implements ArchivePort {
 
   prove(ranges: readonly SessionRange[], done: Done<ReadonlySet<string>>): void {
     const proven = this.#asOwner(async ({ sql }) => {
-      // It may be the wrong database, which must not receive the only copy of new messages.
+      // This may be the wrong database, which must not receive the only copy of new messages.
       if ((await countMissing(sql)) > 0) throw new RingsetError('ARCHIVE_INCOMPLETE')
       const lacking = (await findHoles(sql, ranges)).map(({ session }) => session)
       this.#requestRefill(lacking)
@@ -146,7 +149,9 @@ export class RouterArchive implements ArchivePort {
   }
 }
 
-/** The archive lacks rows of these sessions. After a failure, the next read reports them again. */
+/**
+ * Requests a refill for sessions with missing rows. If this fails, the next read requests it again.
+ */
 export async function requestRefill(
   archive: Archive,
   view: TableView,

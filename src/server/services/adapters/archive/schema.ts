@@ -5,8 +5,9 @@ import { readOwner } from './owner.ts'
 
 /**
  * The statements that bring the schema from one version to the next. Add a change at the end, and
- * never alter the result of a released one. Each statement is idempotent and takes constant time.
- * Nodes of the previous release still write during an upgrade, so a new column needs a default.
+ * never alter the result of a released migration. Each statement is idempotent and takes constant
+ * time. Nodes of the previous release still write during an upgrade, so a new column needs a
+ * default.
  */
 const migrations: readonly (readonly string[])[] = [
   [
@@ -121,10 +122,10 @@ export async function migrate(sql: Sql, schema: string): Promise<void> {
   )
   // Throws if the archive format is too old.
   if (hasOwner) await readOwner(sql)
-  // A user who may not create schemas is refused even if the schema exists.
+  // Check first, because a user without permission is refused even if the schema already exists.
   const known = await sql('SELECT 1 FROM pg_namespace WHERE nspname = $1', [schema])
   if (known.length === 0) await sql(`CREATE SCHEMA ${pg.escapeIdentifier(schema)}`)
-  // Readers wait behind a statement that waits for a lock.
+  // Limit the lock wait, because readers queue behind a statement that is waiting for a lock.
   await sql("SET LOCAL lock_timeout = '1s'")
   for (const [i, statements] of migrations.entries()) {
     for (const statement of statements) await sql(statement)

@@ -28,7 +28,7 @@ import {
 const { edit, recall, reaction, unreaction } = messageKinds
 const rewrittenRows = 200
 
-/** Adds the messages that are new, and applies them to earlier ones. A retry has no effect. */
+/** Inserts new messages, and applies their effects to earlier messages. Idempotent. */
 export async function storeMessages(sql: Sql, rows: readonly Decoded[]): Promise<void> {
   await putRows(
     sql,
@@ -58,7 +58,7 @@ export async function storeMessages(sql: Sql, rows: readonly Decoded[]): Promise
 /**
  * Adds those messages of a backup that lie in a gap. A gap is recorded after its conversation's
  * tombstones, so the archive has all recalls that are newer than the backup.
- * @returns the count.
+ * @returns the number of messages added.
  */
 export async function fillGaps(sql: Sql, rows: readonly Decoded[]): Promise<number> {
   const places = rows.map(({ session, message: { msgid } }) => ({
@@ -104,7 +104,10 @@ async function eraseAgain(sql: Sql, rows: readonly Decoded[]): Promise<void> {
   await eraseTargets(sql, recalls.map(decoded))
 }
 
-/** Applies the sender's erasure to a message. The erasure could not find it in a gap. */
+/**
+ * Applies the sender's erasure to a message. The original erasure missed the message, because it
+ * was in a gap.
+ */
 export function afterErasure(row: Decoded, erasedAtMs: number): Decoded {
   const { session, message } = row
   if (message.atMs > erasedAtMs || isRecalled(message)) return row
@@ -175,7 +178,7 @@ async function applyTimer(sql: Sql, session: string, timer: Disappearance): Prom
   }
 }
 
-/** Changes the rows of a session that meet a condition, whose parameters begin at `$3`. */
+/** Rewrites a session's rows that match `condition`. The condition's parameters start at `$3`. */
 async function rewrite(
   sql: Sql,
   session: string,

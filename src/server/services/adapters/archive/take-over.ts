@@ -22,7 +22,7 @@ const sweptSessions = 200
 const unusedEra = 2 ** 20
 const endless = Number.MAX_SAFE_INTEGER
 
-/** Waits for the transactions of the former owner, and refuses all its later ones. */
+/** Waits for the former owner's open transactions, and blocks it from starting any more. */
 export function fence(archive: Archive): Promise<void> {
   const { cluster } = archive
   return archive.prepare(async sql => {
@@ -47,7 +47,7 @@ export function fence(archive: Archive): Promise<void> {
   })
 }
 
-/** A transaction between `fence` and `finish`. Throws ARCHIVE_NOT_OWNED. */
+/** Runs a transaction between `fence` and `finish`. Throws ARCHIVE_NOT_OWNED. */
 export function whileFenced<T>(
   archive: Archive,
   work: (sql: Sql, owner: Owner) => Promise<T>
@@ -97,7 +97,7 @@ export function sweep(
   })
 }
 
-/** One index seek per conversation. */
+/** Lists the next conversations, using one index seek for each. */
 async function nextSessions(sql: Sql, after: string): Promise<string[]> {
   const next = (id: string): string =>
     `(SELECT min(conversation) FROM messages WHERE conversation > ${id})`

@@ -65,7 +65,7 @@ export class Exporter {
     for (const lane of this.#errors.keys()) void this.#runLane(lane)
   }
 
-  /** A batch in progress is not confirmed, so the next exporter retries it. */
+  /** A batch in progress is not acknowledged, so the next exporter retries it. */
   stop(): void {
     this.#stop.abort()
   }
@@ -135,7 +135,7 @@ export class Exporter {
     }
   }
 
-  /** After a failure, the result is the pause that the receiver has asked for, or 0. */
+  /** Delivers a batch. On failure, returns the backoff that the receiver requested, or 0. */
   async #deliver(
     lane: number,
     batch: Batch
@@ -163,7 +163,7 @@ export class Exporter {
     }
   }
 
-  /** What the leader stores with the confirmation. */
+  /** Returns the outcomes that the leader stores along with the acknowledgement. */
   #outcomesOf({ resent = [] }: Batch, reported: readonly EventOutcome[]): EventOutcome[] {
     const { config, log } = this.#options
     const refused = reported.filter(({ outcome }) => outcome === 'refused')
@@ -178,7 +178,7 @@ export class Exporter {
     return [...last.values()]
   }
 
-  /** False once the exporter has stopped. */
+  /** Sleeps, and returns false if the exporter has stopped. */
   async #wait(delayMs: number): Promise<boolean> {
     const { signal } = this.#stop
     if (delayMs > 0) await sleep(delayMs, undefined, { ref: false })

@@ -10,7 +10,7 @@ import { slotTotal } from '@ringset/core/protocol/table/slot-of.ts'
 import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
 import type { CallSet } from './exporter.ts'
 
-/** Attempts for slots that are moving to another set. */
+/** The maximum number of attempts for slots that are moving to another set. */
 const replayRounds = 20
 const replayPauseMs = 200
 const pageEvents = 1_000
@@ -26,8 +26,8 @@ export class JournalReader {
   }
 
   /**
-   * The next events by time. `more`: ask again without a pause.
-   * @param after for each slot, the last position that the caller has; 0 to begin at `fromMs`.
+   * Reads the next events in time order. If `more` is true, the caller should read again at once.
+   * @param after the last position that the caller has for each slot, or 0 to start at `fromMs`.
    */
   async read(
     fromMs: number,
@@ -63,7 +63,7 @@ export class JournalReader {
 
   /**
    * Acts on the given dead letters, or on all of them if no positions are given.
-   * @returns the count, and the first ones of each set.
+   * @returns the number of dead letters, and the first few from each set.
    */
   async actOnDeadLetters(
     sink: string,

@@ -115,7 +115,7 @@ export class RequestLog {
       } catch (error) {
         if (signal.aborted) return
         this.#failures.warn(config.id, { sink: config.id, reason: reasonOf(error) })
-        // The receiver may refuse this batch because of its content, and accept the next one.
+        // If the queue is full, drop this batch. The receiver may be refusing only its content.
         if (waiting.length >= waitingMax) {
           waiting.splice(0, batch.length)
           this.#ports.metrics.count('request_log_dropped_total', batch.length)

@@ -22,7 +22,7 @@ export interface Delivery {
 /** The driver for one kind of receiver. Its calls settle within the sink's timeout. */
 export interface Sink {
   /**
-   * Resolves when the receiver has stored the events that concern it, with their number. One
+   * Resolves with the number of relevant events once the receiver has stored them. One
    * conversation's events must reach it in order, even if the call fails halfway.
    */
   deliver(
@@ -51,7 +51,7 @@ export function selected(config: SinkConfig, events: readonly JournalEvent[]): P
   return chosen
 }
 
-/** @param refusals id → reason, in a few words of ASCII. */
+/** @param refusals a short ASCII reason for each refused event, keyed by event id. */
 export function deliveryOf(
   sent: readonly PublicEvent[],
   refusals: ReadonlyMap<string, string>

@@ -21,10 +21,10 @@ export class HealthCheck {
   #dueAtMs = 0
   /** The number of consecutive checks that contradicted the current state. */
   #contradictions = 0
-  /** Before the first check and after a failed request, a single check decides. */
+  /** If true, one check decides the state. This holds at the start and after a failed request. */
   #isInDoubt = true
 
-  /** @param probe rejects if the endpoint is unhealthy. It must have a timeout. */
+  /** @param probe rejects if the endpoint is unhealthy. It must enforce its own timeout. */
   constructor(probe: () => Promise<void>) {
     this.#probe = probe
   }
@@ -50,7 +50,10 @@ export class HealthCheck {
     this.#isInDoubt = true
   }
 
-  /** Whether the endpoint is still up after a failed request. An earlier check cannot tell. */
+  /**
+   * Whether the endpoint is still up after a failed request. Checks that started earlier are
+   * ignored.
+   */
   async hasSurvived(): Promise<boolean> {
     this.doubt()
     await this.#running

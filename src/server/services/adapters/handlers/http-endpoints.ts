@@ -77,7 +77,10 @@ export class HttpEndpoints {
     for (const { handler } of this.#served.values()) handler.close()
   }
 
-  /** Offers all endpoints, including those that are down. A changed or removed one drains first. */
+  /**
+   * Offers all endpoints, including those that are down. A changed or removed endpoint drains
+   * first.
+   */
   #offer(): void {
     const endpoints = this.#gateway.isProduction() ? this.#config.handlers.endpoints : []
     const listed = endpoints.map((config, i) => this.#servedOf(config, i))

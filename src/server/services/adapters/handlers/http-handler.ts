@@ -82,7 +82,7 @@ export class HttpHandler {
     } catch (error) {
       this.#warn(error)
       if (!proxyFailures.includes(answer.status)) return plainResult('failed')
-      // This is not the handler's result, so a retry of the key after the repair must not get it.
+      // This is not the handler's result, so a later retry with the same key must not receive it.
       return plainResult('failed', (await this.health.hasSurvived()) ? 'later' : 'lost')
     }
   }
@@ -121,7 +121,7 @@ export class HttpHandler {
   }
 }
 
-/** The id of a request, equal for all its attempts, even through other gateways. */
+/** Returns a request id that is the same for all attempts, even through different gateways. */
 function idOf({ uid, name, mode, id }: Handle): string {
   const identity = JSON.stringify([uid, name, mode === 'keyed', id])
   return createHash('sha256').update(identity).digest('base64url')

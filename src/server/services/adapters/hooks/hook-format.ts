@@ -121,12 +121,12 @@ function withChangedLabels(content: Content, change: (label: Label) => string): 
     title: changed('preview.title', preview.title),
     description: changed('preview.description', preview.description)
   }
-  // The server gives this type to a stream that was interrupted.
+  // The server gives `interruptedType` to a stream that was interrupted.
   const isChosen = customType !== undefined && customType !== interruptedType
   return {
     ...content,
     files: files?.map(file => ({ ...file, name: changed('file.name', file.name) })),
-    // A rewritten address would lead to another page.
+    // Drop the preview if the hook rewrote its URL, because it would lead to a different page.
     preview: shown?.url === preview?.url ? shown : undefined,
     forwarded: forwarded && { ...forwarded, from: changed('forwarded.from', forwarded.from) },
     customType: isChosen ? changed('customType', customType) : customType
@@ -146,8 +146,8 @@ export function labelsOf(content: Content): Label[] {
 }
 
 /**
- * Combines the verdict about a message with those about the labels that it keeps.
- * @param byLabel by `labelKey`.
+ * Combines a message's verdict with the verdicts for the labels that it keeps.
+ * @param byLabel the label verdicts, keyed by `labelKey`.
  */
 export function withLabels(
   verdict: HookVerdict,

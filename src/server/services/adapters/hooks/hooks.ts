@@ -46,7 +46,10 @@ export class HookService {
     metrics.count('hook_failures_total', 0)
   }
 
-  /** Throws CONFIG_INVALID. @param config has `url` or `module`, and is updated in place. */
+  /**
+   * Throws CONFIG_INVALID. @param config the live hook configuration, which must have `url` or
+   * `module`.
+   */
   static async start(config: HookConfig, log: Log, metrics: Metrics): Promise<HookService> {
     const { url, secretFile, module } = config
     const driver = url ? new HttpHook(url, secretFile!, log) : await ModuleHook.load(module!)
@@ -121,7 +124,7 @@ export class HookService {
   }
 }
 
-/** It includes the body: a user can send other content under the id of a refused message. */
+/** The id covers the body, because a user can reuse a refused message's id for other content. */
 function idOf(message: HookedMessage): string {
   const { kind, field, place, uid, deviceId, clientMsgId, target, type, body } = message
   const fields = JSON.stringify([field ?? kind, place, uid, deviceId, clientMsgId, target, type])

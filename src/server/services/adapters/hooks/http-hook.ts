@@ -8,7 +8,7 @@ import { parseWebhookSecrets, webhookHeaders } from '#config/secrets.ts'
 import type { HookRequest } from './hook-format.ts'
 
 const answerBytes = 2 * 1024 * 1024
-/** Exceeds any `hook.timeoutMs`, which aborts a call through its signal. */
+/** A backstop that exceeds any `hook.timeoutMs`. That setting aborts a call through its signal. */
 const timeoutMs = 5_000
 
 /** Calls a hook with a signed POST. It neither retries a request nor follows a redirect. */
@@ -36,7 +36,7 @@ export class HttpHook {
     try {
       return parseExactJson(await textOfBody(answer.body, answer.headers['content-type']))
     } catch (fault) {
-      // The action still applies: the failure policy could allow what the hook has refused.
+      // Still apply the action, or the failure policy could allow what the hook refused.
       const { action, reason } = parseJson<Record<string, unknown>>(answer.body.toString()) ?? {}
       if (action === undefined) throw new Error('the response is not JSON')
       if (action === 'rewrite') return new RingsetError('HOOK_FAILED', undefined, {}, fault)

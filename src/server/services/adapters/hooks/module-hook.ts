@@ -4,7 +4,8 @@ import { RingsetError, reasonOf } from '@ringset/core/base/errors.ts'
 import type { HookRequest } from './hook-format.ts'
 
 /**
- * A message without a request is a probe, and is answered immediately. So is the start, with id 0.
+ * The worker's code. A message without a request is a probe, which is answered immediately. The
+ * worker reports its startup as a reply with id 0.
  */
 const workerCode = `
 import('node:worker_threads').then(async ({ parentPort, workerData }) => {
@@ -40,7 +41,7 @@ class HookThread {
   readonly #worker: Worker
   readonly #waiting = new Map<number, (reply: Reply | Error) => void>()
   #nextId = 0
-  /** True while it loads the module, or has a probe to answer. */
+  /** True while the thread is loading the module, or has an unanswered probe. */
   #isWatched = false
 
   constructor(path: string) {

@@ -17,7 +17,7 @@ export interface AnswerFormat {
 interface Part {
   readonly field: DescField
   readonly value: unknown
-  /** The place of this part among the parts of its field, and among all parts. */
+  /** Whether this is the first or last part of its field, and of the whole response. */
   readonly isFirst: boolean
   readonly isLast: boolean
   readonly opens: boolean
@@ -42,8 +42,8 @@ export const binaryAnswers: AnswerFormat = {
 }
 
 /**
- * Encodes a response, and charges its values and bytes. A large one is encoded in chunks, between
- * which the call waits for its budget and yields to other work.
+ * Encodes a response, and charges its values and bytes. A large response is encoded in chunks,
+ * between which the call waits for its budget and yields to other work.
  */
 export async function encodeAnswer(
   format: AnswerFormat,

@@ -16,14 +16,17 @@ const compressedMethods: ReadonlySet<DescMethod> = new Set([
   ServerApi.method.listMessages,
   ServerApi.method.searchMessages
 ])
-/** A response below the minimum fits in one packet. Only back ends get larger ones. */
+/**
+ * The size range for compression. A smaller response fits in one packet, and only back ends get
+ * larger responses.
+ */
 const compressedBytes = { min: 1024, max: 2 * 1024 * 1024 } as const
-/** Higher levels take twice the CPU time, and save a tenth of the bytes. */
+/** The gzip level. Higher levels take twice the CPU time, and save a tenth of the bytes. */
 const level = 3
 
 const compress = promisify(gzip)
 
-/** Gzips the outcome if the client accepts gzip. It then sets the header of `response`. */
+/** Gzips the outcome if the client accepts gzip, and sets the matching header on `response`. */
 export async function compressed(
   method: DescMethod,
   request: IncomingMessage,

@@ -41,7 +41,7 @@ function requireAccounts({ config: { entry } }: Call): void {
   throw new RingsetError('BAD_REQUEST', text)
 }
 
-/** The holder of a link becomes the user, and gets the role of that user. */
+/** Guards link creation, because anyone with the link becomes that user and gains their role. */
 export function linkGuard(call: Call, uid: string): AccountGuard | undefined {
   requireAccounts(call)
   requireIsolation(call)
@@ -102,8 +102,8 @@ export async function inviterOf({ caller: { uid }, directory }: Call): Promise<s
 }
 
 /**
- * Checks the address before the account changes. The returned function sends the link, and never
- * rejects.
+ * Validates the email address before the account changes. The returned function sends the link, and
+ * never rejects.
  */
 export function mailerOf(call: Call, email: string | undefined, isReset: boolean) {
   if (email !== undefined) {
@@ -156,7 +156,7 @@ export const accountMethods = {
       const guard = linkGuard(call, uid)
       guard?.(role)
       const account = await call.accounts.get(uid)
-      // The link holder could read the conversations of a user who has no password yet.
+      // Anyone with the link could read the conversations of a user who has no password yet.
       const isInUse = account ? hasConversations : isTaken
       if (call.caller.isOnChatPage && !account?.isOfNewUser && (await isInUse(call, uid)))
         throw new RingsetError('ACCOUNT_EXISTS')
@@ -304,7 +304,8 @@ export const accountMethods = {
 } satisfies Partial<Methods>
 
 /**
- * Call it before the account changes. The returned function sends an invitation, and never rejects.
+ * Must be called before the account changes. The returned function sends an invitation, and never
+ * rejects.
  */
 function invitationTexter(call: Call, phone: string | undefined) {
   const send = phone === undefined ? undefined : call.textSender(phone)

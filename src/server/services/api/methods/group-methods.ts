@@ -37,15 +37,15 @@ function groupOf({ group }: OfGroup, { actor, idempotency }: Call, uid?: string)
 async function shownGroup(request: OfGroup, call: Call) {
   const group = groupOf(request, call)
   const info = await group.info()
-  // The code lets its holder change the members. For a user, the router has already checked
-  // permissions.
+  // Anyone with the invitation code can change the membership. For a user, the router has already
+  // checked permissions.
   const { caller } = call
   const isUser = caller.actsAs !== undefined && caller.bot === undefined
   const invitation = isUser || caller.hasScope('groups:write') ? info.invitation : undefined
   return { ...info, group: group.name, session: group.session, settings: info, invitation }
 }
 
-/** For the audit log. */
+/** Summarizes a list of users for the audit log. */
 const some = (uids: readonly string[]): string =>
   uids.length > 3 ? `${uids.length} users` : uids.join(', ')
 

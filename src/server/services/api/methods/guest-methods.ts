@@ -51,8 +51,8 @@ function checkExpiry({ clock }: Call, untilMs: number): void {
 }
 
 /**
- * Rejects unless the caller may add the guest to all groups. The link holder can read them, so an
- * administrator on the chat page needs a member's permission. A refusal names its group.
+ * Rejects unless the caller may add the guest to all groups. Anyone with the link can read them, so
+ * an administrator on the chat page needs a member's permission. A refusal names its group.
  * @returns the member who adds the guest; empty for an operator or a key.
  */
 async function checkGroups(call: Call, { uid, groups }: OfGuest): Promise<string> {
@@ -152,7 +152,7 @@ export const guestMethods = {
       checkExpiry(call, untilMs)
       const by = await checkGroups(call, request)
       const guests = new Guests(call)
-      // The link holder gets the conversations left over from a lost account.
+      // Whoever uses the link gets the conversations left over from a lost account.
       const mayBeLost = !caller.isOnChatPage && call.table().table?.recovery !== undefined
       await guests.create(uid, { untilMs, invitedBy: caller.name }, mayBeLost)
       if (await new Deactivations(call).has(uid)) throw new RingsetError('USER_DEACTIVATED')

@@ -25,7 +25,7 @@ it.each([
     request: (_: string, sent: string) => Promise.reject(new Error(`the actor sends ${sent}`)),
     readPage: () => Promise.reject(new Error('the actor sends HISTORY_READ'))
   }
-  // A call without `asBackend` fails in another way if a method uses that.
+  // The call has no `asBackend`, so a method that used it would fail with a different error.
   const call = { actor, caller: { actsAs: 'ann' } } as unknown as Call
   const method = new MethodTable([]).get(ServerApi.method[name])
   await expect(method.run(request, call, undefined)).rejects.toThrow(`the actor sends ${kind}`)

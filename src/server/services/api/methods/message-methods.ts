@@ -53,8 +53,8 @@ async function send(request: SendRequest, { actor, caller }: Call, callKey: stri
 
 /**
  * The maximum number of messages from one sender to one conversation in a batch with keys, before
- * cluster version 4.0. Routers then remember only that sender's last 255 keys. The rest is for
- * other calls before the retry.
+ * cluster version 4.0. Routers then remember only that sender's last 255 keys. The remainder leaves
+ * room for other calls made before a retry.
  */
 const keyedBatchItems = 100
 
@@ -96,7 +96,7 @@ const readBytes = 256 * 1024
 const pageWorkOf = ({ caller }: Call): number => pageWorkBytes[caller.actsAs ? 'user' : 'key']
 const isPageFull = (call: Call): boolean => (currentWork()?.spentBytes ?? 0) >= pageWorkOf(call)
 
-/** @param from is not included. */
+/** @param from the exclusive msgid bound at which reading starts. */
 async function readMessages(
   { uid, thread: root, pageToken, ...request }: Plain<api.ListMessagesRequest>,
   call: Call,

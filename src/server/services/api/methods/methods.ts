@@ -31,7 +31,7 @@ const coreMethods: Partial<Methods> = {
 
 type AnyMethod = Method<object, object>
 
-/** The methods of the core and of the features, and the state that the latter keep at one node. */
+/** The core and feature methods, and the features' per-node state. */
 export class MethodTable {
   readonly #methods = new Map<string, AnyMethod>()
   readonly #extensions: readonly ApiExtension[]
@@ -60,7 +60,7 @@ export class MethodTable {
     throw new RingsetError('UNSUPPORTED', `this build does not implement ${method.name}`)
   }
 
-  /** The last argument of the method's `run`. */
+  /** Returns the state to pass as the last argument of the method's `run`. */
   stateFor({ localName }: DescMethod, context: ServiceContext): unknown {
     const extension = this.#extensions.find(({ methods }) => localName in methods)
     return extension && this.#stateOf(extension, context)

@@ -11,7 +11,7 @@ interface OwnRequest extends ConversationFields {
 /**
  * A method that does what the user `uid` can do in a client, and that an entry point may serve. It
  * must have the `tokens` scope: a key gets the same unfiltered results as with the user's token.
- * @param action begins the title in the audit log, for a method with effects.
+ * @param action the start of the audit log title. Only methods with side effects need it.
  */
 export function onBehalf<Request extends OwnRequest, Response, State>(
   run: Method<Request, Response, State>['run'],
@@ -26,7 +26,7 @@ export function onBehalf<Request extends OwnRequest, Response, State>(
     },
     async run(request, call, state) {
       const { uid } = request
-      // For a user, the token check has covered this.
+      // For a user, token authentication has already made these checks.
       if (call.caller.actsAs === undefined) {
         checkUid(uid)
         requireIsolation(call)

@@ -26,7 +26,7 @@ const retirementCheckMs = 1_000
 
 const names = ({ uid }: { readonly uid: string }): string[] => [uid]
 
-/** One tenant must not decide whether an operator of the whole cluster has access. */
+/** Prevents a tenant's key from changing the access of a cluster-wide operator. */
 async function protectOperator(call: Call, uid: string): Promise<void> {
   if (call.caller.key?.tenant) roleGuard(call, uid)((await call.accounts.get(uid))?.role)
 }

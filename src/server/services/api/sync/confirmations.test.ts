@@ -7,7 +7,7 @@ const original = 1
 const restored = { clusterId: 2, restoredEra: 1, serverTimeMs: 9_000 }
 const session = 'p2p/a/b'
 
-/** A session of the original cluster that has confirmed the first message. */
+/** A session of the original cluster that has acknowledged the first message. */
 function backedUp(): StoredSession {
   const place = { uid: 'a', deviceId: 'http-x', seconds: 60 }
   const value = { id: 1, writer: 1, expiresAtMs: 0, subscriptions: [], clusterId: original }

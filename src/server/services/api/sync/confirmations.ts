@@ -20,9 +20,9 @@ export function revisionOf(stored: StoredSession): Revision {
 }
 
 /**
- * Adds the cursors of a position to the stored session, if the position is the next one or is the
- * last one again. Otherwise the client or the session has rolled back, or a copy of the client has
- * confirmed other events: the result is then false, and nothing changes.
+ * Applies a position's cursors to the stored session, if the position is the next in sequence or
+ * repeats the previous position. Otherwise returns false and changes nothing. That happens if the
+ * client or the session has rolled back, or if a copy of the client has acknowledged other events.
  */
 export function confirm(stored: StoredSession, position: SyncPosition, clusterId: number): boolean {
   const before = position.basis?.revision ?? firstRevision
@@ -49,7 +49,7 @@ export function resume(
   const isRestored = stored.isRestored(cluster)
   if (typeof presented === 'string') {
     // After a restore, the session keeps the id of the original cluster until the client has
-    // confirmed the reset.
+    // acknowledged the reset.
     stored.setHistory({ revision: revisionOf(stored), ...(!isRestored && { clusterId }) })
     return presented === 'nothing' && !isRestored
   }
@@ -57,12 +57,12 @@ export function resume(
   const isOtherHistory = isRolledBack || (basis ? basis.clusterId !== clusterId : isRestored)
   if (!isOtherHistory && confirm(stored, presented, clusterId)) return true
   // If the position follows the session in the backup, the backup has everything that the client
-  // has confirmed before. The client gets a reset, but no backlog is skipped.
+  // had acknowledged. The client gets a reset, but no backlog is skipped.
   const isOfOriginal = basis !== undefined && basis.clusterId === stored.history.clusterId
   if (isOfOriginal && !isRolledBack && confirm(stored, presented, basis.clusterId)) return false
   const { count } = revisionOf(stored)
   if (!isOtherHistory && revisionAfter(presented).count < count) return false
-  // The session lacks the confirmation of events that the client has processed. These events were
+  // The session has no acknowledgement for events that the client has processed. These events were
   // stored before the mark of the position, so the messages up to its time are skipped.
   const markMs = Math.min(basis?.mark?.atMs ?? 0, serverTimeMs)
   stored.setHistory({
@@ -75,8 +75,9 @@ export function resume(
 }
 
 /**
- * For a new session whose client has a position, because a restore or a recovery has lost the
- * former session. The new one reads each conversation from its start, and skips the old messages.
+ * Sets up a new session for a client that has a position, but whose previous session was lost in a
+ * restore or recovery. The new session reads each conversation from the start, and skips the old
+ * messages.
  * @param seenMs the timestamp of that position's mark.
  */
 export function skipSeen(stored: StoredSession, seenMs: number, cluster: ConnectedCluster): void {

@@ -21,7 +21,7 @@ const rememberedMax = 200
 /** The conversation state last sent to the client. */
 interface Remembered {
   readonly checksum?: number
-  /** A receipt is announced about 30 s before it is stored. */
+  /** Remembered here, because a receipt is announced about 30 s before it is stored. */
   readonly peerDeliveredTo: number
 }
 
@@ -41,12 +41,18 @@ export class ConversationChanges {
   readonly #changed = new Set<string>()
   /** The conversations that have messages in the current response. */
   readonly #inAnswer = new Set<string>()
-  /** The msgid up to which an `update` of this response has all changes, by `MSGID SESSION`. */
+  /**
+   * For each `update` in this response, the msgid up to which it includes all changes. Keyed by
+   * `MSGID SESSION`.
+   */
   readonly #versions = new Map<string, number>()
   readonly #remembered = new Map<string, Remembered>()
   #isOutdated = false
 
-  /** @param position of the device's connection. Its heartbeats report the changes after it. */
+  /**
+   * @param position the log position of the device's connection. Heartbeats report the changes
+   * after that position.
+   */
   constructor(context: ServiceContext, uid: string, position: DevicePosition) {
     this.#context = context
     this.#uid = uid
@@ -63,7 +69,7 @@ export class ConversationChanges {
     this.#position.restart(log)
   }
 
-  /** The set does not know which conversations have changed. */
+  /** Called when the set cannot tell which conversations have changed. */
   noteUnknown(): void {
     this.#isOutdated = true
     this.#changed.clear()

@@ -29,7 +29,7 @@ interface StatesParts {
 
 /**
  * The events that a device gets with `include`. Each carries the current state rather than a delta,
- * so only the newest per subject is queued, and a client may get one twice.
+ * so only the newest per subject is queued, and a client may receive duplicates.
  */
 export class DeviceStates {
   readonly conversations: ConversationChanges | undefined
@@ -63,12 +63,12 @@ export class DeviceStates {
     return { answers: this.#answers, log: this.conversations?.log, profiles }
   }
 
-  /** The client continues at its position without a reset. */
+  /** Called when the client resumes from its position without a reset. */
   resume(position: StatesPosition | undefined): void {
     this.conversations?.resume(position?.log)
   }
 
-  /** @param uids sorted. */
+  /** @param uids the users to watch, in sorted order. */
   watch(uids: readonly string[]): void {
     if (JSON.stringify(uids) === JSON.stringify(this.#watch)) return
     const wasWatching = (this.#watch?.length ?? 0) > 0

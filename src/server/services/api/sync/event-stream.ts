@@ -51,7 +51,7 @@ export class EventStream {
     work?.release()
   }
 
-  /** Ends the stream. The client reconnects after the pause that the problem asks for. */
+  /** Ends the stream. The client reconnects after the problem's retry delay. */
   end(problem: Plain<Problem> | undefined): void {
     const pauseMs = Math.max(problem?.retryAfterMs ?? 0, retryMs)
     if (!this.#response.headersSent) this.#writeHead(pauseMs)

@@ -14,11 +14,11 @@ export interface SyncPosition {
   readonly cursors: ReadonlyMap<string, number>
   /** The state that the cursors are relative to; undefined in the positions of version 2.0.0. */
   readonly basis: Basis | undefined
-  /** The position in the events of `include`. Undefined unless the call had `include`. */
+  /** The position in the `include` events. Undefined unless the call had `include`. */
   readonly states?: StatesPosition | undefined
 }
 
-/** Which events of `include` a client has received. */
+/** Tracks which `include` events a client has received. */
 export interface StatesPosition {
   /** How many of the device's responses contained such events. */
   readonly answers: number
@@ -28,7 +28,7 @@ export interface StatesPosition {
   readonly profiles: number
 }
 
-/** The most that a `StatesPosition` adds to a position. */
+/** The maximum number of bytes that a `StatesPosition` adds to a position. */
 export const statesBytesMax = 80
 
 /** The state to which the cursors of a position must be added. */
@@ -62,7 +62,7 @@ export function checkPosition(given: string): void {
 
 /**
  * Decodes a position; undefined if another stored session has signed it.
- * @param given must have passed `checkPosition`.
+ * @param given the encoded position, which must have passed `checkPosition`.
  */
 export function decodePosition(secret: string, given: string): SyncPosition | undefined {
   const [text = '', mac = ''] = given.split('.')
@@ -78,7 +78,9 @@ export function decodePosition(secret: string, given: string): SyncPosition | un
   }
 }
 
-/** The time of the mark that a position claims, without verifying its signature; 0 for none. */
+/**
+ * Returns the time of a position's log mark, or 0 if it has none. Does not verify the signature.
+ */
 export function claimedTimeMs(given: string): number {
   try {
     const [, , , , , mark] = JSON.parse(Buffer.from(given.split('.')[0]!, 'base64url').toString())

@@ -64,10 +64,13 @@ export interface Taken {
   readonly sizeBytes: number
 }
 
-/** A stored session remembers this many pollers. An earlier one counts as a new one. */
+/**
+ * A stored session remembers this many pollers. Older pollers are forgotten, and treated as new if
+ * they return.
+ */
 const pollersKept = 8
 
-/** The error for a call whose device another call has taken over. */
+/** The error for a call whose device was taken over by another call. */
 export const takenOver = (): RingsetError =>
   new RingsetError('SYNC_INTERRUPTED', 'another call is using the same device', {
     reason: 'replaced'
@@ -118,7 +121,7 @@ export class SyncDevice {
    * yet.
    */
   #missed: Step[] = []
-  /** The cursors of the events that the client has not confirmed. */
+  /** The cursors of the events that the client has not acknowledged. */
   readonly #given = new Map<string, number>()
   #givenBytes = 0
   /** The cluster to which the device has connected; undefined before the first connection. */
@@ -189,15 +192,15 @@ export class SyncDevice {
     return this.isStarted && this.#core.isCurrent
   }
 
-  /** Whether a position could not hold the cursor of another conversation. */
+  /** Whether the position has no room for another conversation's cursor. */
   get isFull(): boolean {
     const roomBytes = cursorsBytesMax - (this.#states ? statesBytesMax : 0)
     return this.#givenBytes > roomBytes - longestCursorBytes
   }
 
   /**
-   * The position for the response. By presenting it, the client confirms all events that the device
-   * has returned.
+   * The position for the response. By presenting it, the client acknowledges all events that the
+   * device has returned.
    */
   get position(): string {
     const { stored } = this.#parts
@@ -242,7 +245,7 @@ export class SyncDevice {
 
   /**
    * Whether this device can serve a call. It can if the call's position has all events that the
-   * device has returned, which are then confirmed. Otherwise the client needs a new device.
+   * device has returned, which are then acknowledged. Otherwise the client needs a new device.
    */
   continues(
     { secret, poller, subscription }: Pick<DeviceParts, 'secret' | 'poller' | 'subscription'>,
@@ -267,8 +270,8 @@ export class SyncDevice {
   }
 
   /**
-   * Stores the confirmed cursors. A later position omits them, so they must be stored before it is
-   * issued.
+   * Stores the acknowledged cursors. A later position omits them, so they must be stored before it
+   * is issued.
    */
   async save(): Promise<void> {
     const { stored } = this.#parts
@@ -312,8 +315,9 @@ export class SyncDevice {
   }
 
   /**
-   * The events of `include` that end a response. Rejects with the set's errors.
-   * @param hasEvents whether the response has other events. Otherwise they wait for `isCurrent`.
+   * Returns the `include` events that end a response. Rejects with the set's errors.
+   * @param hasEvents whether the response has other events. If not, nothing is returned until
+   * `isCurrent`.
    */
   async takeStates(hasEvents: boolean): Promise<SyncEvent[]> {
     if (this.#states === undefined || !(hasEvents || this.isCurrent)) return []
@@ -326,7 +330,10 @@ export class SyncDevice {
     return this.isCurrent && !waits && !this.#states?.conversations?.hasChanges
   }
 
-  /** A response must not have a message without its states. A new device redelivers both. */
+  /**
+   * Closes the device if the read fails, because a response must not contain a message without its
+   * states. A new device redelivers both.
+   */
   async #orClose<T>(reading: Promise<T>): Promise<T> {
     try {
       return await reading
@@ -412,7 +419,7 @@ export class SyncDevice {
   #onCluster(cluster: ConnectedCluster): void {
     const { stored, presented } = this.#parts
     if (this.#clusterId !== undefined) {
-      // The history has changed since the first connection. The next call gets the reset.
+      // If the history has changed since the first connection, close. The next call gets a reset.
       if (cluster.clusterId !== this.#clusterId || cluster.isRolledBack) this.close()
       return
     }
@@ -422,7 +429,7 @@ export class SyncDevice {
     else if (typeof presented !== 'string') this.#states?.resume(presented.states)
     if (typeof presented !== 'string') {
       const cursors = [...presented.cursors].map(([session, msgid]) => ({ session, msgid }))
-      // These are the cursors that `resume` has confirmed.
+      // Restore only the cursors that `resume` has accepted.
       this.#inbox.restore(cursors.filter(({ session, msgid }) => stored.cursorOf(session) >= msgid))
     }
     this.isStarted = !this.#startsAtNewest

@@ -25,7 +25,9 @@ const connectMs = 10_000
 const answerBytes = 256 * 1024
 /** A stream sends an id at least this often, because proxies close idle streams after a minute. */
 const keepAliveMs = 45_000
-/** A stream ends after this long, because only the client's next request confirms its events. */
+/**
+ * A stream ends after this long, because only the client's next request acknowledges its events.
+ */
 const streamMs = 600_000
 /**
  * A device gets frequent ticks for `activeMs` after a message. Otherwise it gets only the
@@ -99,7 +101,7 @@ class Turn {
 
   /**
    * Waits until the call is woken, or the time has passed. It returns immediately if the call was
-   * woken since its last sleep. Rejects like `check`.
+   * woken since its last sleep. Rejects with the same errors as `check`.
    */
   async sleep(forMs: number): Promise<void> {
     if (!this.#isWoken) {
@@ -116,7 +118,7 @@ class Turn {
 
 /**
  * An HTTP client, identified by user and device name. Its calls run one at a time, and a new call
- * interrupts the one that waits.
+ * interrupts a waiting call.
  */
 interface Client {
   readonly key: string
@@ -259,7 +261,7 @@ export class SyncDevices {
     return { events: [], next: device.position }
   }
 
-  /** Replaces the device with one at the call's position. */
+  /** Replaces the device with a new device at the call's position. */
   async #open(client: Client, turn: Turn, call: SyncCall): Promise<void> {
     const { uid, secret, since, poller, subscription } = call
     const deviceId = httpPrefix + call.device

@@ -5,8 +5,8 @@ import { checksumOf } from '../answers/shown-conversation.ts'
 import { eventAt, type SyncEvent } from './events.ts'
 
 /**
- * Profile changes are not pushed, so a device polls its profiles. The interval grows with their
- * number, so that no device causes more than one read in `perUserMs`.
+ * Profile changes are not pushed, so a device polls its profiles. The interval grows with the
+ * number of profiles, so that a device causes at most one read per `perUserMs`.
  */
 const profileInterval = { minMs: 15_000, perUserMs: 1_500 } as const
 
@@ -39,7 +39,9 @@ export class WatchedProfiles {
     return this.#presented ?? this.#sumOf(({ given }) => given)
   }
 
-  /** The reads of the added users are charged to the current call, which does not wait for them. */
+  /**
+   * Sets the watched users. Reads for new users are charged to the current call, but not awaited.
+   */
   watch(uids: readonly string[]): void {
     const before = this.#watched
     this.#watched = new Map([this.#uid, ...uids].map(uid => [uid, before.get(uid) ?? {}]))

@@ -234,7 +234,7 @@ describe('OpenID Connect', () => {
     rmSync(folder, { recursive: true })
   })
 
-  /** Begins at one entry point, and ends at the other. */
+  /** Starts a sign-in at one entry point, and completes it at the other. */
   async function begin(subject: string) {
     const { url, secret } = await new Onboarding(bases[0]!).startOidc()
     const { pathname, search } = await provider.signIn(url, subject)

@@ -29,7 +29,7 @@ export interface BuiltInOptions {
   readonly clock: Clock
   readonly log: Log
   table(): TableView
-  /** The uid of the current holder of a user name. */
+  /** Returns the uid that currently owns a user name. */
   currentUid(userName: string): Promise<string>
   /** Whether the creator of an account's link is still authorized. */
   hasLinkSource(uid: string, account: Account): Promise<boolean>
@@ -42,7 +42,7 @@ export interface AccountView {
   readonly role: UserRole
   readonly state: 'active' | 'invited' | 'reset' | 'expired' | 'provider'
   readonly createdAtMs: number
-  /** The kinds of its second factors. */
+  /** The kinds of the account's second factors. */
   readonly factors: string[]
 }
 
@@ -90,14 +90,17 @@ export function accountUid(userName: string): string | undefined {
     : undefined
 }
 
-/** Like `accountUid`, but also accepts the uid of a later holder of a name, such as `ann~417`. */
+/**
+ * Like `accountUid`, but also accepts the uid of a later user with the same name, such as
+ * `ann~417`.
+ */
 export function accountNameOrUid(given: string): string | undefined {
   const userName = userNameOf(given)
   if (userName === given) return accountUid(given)
   return accountUid(userName) === userName && isUid(given) ? given : undefined
 }
 
-/** The handle that an account gets if it is free. */
+/** Returns the handle that an account gets, unless that handle is taken. */
 export const preferredHandle = (uid: string): string => userNameOf(uid).split('@')[0]!
 
 export const newAccountId = (): string => randomBytes(9).toString('base64url')
@@ -237,8 +240,10 @@ export class Accounts {
   }
 
   /**
-   * Sorted by uid. `isPartial`: users of an unavailable set are missing.
-   * @param after `next` of the previous page. @param prefix a tenant prefix.
+   * Lists accounts, sorted by uid. `isPartial` means that the users of an unavailable set are
+   * missing.
+   * @param after the `next` value of the previous page.
+   * @param prefix restricts the list to the tenant with this prefix.
    */
   async list(
     after?: string,
@@ -274,7 +279,7 @@ export class Accounts {
     })
   }
 
-  /** Writes an account. A new one gets its id. */
+  /** Writes an account, and assigns it an id if it is new. */
   #update(uid: string, change: (before?: Account) => Account | Promise<Account>): Promise<Account> {
     return this.#accounts.update(uid, '', async before => {
       const after = await change(before)
@@ -305,7 +310,9 @@ export class Accounts {
   }
 }
 
-/** Also clears the lockout that a thief of the old password may have caused with wrong codes. */
+/**
+ * Sets the password, and clears any lockout that a password thief caused by entering wrong codes.
+ */
 function withNewPassword(before: Account, passwordHash: string): Account {
   const secrets = before.factorSecrets
   return {

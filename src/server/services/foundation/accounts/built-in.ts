@@ -25,7 +25,7 @@ import { Factors } from './factors/factors.ts'
 import { expired } from './factors/tickets.ts'
 import { checkPassword, Passwords } from './passwords.ts'
 
-/** After a crash, an unfinished password change blocks the next one for this long. */
+/** After a crash, an unfinished password change blocks further changes for this long. */
 const changeMaxMs = 30_000
 
 const password = z.string().max(1_024)
@@ -54,7 +54,7 @@ export function addBuiltInAccounts(
   const parts: Parts = { ...context, ...options, accounts, factors, passwords: new Passwords() }
   context.verifier.use(
     async ({ user = '', password: given, deviceName, deviceKey }, path) => {
-      // A reset during hashing must revoke this sign-in too.
+      // Take the time before hashing, so that a reset during hashing also revokes this sign-in.
       const issuedAtMs = clock.wallMs()
       const uid = await uidOf(parts, user)
       if (uid === undefined || given === undefined) throw new RingsetError('SIGN_IN_REFUSED')
@@ -148,7 +148,7 @@ function addInvitationRoutes(parts: Parts): void {
   const { routes, devices, verifier, accounts, factors, clock, log } = parts
   routes.add(
     {
-      // Proxies log the URL of a GET request.
+      // Use POST, because proxies would log the code in the URL of a GET request.
       method: 'POST',
       path: '/invitation',
       access: 'public',
@@ -267,7 +267,10 @@ async function verify({ accounts, passwords }: Parts, uid: string, given: string
   throw new RingsetError('SIGN_IN_REFUSED')
 }
 
-/** Resolves with the hash. A stolen token must not allow more guesses than the sign-in does. */
+/**
+ * Verifies the caller's password, and resolves with its hash. A stolen token must not allow more
+ * guesses than the sign-in does.
+ */
 async function confirm(
   parts: Parts,
   caller: Caller,
@@ -276,7 +279,7 @@ async function confirm(
 ): Promise<string> {
   const { uid, signInId: id, isSignedIn } = caller
   const onUsedUp = () => parts.devices.revoke(caller, 'guesses', request)
-  // A back end could issue a token for each guess.
+  // Only real sign-ins get their own budget, since a back end could issue a token per guess.
   const signIn = isSignedIn ? { id, onUsedUp } : undefined
   const account = await parts.verifier.confirm(uid, request.ip, signIn, ({ path }) =>
     verify(parts, uid, given, path)

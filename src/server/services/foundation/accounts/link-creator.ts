@@ -6,15 +6,15 @@ import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
  * works only while they could create it again. An operator's certificate has neither field.
  */
 export interface LinkCreator {
-  /** An administrator. */
+  /** Set if an administrator created the link. */
   readonly creatorUid?: string | undefined
-  /** An API key. */
+  /** Set if an API key created the link. */
   readonly keyHash?: string | undefined
 }
 
 /**
  * Whether the key that has created a link is revoked, has expired, or has lost a required scope.
- * @param grantsRole the link holder gets a role in the console.
+ * @param grantsRole whether the link grants a role in the console.
  */
 export function hasLostKey(
   { keyHash }: LinkCreator,

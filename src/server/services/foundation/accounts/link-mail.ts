@@ -6,7 +6,7 @@ import { addressOf } from '#config/secrets.ts'
 
 /** The timeout for each step of the SMTP exchange. */
 const stepMs = 8_000
-/** Exactly one recipient, without a name, a comment or a route. */
+/** Matches exactly one recipient, without a name, a comment or a route. */
 const addressPattern = /^[\w.+'=-]{1,64}@[a-z0-9.-]{1,189}$/i
 
 const isAddress = (text: string): boolean => addressPattern.test(withAsciiDomain(text))
@@ -26,7 +26,7 @@ export function checkRecipient({ mail }: Pick<ClusterConfig, 'mail'>, address: s
   if (!isAddress(address)) throw new RingsetError('BAD_REQUEST', 'invalid e-mail address')
 }
 
-/** The user name, if the cluster can send mail to it. */
+/** Returns the user name if it is an address to which the cluster can send mail. */
 export function mailAddressOf(
   { mail }: Pick<ClusterConfig, 'mail'>,
   userName: string

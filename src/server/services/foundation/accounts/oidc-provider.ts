@@ -35,8 +35,9 @@ export interface ProviderUser extends VerifiedUser {
   /** The e-mail address, verified or not. */
   readonly statedAddress?: string | undefined
   /**
-   * What the role claim says. `unlisted`: it has values, but none that `entry.oidc.roles` lists.
-   * `missing`: it has no value, possibly because the user has withheld its scope.
+   * The membership according to the role claim. `unlisted` means that none of the claim's values is
+   * in `entry.oidc.roles`. `missing` means that the claim has no value, possibly because the user
+   * withheld its scope.
    */
   readonly membership: 'guest' | 'member' | 'unlisted' | 'missing'
   readonly role: UserRole
@@ -64,7 +65,7 @@ export class OidcProvider {
   readonly #clientSecret: string | undefined
   #discovery: { readonly client: Promise<oidc.Configuration>; readonly atMs: number } | undefined
   #exchanges = 0
-  /** Whether the client secret is sent in the body, or else as a header. */
+  /** Whether the client secret is sent in the body rather than as a header. */
   #postsSecret: boolean | undefined
   readonly #keySets = new WeakMap<oidc.Configuration, ReturnType<typeof createRemoteJWKSet>>()
 
@@ -184,8 +185,8 @@ export class OidcProvider {
   }
 
   /**
-   * A provider lists its authentication methods, but not the one for which this client is
-   * registered. So a refused request is retried with the other one.
+   * A provider lists its authentication methods, but not which method this client is registered
+   * for. A refused request is therefore retried with the other method.
    */
   readonly #authenticated: Authenticated = async (client, grant) => {
     const methods = client.serverMetadata().token_endpoint_auth_methods_supported ?? []
@@ -209,7 +210,7 @@ export class OidcProvider {
     return await oidc.discovery(new URL(issuer!), clientId!, undefined, authenticate, {
       [oidc.customFetch]: outboundFetch,
       timeout: providerTimeoutMs / 1_000,
-      // Configuration validation allows this only on loopback.
+      // Configuration validation allows plain HTTP only on loopback.
       execute: issuer!.startsWith('http:') ? [oidc.allowInsecureRequests] : []
     })
   }
@@ -255,7 +256,8 @@ async function exchange(
 
 /**
  * The claims of the ID token and of the UserInfo endpoint.
- * @param needed if the endpoint refuses the request, an ID token with these claims is sufficient.
+ * @param needed the claims that the ID token must contain if the UserInfo endpoint refuses the
+ * request.
  */
 async function claimsOf(
   client: oidc.Configuration,
@@ -316,7 +318,9 @@ function decidingClaims({ admission, roles }: Settings): string[] {
   ]
 }
 
-/** Names and e-mail addresses change, and can be reassigned to other people later. */
+/**
+ * Derives the uid from the subject, because names and e-mail addresses can change or be reassigned.
+ */
 function uidOf({ uidPrefix }: Settings, issuer: string, subject: string): string {
   return uidPrefix + shortHash([issuer, subject])
 }
@@ -331,7 +335,7 @@ function shortHash(values: readonly unknown[]): string {
 
 /** `name` is a claim, or a path with dots such as `realm_access.roles`. */
 function valuesOf(claims: Claims, name: string): string[] {
-  // Many providers let users enter any address.
+  // Ignore an unverified address, because many providers let users enter any address.
   if (name === 'email' && `${claims.email_verified}` !== 'true') return []
   const nested = (): unknown =>
     name.split('.').reduce<unknown>((at, part) => (at as Claims | undefined)?.[part], claims)
@@ -341,7 +345,10 @@ function valuesOf(claims: Claims, name: string): string[] {
     .filter(value => value !== '')
 }
 
-/** The error NOT_ADMITTED. @param reason is logged, but not shown to the user. */
+/**
+ * Creates a NOT_ADMITTED error.
+ * @param reason the cause, which is logged but not shown to the user.
+ */
 export function notAdmitted(reason: string): RingsetError {
   return new RingsetError('NOT_ADMITTED', undefined, {}, new Error(reason))
 }

@@ -11,7 +11,7 @@ import type { EntryContext } from '../routes/service.ts'
 import type { DeviceRequest, SignInClaim } from '../sign-in/devices.ts'
 import type { OidcProvider, ProviderUser } from './oidc-provider.ts'
 
-/** A longer token does not fit into its sign-in's record. */
+/** The size limit for a refresh token, which must fit into its sign-in's record. */
 const refreshTokenBytes = 2_600
 /** How far the provider's clock may lag. */
 const clockLagMs = 5_000
@@ -60,7 +60,8 @@ export class OidcSessions {
   }
 
   /**
-   * Begins the sign-in of a user whom `onConfirmed` has accepted. Rejects like `Devices.signIn`.
+   * Begins the sign-in of a user whom `onConfirmed` has accepted. Rejects with the same errors as
+   * `Devices.signIn`.
    * @param recheckMs the longest interval between two rechecks.
    */
   async signIn(

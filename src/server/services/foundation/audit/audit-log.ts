@@ -19,7 +19,7 @@ export const operatorsOwner = 'ringset-operators'
 export const auditKeepMs = 90 * 86_400_000
 /** The maximum number of entries waiting to be stored. */
 const unstoredMax = 10_000
-/** Calls with API keys are rejected at this backlog, so that they cannot evict an entry. */
+/** Calls with API keys are rejected at this backlog, so that they cannot evict other entries. */
 export const unstoredOfKeysMax = 5_000
 const entriesPerWrite = 32
 /** How long a call waits for its entry to be stored. */
@@ -30,9 +30,9 @@ const textMax = 400
 export const refusalWindowMs = 60_000
 
 /**
- * Records who changed what. While the set of the log is down, another one stores the entries. An
- * action does not wait long for its entry: it may be the one that repairs the sets. So each entry
- * is also written to the node's log.
+ * Records who changed what. While the audit log's set is down, another set stores the entries. An
+ * action waits only briefly for its entry, because the action may be what repairs the sets. Each
+ * entry is therefore also written to the node's log.
  */
 export class AuditLog {
   readonly #records: Records
@@ -43,7 +43,7 @@ export class AuditLog {
   readonly #head: Collection<string>
   readonly #log: Log
   readonly #unstored = new Map<string, AuditEntry>()
-  /** By API key: the number of refusals with each code since its first one in this window. */
+  /** For each API key, the number of refusals per error code since the window's first refusal. */
   readonly #refusals = new Map<string, Map<string, number>>()
   #storing: Promise<void> | undefined
   #isClosed = false
@@ -66,7 +66,9 @@ export class AuditLog {
     return { ...facts, id, title, atMs, updatedAtMs: atMs, state: 'running', text: '' }
   }
 
-  /** Adds or replaces an entry. Resolves when all are stored or dropped, and never rejects. */
+  /**
+   * Adds or replaces an entry. Resolves when all entries are stored or dropped, and never rejects.
+   */
   write(entry: AuditEntry): Promise<void> {
     const text = shortened(entry.text)
     this.#unstored.set(entry.id, { ...entry, text, updatedAtMs: Date.now() })
@@ -106,7 +108,9 @@ export class AuditLog {
     }
   }
 
-  /** Counts a refusal. False for the first one of a window, which gets its own entry. */
+  /**
+   * Counts a refusal. Returns false for the first refusal in a window, which gets its own entry.
+   */
   #aggregate(facts: AuditFacts, code: string): boolean {
     const counts = this.#refusals.get(facts.actor)
     if (counts !== undefined) counts.set(code, (counts.get(code) ?? 0) + 1)
@@ -125,7 +129,9 @@ export class AuditLog {
     void this.write({ ...this.begin({ ...facts, title }), state: 'failed' })
   }
 
-  /** Changes whenever an entry is written, and continuously while the set of the log is down. */
+  /**
+   * Returns a version that changes on every write, and continuously while the log's set is down.
+   */
   version(): Promise<number> {
     return this.#head.get(operatorsOwner).then(head => head?.version ?? 0, Date.now)
   }
@@ -136,7 +142,7 @@ export class AuditLog {
   }
 
   /**
-   * Newest first. `isPartial`: a set is down, and its entries are missing.
+   * Lists entries, newest first. `isPartial` means that a set is down and its entries are missing.
    * @param after the id of the last entry of the previous page.
    */
   list(limit: number, after?: string): Promise<{ entries: AuditEntry[]; isPartial: boolean }> {
@@ -220,7 +226,10 @@ async function pagesOf(source: Source, limit: number): Promise<FoundPage<AuditEn
   return pages
 }
 
-/** At most 3 bytes for each character in JSON, so that an entry always fits into a record. */
+/**
+ * Truncates and cleans text so that an entry always fits into a record, at up to 3 bytes of JSON
+ * per character.
+ */
 const shortened = (text: string): string =>
   text
     .slice(0, textMax)

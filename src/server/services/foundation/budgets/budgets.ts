@@ -21,7 +21,9 @@ const refusalBytes = 8 * 1024
 const freeInputBytes = 1024
 /** A body is queued only if the budget covers it and the user's earlier bodies within this time. */
 export const inputWaitMaxMs = 16_000
-/** Further refusals are delayed, so that a client which ignores them causes little work. */
+/**
+ * Refusals beyond this rate are delayed, so that a client which ignores them causes little work.
+ */
 const refusalsPerSecond = 20
 const refusalPauseMaxMs = 5_000
 
@@ -40,7 +42,10 @@ export const userPacing = {
 
 /** One key may use this share of its tenant's rate. The rest remains for the tenant's users. */
 const keyShare = 0.75
-/** The pacing of a key that has the process to itself. Otherwise its tenant has shorter turns. */
+/**
+ * The pacing of a key that has the process to itself. Otherwise its tenant gets shorter time
+ * slices.
+ */
 const keyPacing = {
   turnCost: 1024 * 1024,
   seats: 256,
@@ -69,8 +74,8 @@ export class Budgets {
   /** The limiter for the work that a user asks for. */
   readonly work: Limiter
   /**
-   * The limiter for what others send to a user. It is separate, so that they cannot use up `work`
-   * (ADR 310).
+   * The limiter for what others send to a user. It is separate, so that other users cannot use up
+   * `work` (ADR 310).
    */
   readonly delivery: Limiter
   readonly keyWork: Limiter
@@ -110,7 +115,7 @@ export class Budgets {
 
   /**
    * Admits a call from a user or key. Throws RATE_LIMITED.
-   * @param tenant default: the tenant of the user `caller`.
+   * @param tenant the tenant to charge. Defaults to the tenant of the user `caller`.
    */
   admit(caller: string, limiter = this.work, tenant = this.#tenantOf(caller)): CallWork {
     const budget = limiter.of(caller)
@@ -157,7 +162,7 @@ export class Budgets {
   /**
    * Receives the body of a request, and resolves when the user's earlier bodies are paid for, like
    * a gateway that delays reading from a connection. A small body never waits. The meter throws
-   * RATE_LIMITED for one beyond `inputWaitMaxMs`.
+   * RATE_LIMITED if the wait would exceed `inputWaitMaxMs`.
    */
   async receive<T>(
     uid: string,
@@ -182,7 +187,7 @@ export class Budgets {
     try {
       return await read(meter)
     } finally {
-      // An aborted body is still charged, but a rejected one is not.
+      // An aborted body is still charged, but a rejected body is not.
       if (body.dueBytes > 0) await pay(this.#sent.of(uid), body)
     }
   }

@@ -14,7 +14,10 @@ import { type Effect, type WorkMeter, workOfValue } from '@ringset/core/protocol
 /** The fixed cost of a service's request to a set, added to the work reported in the response. */
 export const stepBytes = 4 * 1024
 
-/** The amount charged to the tenant's turn when a step starts. The actual cost is charged later. */
+/**
+ * The estimate charged to the tenant's time slice when a step starts. The actual cost is charged
+ * later.
+ */
 const stepTurnBytes = 8 * 1024
 
 /** Who pays for a call. */
@@ -22,7 +25,7 @@ export interface Payer {
   readonly limiter: Limiter
   /** The name of the user's or key's budget in `limiter`. */
   readonly caller: string
-  /** The tenant pays too, if the process has this limit. */
+  /** The per-tenant limit. If the process has one, the tenant is charged too. */
   readonly tenantWork: TenantWork | undefined
   readonly tenantReads: TenantReads
   readonly tenant: string
@@ -44,15 +47,20 @@ let lastNumber = 0
  * (ADR 310).
  */
 export class CallWork implements Waiter {
-  /** The oldest call continues first, so that few responses are incomplete at any time. */
+  /**
+   * The call's priority. The oldest call resumes first, so that few responses are incomplete at any
+   * time.
+   */
   readonly rank = ++lastNumber
-  /** The cost of a step is known only afterwards. */
+  /** Always 0, because the cost of a step is known only after it has run. */
   readonly cost = 0
   /** The call's total work so far. */
   spentBytes = 0
   /** The memory held by responses from sets and by the call's own response. */
   heldBytes = 0
-  /** The call's requests to sets, and those of them that store a message. */
+  /**
+   * The number of requests that the call has sent to sets, and how many of them store a message.
+   */
   requests = 0
   messages = 0
   /** What the call has changed so far: see `afterEffect`. */
@@ -68,7 +76,7 @@ export class CallWork implements Waiter {
   #error: RingsetError | undefined
   #isRunning = false
 
-  /** A call is refused if a step waits too long, until `accept` or its first request to a set. */
+  /** Until `accept` or its first request to a set, the call is refused if a step waits too long. */
   constructor(payer: Payer) {
     this.#payer = payer
   }
@@ -90,7 +98,7 @@ export class CallWork implements Waiter {
     return this.#isRunning
   }
 
-  /** Charges the work of `call` to the budget. `release` must follow. */
+  /** Charges the work of `call` to the budget. The caller must call `release` afterwards. */
   async run<T>(call: () => Promise<T>): Promise<T> {
     this.#isRunning = true
     try {
@@ -127,7 +135,9 @@ export class CallWork implements Waiter {
     this.release()
   }
 
-  /** Rejects all further steps. Only for a call without side effects, or one that has not begun. */
+  /**
+   * Rejects all further steps. Use this only if the call has no side effects or has not started.
+   */
   cancel(error: RingsetError): void {
     this.#error ??= error
     clearTimeout(this.#refusalTimer)
@@ -230,7 +240,9 @@ export class CallWork implements Waiter {
     start()
   }
 
-  /** A call that waits only because the set or this machine is slow has not reached a limit. */
+  /**
+   * Refuses the call only if it has hit a limit, and not if the set or this machine is just slow.
+   */
   #refuse(): void {
     const budget = this.#budget
     if (budget.debtMs === 0 && budget.mayHold(this)) this.#refusalTimer?.refresh()
@@ -256,7 +268,8 @@ export function uncharged<T>(run: () => T): T {
  * Sends a service's request to a set, when the budget of the current call allows it, and charges
  * its work and its response. The requests of one call start in order. Rejects with RATE_LIMITED
  * only if the call is not accepted yet.
- * @param isMessage it stores a message. Its response is small, and a hook may delay it.
+ * @param isMessage true if the request stores a message. Such a response is small, and a hook may
+ * delay it.
  */
 export function chargedRequest<T>(
   isMessage: boolean,

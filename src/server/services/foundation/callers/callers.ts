@@ -14,8 +14,8 @@ import { RecentAnswers } from './recent-answers.ts'
 export interface Caller {
   readonly uid: string
   /**
-   * Identifies the sign-in among those of the user, and so the device: all its tokens have this
-   * issue time. Each token that a back end has issued counts as a sign-in of its own.
+   * Identifies one of the user's sign-ins, and thus a device. It is the issue time of all of that
+   * sign-in's tokens. Each token that a back end has issued counts as a sign-in of its own.
    */
   readonly signInId: number
   /**
@@ -51,7 +51,10 @@ export class Callers {
   readonly #roleSources: ((uid: string) => Promise<UserRole>)[] = []
   #condition = async (_: Caller): Promise<boolean> => true
 
-  /** @param roleOfSignIn undefined for a token that does not come from a sign-in. */
+  /**
+   * @param roleOfSignIn returns the sign-in's role, or undefined if the token does not come from a
+   * sign-in.
+   */
   constructor(
     options: CallerOptions,
     roleOfSignIn: (caller: Caller) => Promise<UserRole | undefined>
@@ -73,15 +76,15 @@ export class Callers {
 
   /** Rate-limits an anonymous request by address. Throws RATE_LIMITED. */
   limitAddress({ ip }: Pick<Request, 'ip'>): void {
-    // A socket that was reset by now has no address.
+    // A socket that has already been reset has no address.
     if (ip === undefined) throw new RingsetError('BAD_REQUEST', 'the connection was closed')
     this.#ofAddress.of(networkOf(ip)).take()
   }
 
   /**
    * The caller of a request with `authorization: Bearer TOKEN`. A refused request counts against
-   * its address, so that a revoked token cannot use up the limit of its user. Rejects like `check`,
-   * and with BAD_TOKEN, TOKEN_EXPIRED and RATE_LIMITED.
+   * its address, so that a revoked token cannot use up the limit of its user. Rejects with the
+   * errors of `check`, and with BAD_TOKEN, TOKEN_EXPIRED and RATE_LIMITED.
    */
   async authenticate(request: Request, isRecovery = false): Promise<Caller> {
     const { settings } = this.#options
@@ -135,7 +138,9 @@ export class Callers {
     requireOpen(this.#options.table().table, uid)
   }
 
-  /** For a user without a token. Rejects with BANNED, and with the error of the user's set. */
+  /**
+   * Checks a user who has no token yet. Rejects with BANNED, and with the error of the user's set.
+   */
   async requireUnbanned(uid: string): Promise<void> {
     this.requireOpen(uid)
     if ((await this.#options.accessOf(uid)).bannedSinceMs > 0) throw new RingsetError('BANNED')
@@ -182,7 +187,7 @@ export class Callers {
     return this.#roles.get(`${signInId} ${uid}`, async () => {
       const { signIn, administrators, viewers } = this.#options.settings
       const own = signIn === 'none' ? 'none' : await this.#roleOfSignIn(caller)
-      // A role would show a guest all users and groups.
+      // Guests never have a role, because it would show them all users and groups.
       if (own === undefined || (await this.isGuest(caller))) return 'none'
       const roles = [own, ...(await Promise.all(this.#roleSources.map(source => source(uid))))]
       // Checked after the roles, because the condition depends on them.

@@ -65,7 +65,7 @@ export class ConnectTokens {
 
   #accessOf(uid: string): Promise<UserAccess> {
     return this.#access.get(uid, async () => {
-      // The cache would keep the other fields of the response in memory.
+      // Copy only the needed fields, so that the cache does not retain the whole response.
       const { bannedSinceMs, isTenantBan, notBeforeMs, endedSignIns, guest, accountId } =
         await this.#options.accessOf(uid)
       return { bannedSinceMs, isTenantBan, notBeforeMs, endedSignIns, guest, accountId }

@@ -9,7 +9,7 @@ import { Records } from '../records/records.ts'
 import { Guests } from '../users/guests.ts'
 import { GuestScopes } from './guest-scopes.ts'
 
-/** The guest Kim shares the group `project` with `u-ann`, and once shared one with `u-bob`. */
+/** The guest Kim shares the group `project` with `u-ann`, and once shared a group with `u-bob`. */
 async function setUp() {
   const store = new MemoryRecords(() => 1_000)
   const { records, wallMs } = store

@@ -20,8 +20,8 @@ interface Batch {
 }
 
 /**
- * Asks the set of a guest what the guest may see, for services that read with the permissions of a
- * back end (ADR 370). The methods also reject with the errors of that set, so that an outage leaks
+ * Asks a guest's set what the guest may see, for services that read with the permissions of a back
+ * end (ADR 370). The methods also reject with the errors of that set, so that an outage leaks
  * nothing.
  */
 export class GuestScopes {

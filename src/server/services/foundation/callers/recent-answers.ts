@@ -10,7 +10,7 @@ const answersMax = 20_000
 
 interface RecentAnswer<T> {
   readonly answer: Promise<T>
-  /** Infinite while the request is in progress. */
+  /** When the entry becomes stale. Infinite while the request is in progress. */
   freshUntilMs: number
   last: { readonly value: T; readonly atMs: number } | undefined
 }

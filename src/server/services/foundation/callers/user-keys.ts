@@ -2,7 +2,9 @@
 export interface UserKeys {
   /** The prefix of all such keys; no other secret uses it. */
   readonly prefix: string
-  /** The user that a key names; undefined if it is malformed. The key is not verified. */
+  /**
+   * Extracts the uid from a key without verifying it. Returns undefined if the key is malformed.
+   */
   uidOf(key: string): string | undefined
   /** The `hashOfApiKey` of the user's valid key. Undefined if the user is deleted or banned. */
   hashOf(uid: string): Promise<string | undefined>

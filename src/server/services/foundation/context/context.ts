@@ -14,7 +14,7 @@ import type { UserCalls } from './user-calls.ts'
 
 /** The node services available to a feature: see docs/internals/extending.md and ADR 209. */
 export interface ServiceContext extends Instruments {
-  /** Updated in place. */
+  /** The live configuration, which is updated in place. */
   readonly config: ClusterConfig
   readonly records: Records
   readonly budgets: Budgets

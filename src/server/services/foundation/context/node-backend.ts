@@ -32,7 +32,9 @@ export class NodeBackend extends BackendCalls {
     this.request = request
   }
 
-  /** Reads one page of a session at its home set, or from the user's copy while that is down. */
+  /**
+   * Reads a page from the session's home set, or from the user's copy while the home set is down.
+   */
   readPage({ uid, session, from, limit }: PageRange): ReturnType<ReadPage> {
     return this.path.run('readPage', undefined, call =>
       this.pageReader(call, uid, session)(from, limit)

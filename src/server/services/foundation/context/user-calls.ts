@@ -79,7 +79,9 @@ export class UserCalls {
     return new GroupHandle(name, call)
   }
 
-  /** Undefined unless the user is a current member. It also works for a banned user. */
+  /**
+   * Returns the user's role, or undefined if the user is not a member. Works for banned users too.
+   */
   async roleIn(group: string): Promise<GroupRole | undefined> {
     const request = { uid: this.#uid, session: groupSession(group), invite: '' }
     try {
@@ -95,7 +97,9 @@ export class UserCalls {
     }
   }
 
-  /** Reads one page of a session at its home set, or from the user's copy while that is down. */
+  /**
+   * Reads a page from the session's home set, or from the user's copy while the home set is down.
+   */
   readPage(range: Own<PageRange>): Promise<PayloadOf<'HISTORY_READ_OK'>> {
     const { routingKey } = parseSession(range.session)
     return this.request(routingKey, 'HISTORY_READ', { ...range, copy: false })
@@ -115,7 +119,7 @@ export class UserCalls {
   /**
    * A pre-check for work that others notice before its message is stored, such as a call. Rejects
    * with the refusal that the routers would give to a message now.
-   * @param body with it, the quotas apply too, and a new conversation counts against the user's
+   * @param body if given, quotas are checked too, and a new conversation counts against the user's
    * quota.
    */
   async check(session: string, body?: Body): Promise<void> {

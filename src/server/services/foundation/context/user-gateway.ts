@@ -56,7 +56,10 @@ export class UserGateway {
     this.#signals = new Limiter('signals', { nowMs: () => env.nowMs(), metrics }, signalsPerSecond)
   }
 
-  /** Drops a signal above the rate limit of its user, as a gateway does. Rejects like `admit`. */
+  /**
+   * Drops a signal above the rate limit of its user, as a gateway does. Rejects with the same
+   * errors as `admit`.
+   */
   async signal(payload: PayloadOf<'SIGNAL'>): Promise<void> {
     await this.admit(payload.uid, packet('SIGNAL', payload))
     if (this.#signals.of(payload.uid).tryTake() === 0) this.ports.signal(payload)
@@ -82,8 +85,9 @@ export class UserGateway {
   }
 
   /**
-   * Resolves with the request as it may be served. Rejects with OUTSIDE_TENANT, BANNED, and the
-   * refusals for guests. Bans stored in an unavailable set are not enforced.
+   * Checks a request, and resolves with the form in which it may be served. Rejects with
+   * OUTSIDE_TENANT, BANNED, and the refusals for guests. Bans stored in an unavailable set are not
+   * enforced.
    */
   async admit(uid: string, request: Packet): Promise<Packet> {
     const { backend, config, env } = this.ports

@@ -36,7 +36,9 @@ export interface ForwarderOptions {
   table(): TableView
   /** Ids of the gateways that get clients only when the others have failed. */
   readonly standbys: readonly string[]
-  /** Passes a connection to a gateway of this node. False if it has no such gateway. */
+  /**
+   * Passes a connection to a gateway of this node. Returns false if the node has no such gateway.
+   */
   adopt(gatewayId: string, stream: Duplex, protocol: ForwardedProtocol): boolean
 }
 
@@ -57,7 +59,7 @@ export class Forwarder {
 
   /**
    * Rejects with OVERLOADED and SET_UNAVAILABLE.
-   * @param isWanted false when the client has left.
+   * @param isWanted returns false once the client has disconnected.
    */
   async open(uid: string, protocol: ForwardedProtocol, isWanted: () => boolean): Promise<Duplex> {
     for (const gateway of this.#gatewaysOf(uid, protocol).slice(0, attemptsMax)) {
@@ -165,7 +167,9 @@ export class Forwarder {
   }
 }
 
-/** An in-memory socket pair. As with sockets, an end reads all data before it closes. */
+/**
+ * An in-memory socket pair. As with sockets, each end can read all pending data before it closes.
+ */
 function linkedPair(): [Duplex, Duplex] {
   const pair = duplexPair()
   for (const [i, end] of pair.entries()) {

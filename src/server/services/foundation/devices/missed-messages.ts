@@ -11,7 +11,9 @@ export interface Batch {
 }
 
 const batchMessages = 100
-/** Older messages are not sent: a late command could do harm. */
+/**
+ * The maximum age of a delivered message, because a bot command that arrives late could do harm.
+ */
 const backlogMs = 86_400_000
 
 /** Replaces the messages that are too old to send with one break. */
@@ -26,7 +28,7 @@ export function withoutOutdated(messages: readonly Message[], nowMs: number): re
 /**
  * Reads the next batch of messages between `cursor` and `first`, which SYNC has skipped. A break
  * stands for those that retention has deleted.
- * @param sinceMs earlier messages are not wanted.
+ * @param sinceMs messages from before this time are skipped.
  */
 export async function readMissed(
   read: ReadReceived,
@@ -46,11 +48,11 @@ export async function readMissed(
   return { messages: [...breaks, ...messages], to: messages.at(-1)?.msgid ?? first - 1 }
 }
 
-/** Bisects for the last message that was stored before a time. `cursor` if there is none. */
+/** Binary-searches for the last message stored before a time. Returns `cursor` if there is none. */
 async function lastStoredBefore(read: ReadReceived, cursor: number, first: number, timeMs: number) {
   let found = cursor
   let high = first - 1
-  // Usually all of the messages are old, or none is.
+  // Probe both ends first, because usually either all messages are old or none are.
   for (let step = 0; found < high; step++) {
     const from = [high, found + 1][step] ?? Math.ceil((found + high) / 2)
     const [message] = (await read(from, 1)).messages

@@ -61,14 +61,15 @@ export class SessionStore {
     this.chunks = records.collection(storedSessionRecords.cursors)
   }
 
-  /** For entry points: deletes the cursors of expired sessions. */
+  /** Registers the task that deletes the cursors of expired sessions. Called on entry points. */
   handleExpiry(): void {
     this.records.onDue(this.sessions, session => this.#deleteCursors(session))
   }
 
   /**
-   * Takes over the stored session of a device, or replaces it with a new one. Undefined if none is
-   * resumed and none is wanted. Rejects with record store errors, and like `checkPoller`.
+   * Takes over a device's stored session, or replaces it with a new session. Returns undefined if
+   * there is nothing to resume and the client wants no stored session. Rejects with record store
+   * errors, and the errors of `checkPoller`.
    */
   async open(
     uid: string,
@@ -94,7 +95,7 @@ export class SessionStore {
    * record store errors.
    */
   keepLimit(uid: string, deviceId: string): Promise<void> {
-    // Concurrent calls would all discard the same sessions.
+    // Serialize the calls, which would otherwise all discard the same sessions.
     const kept = (this.#counting.get(uid) ?? Promise.resolve()).then(() =>
       this.#discardExcess(uid, deviceId)
     )
@@ -123,8 +124,8 @@ export class SessionStore {
   }
 
   /**
-   * The session expires first, so that a crash leaves neither orphaned cursors nor a partial
-   * session.
+   * Marks the session as expired first, so that a crash leaves neither orphaned cursors nor a
+   * partial session.
    */
   async #discard(session: Item<SessionValue>): Promise<void> {
     const { owner, key, value } = session
@@ -195,7 +196,7 @@ export class StoredSession {
     return this.#value.subscriptions
   }
 
-  /** Only for the devices of `Sync`. */
+  /** The session's secret. Only `Sync` devices have one. */
   get secret(): string {
     return this.#value.secret!
   }
@@ -238,7 +239,10 @@ export class StoredSession {
     return this.#changed.size > 0 || this.#store.wallMs() >= this.#renewAtMs
   }
 
-  /** Fences off the previous connection, whose last save may come first, and reads the cursors. */
+  /**
+   * Fences off the previous connection, whose final save may still land first, and reads the
+   * cursors.
+   */
   async resume(): Promise<void> {
     const { sessions, chunks } = this.#store
     while (!(await this.#tryWrite([], this.#expiryWhileConnected()))) {
@@ -272,7 +276,7 @@ export class StoredSession {
    * Saves run one at a time. Rejects with DEVICE_REPLACED if a newer connection has the session,
    * with TOO_MANY_MQTT_SESSIONS at the first save, and with record store errors; the next save then
    * stores the same changes.
-   * @param isLast the connection has closed, and the lifetime begins.
+   * @param isLast true if the connection has closed, which starts the session's expiry period.
    */
   save(subscriptions: MqttSubscription[], isLast = false): Promise<void> {
     const saved = this.#saving.then(() => this.#save(subscriptions, isLast))

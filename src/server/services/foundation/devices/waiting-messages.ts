@@ -12,7 +12,9 @@ const waitingBytesMax = 256 * 1024
 export class WaitingMessages extends Map<string, Message> {
   #waitingBytes = 0
 
-  /** The pages of a PUSH that the inbox may take. It fetches the others when it has room. */
+  /**
+   * Returns the pages of a PUSH that fit into the inbox. The rest are fetched once there is room.
+   */
   admit(pages: Page[], inbox: Inbox): Page[] {
     if (this.size === 0) this.#waitingBytes = 0
     if (this.#waitingBytes < waitingBytesMax) {

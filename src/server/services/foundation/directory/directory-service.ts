@@ -39,7 +39,7 @@ export const serviceLimits = {
 
 export interface DirectoryServiceOptions {
   readonly directory: Directory
-  /** Updated in place. */
+  /** The live configuration, which is updated in place. */
   readonly config: Pick<ClusterConfig, 'cluster' | 'console' | 'directory' | 'entry'>
   /** Fetches pictures from identity providers. It must refuse private addresses. */
   readonly http: Pick<HttpClient, 'request' | 'close'>
@@ -47,7 +47,7 @@ export interface DirectoryServiceOptions {
   readonly log: Log
   readonly clock: Clock
   features(): Feature[]
-  /** Called on a user's first sign-in, and on later ones until it succeeds. */
+  /** Called on a user's first sign-in, and on later sign-ins until it succeeds. */
   welcome?(uid: string): Promise<void>
 }
 
@@ -208,7 +208,7 @@ class SignInProfiles {
     const isNew = before === undefined || before.state === 'invited'
     if (isNew && (await this.#context.callers.hasEnded({ uid, signInId: clock.wallMs() + 1 })))
       return
-    // Users can choose their name at many identity providers.
+    // Run the hook on the name, because many identity providers let users choose it.
     const text = nameFrom(name)
     const about = { field: 'profile.name', uid, place: p2pSession(uid, uid) } as const
     const isKnown = text === undefined || text === before?.name
@@ -218,7 +218,7 @@ class SignInProfiles {
     if (isNew) await this.#options.welcome?.(uid)
     await directory.ensure({ uid, name: allowed, userName })
     if (before?.state === 'invited') await directory.label(uid, 'isInvited', false)
-    // Otherwise the next sign-in fetches it.
+    // If too many fetches are running, the next sign-in fetches the picture.
     if (pictureUrl === undefined || this.#fetches >= serviceLimits.fetches) return
     const source = createHash('sha256').update(pictureUrl).digest('base64url').slice(0, 16)
     this.#fetches++

@@ -43,7 +43,7 @@ const retiredHandlePrefix = 'deleted.'
 
 export interface DirectoryOptions {
   readonly records: Records
-  /** Updated in place. */
+  /** The live settings, which are updated in place. */
   readonly cluster: { readonly isolateTenants: boolean }
   wallMs(): number
   /** Sorted by prefix. Undefined without a routing table. */
@@ -59,7 +59,7 @@ export interface DirectoryOptions {
 /** The users in a guest's conversations. */
 interface Contacts {
   readonly uids: readonly string[]
-  /** The members of groups in an unavailable set are missing. */
+  /** True if the members of groups in an unavailable set are missing. */
   readonly isPartial: boolean
 }
 
@@ -70,7 +70,7 @@ export interface FullProfile extends Profile {
 
 export interface People {
   readonly profiles: Profile[]
-  /** Users in an unavailable set may be missing. */
+  /** True if users in an unavailable set may be missing. */
   readonly isPartial: boolean
 }
 
@@ -109,14 +109,14 @@ export class Directory {
     return tenantOf(uid, this.#tenants())?.prefix ?? ''
   }
 
-  /** For server-generated text: the name, or the uid if it is not known. Never rejects. */
+  /** Returns a user's name for server-generated text, falling back to the uid. Never rejects. */
   async displayName(uid: string): Promise<string> {
     return (await this.profile(uid).catch(() => undefined))?.name ?? uid
   }
 
   /**
-   * The result may be up to `directoryLimits.cachedMs` old. Also undefined if the viewer must not
-   * see it.
+   * Returns a profile, which may be up to `directoryLimits.cachedMs` old. Returns undefined if it
+   * does not exist or the viewer must not see it.
    */
   async profile(uid: string, viewer?: Viewer): Promise<Profile | undefined> {
     const stored = (await this.#maySee(viewer, uid)) ? await this.#cached(uid) : undefined
@@ -200,8 +200,8 @@ export class Directory {
   }
 
   /**
-   * A page of the listed users of the tenant with this prefix, by name.
-   * @param after `next` of the previous page.
+   * Returns a page of a tenant's listed users, sorted by name.
+   * @param after the `next` value of the previous page.
    */
   async list(prefix: string, after?: string): Promise<People & { next?: string }> {
     const { listedPerPage } = directoryLimits
@@ -220,9 +220,9 @@ export class Directory {
   }
 
   /**
-   * Gives a user a profile with a free handle, unless the user has one. Its name follows `hints`
-   * until the user chooses one. Throws BAD_UID.
-   * @param isInvited for a new profile.
+   * Creates a profile with a free handle, unless the user already has a profile. The name follows
+   * `hints` until the user chooses a name. Throws BAD_UID.
+   * @param isInvited marks a new profile as invited.
    */
   async ensure(hints: NameHints, isInvited?: true): Promise<FullProfile> {
     const { uid } = hints
@@ -271,7 +271,9 @@ export class Directory {
     throw new RingsetError(wanted === undefined ? 'HANDLE_TAKEN' : 'SET_UNAVAILABLE')
   }
 
-  /** Has no effect unless the handle is `old`. Undefined if the new one is taken. */
+  /**
+   * Replaces the handle only if it is still `old`. Returns undefined if the new handle is taken.
+   */
   #replaceHandle(uid: string, old: string, handle: string): Promise<StoredProfile | undefined> {
     return this.#change(uid, before => {
       const present = existing(before)
@@ -308,8 +310,9 @@ export class Directory {
   }
 
   /**
-   * Stores the picture of an identity provider, unless the user has chosen or removed one.
-   * @param source differs for each picture. `fetch` is not called twice for the same source.
+   * Stores a picture from an identity provider, unless the user has chosen or removed their
+   * picture.
+   * @param source uniquely identifies the picture. `fetch` is called at most once per source.
    */
   async providePicture(uid: string, source: string, fetch: () => Promise<Picture>): Promise<void> {
     const isWanted = (profile: StoredProfile | undefined): profile is StoredProfile =>
@@ -336,7 +339,7 @@ export class Directory {
   /**
    * Moves the handle and the search terms of a user to the user's current tenant, after a tenant
    * was added or removed. It is idempotent.
-   * @returns the new handle, if another user has the former one there.
+   * @returns the user's new handle, if the old handle is already taken in that tenant.
    */
   async reindex(uid: string): Promise<string | undefined> {
     const taken = await this.#store.reindex(uid)
@@ -349,7 +352,7 @@ export class Directory {
     throw new RingsetError('HANDLE_TAKEN')
   }
 
-  /** A tenant user's handle, if a user outside any tenant has the same one. */
+  /** Returns a tenant user's handle if it is also used by someone outside any tenant. */
   async handleTakenOutside(uid: string): Promise<string | undefined> {
     const handle = (await this.#store.get(uid))?.handle
     return handle && (await this.#store.holderOf('', handle)) ? handle : undefined
@@ -406,7 +409,8 @@ export class Directory {
 
   /**
    * The other prefixes under which a tenant's users may still be stored, until `reindex` has run
-   * for all of them. @param prefix empty for the users without a tenant.
+   * for all of them. @param prefix the tenant's prefix, or an empty string for users without a
+   * tenant.
    */
   #formerPrefixes(prefix: string): string[] {
     const changed = (this.#options.splits?.() ?? []).filter(split => split.changedEpoch > 0)
@@ -433,7 +437,7 @@ function firstProfile({ uid, name: given, userName }: NameHints): StoredProfile 
   return { name, handle: '', status: '', isListed: true, provided: { name, picture: '' } }
 }
 
-/** The user may have been erased in the meantime. */
+/** Throws USER_UNKNOWN if the profile is gone, as happens when the user is erased concurrently. */
 function existing(profile: StoredProfile | undefined): StoredProfile {
   if (profile === undefined) throw new RingsetError('USER_UNKNOWN')
   return profile

@@ -3,7 +3,7 @@ import { RingsetError } from '@ringset/core/base/errors.ts'
 import { normalized } from '@ringset/core/protocol/search/normal-form.ts'
 import unhomoglyph from 'unhomoglyph'
 
-/** In characters. */
+/** The length limits, in characters. */
 export const nameLimits = { name: 64, handle: 32, status: 140 } as const
 
 /** Invisible and bidirectional control characters. Those used in emoji and as joiners are kept. */
@@ -25,7 +25,7 @@ const commonScripts = `Arab Armn Beng Bopo Cyrl Deva Ethi Geor Grek Gujr Guru Ha
 const ofCommonScript = new RegExp(`[${commonScripts}]`, 'u')
 const ofRareScript = new RegExp(`[^${commonScripts}\\p{sc=Common}\\p{sc=Inherited}]`, 'u')
 
-/** Identity providers and back ends can send texts of any length. */
+/** Truncates the input, because identity providers and back ends can send text of any length. */
 const headOf = (text: string): string => text.slice(0, 1_024)
 
 /** Normalizes text to a single NFC line without invisible characters. */
@@ -87,8 +87,8 @@ function handleFault(handle: string): string | undefined {
 }
 
 /**
- * Equal for handles that look alike: the skeleton of Unicode's UTS 39, section 4, without case.
- * Claims are stored under it, so a new version of the data needs a migration.
+ * Returns a case-insensitive skeleton (Unicode UTS 39, section 4), which is equal for handles that
+ * look alike. Claims are stored under it, so a new version of the data needs a migration.
  */
 export function skeletonOf(handle: string): string {
   const skeleton = (text: string): string => unhomoglyph(text.normalize('NFD')).normalize('NFD')

@@ -18,7 +18,7 @@ export const entriesRead = 200
 const listMark = '*'
 
 /**
- * The terms under which a profile is found: each rotation of the words of its name, and of its
+ * The terms under which a profile is found: every rotation of the words in its name and in its
  * handle. `ann lee` and `lee ann` turn a two-word query into a single key range.
  */
 export function termsOf({ name, handle }: { name: string; handle: string }): string[] {
@@ -37,7 +37,7 @@ const familyNames = new Map(
     .map(entry => [entry[0]!, entry.slice(1)])
 )
 
-/** The words of the name, of the handle, and of the name in Latin letters. */
+/** Returns word lists: for the name, the handle, and the name in Latin letters. */
 export function spellingsOf({ name, handle }: { name: string; handle: string }): string[][] {
   const words = nameWords(name)
   const latin = words
@@ -77,7 +77,7 @@ export class PeopleIndex {
     this.#index = new SharedIndex(records, directoryRecords.person)
   }
 
-  /** Writes the entries of those `terms` that are `wanted`, and deletes the others. */
+  /** For each of `terms`, writes its entry if it is `wanted`, and deletes the entry otherwise. */
   async write(
     prefix: string,
     uid: string,
@@ -110,7 +110,7 @@ export class PeopleIndex {
     )
   }
 
-  /** At least `count` users that may match, if it finds that many. Their profiles may differ. */
+  /** Finds at least `count` candidates, if that many exist. Their profiles may no longer match. */
   async find(prefix: string, query: readonly string[], count: number) {
     let isPartial = false
     const uids = new Set<string>()

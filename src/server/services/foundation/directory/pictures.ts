@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { imageSize } from 'image-size'
 
-/** A small file can describe a picture that needs gigabytes in each browser that shows it. */
+/** Dimensions are limited too, because a small file can take gigabytes to display in a browser. */
 export const pictureLimits = { bytes: 32 * 1024, sidePixels: 1_024 } as const
 
 /**
@@ -49,9 +49,9 @@ function longestSide(bytes: Buffer, type: string): number | undefined {
 }
 
 /**
- * The size in the first frame header. `imageSize` skips the first segment and damaged ones, so it
- * can be tricked into reading a different header than a browser would. Throws if the file ends
- * early.
+ * Reads the size from the first frame header. `imageSize` skips the first segment and damaged ones,
+ * so it can be tricked into reading a different header than a browser would. Throws if the file
+ * ends early.
  */
 function jpegSize(bytes: Buffer) {
   for (let at = 2; bytes[at] === 0xff; ) {

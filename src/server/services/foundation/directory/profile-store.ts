@@ -22,7 +22,9 @@ export interface ProfileStoreOptions {
   wallMs(): number
   /** The prefix of a user's tenant; empty without a tenant. */
   prefixOf(uid: string): string
-  /** The other prefixes under which users with this one may still have claims and entries. */
+  /**
+   * Returns the former prefixes under which this prefix's users may still have claims and entries.
+   */
   formerPrefixes(prefix: string): readonly string[]
 }
 
@@ -38,7 +40,10 @@ export class ProfileStore {
   readonly #pictures: Collection<string>
   /** The uid that has claimed a skeleton. */
   readonly #claims: Collection<string>
-  /** Its copies are used only to find a holder, never to decide that a handle is free. */
+  /**
+   * The handle index. Its copies are used only to find a handle's user, never to decide that a
+   * handle is free.
+   */
   readonly #handles: SharedIndex<string>
   readonly #tasks: Collection<Names>
 
@@ -58,7 +63,7 @@ export class ProfileStore {
     return (await this.#profiles.get(uid))?.value
   }
 
-  /** The user whose handle is this one or looks like it. */
+  /** Finds the user who has this handle, or a handle that looks like it. */
   async holderOf(prefix: string, handle: string): Promise<Item<StoredProfile> | undefined> {
     for (const scope of [prefix, ...this.#options.formerPrefixes(prefix)]) {
       const { items, isPartial } = await this.#handles.list(claimOwner(scope, handle), {
@@ -81,9 +86,8 @@ export class ProfileStore {
   }
 
   /**
-   * Claims the handle of a user, and writes the entries, under the user's current prefix. It
-   * deletes those under former ones.
-   * @returns the profile if another user has its handle there; in that case nothing is changed.
+   * Moves a user's handle claim and index entries from former prefixes to the current prefix.
+   * @returns the profile if its handle is already taken there. In that case, nothing is changed.
    */
   async reindex(uid: string): Promise<StoredProfile | undefined> {
     return compareAndSet<StoredProfile | undefined>(async () => {
@@ -102,7 +106,10 @@ export class ProfileStore {
     })
   }
 
-  /** Also undefined if the picture has changed since the profile was read. */
+  /**
+   * Returns undefined if there is no picture, or if the picture has changed since the profile was
+   * read.
+   */
   async picture(uid: string, { picture }: StoredProfile): Promise<Picture | undefined> {
     if (picture === undefined) return undefined
     const parts = await Promise.all(
@@ -113,9 +120,10 @@ export class ProfileStore {
   }
 
   /**
-   * Replaces a profile with the result of `edit`, which is retried after a concurrent change.
-   * Undefined deletes it. A new profile has no handle. Rejects with HANDLE_TAKEN.
-   * @param picture the bytes, if the result may have a new picture.
+   * Replaces a profile with the result of `edit`, which is retried after a concurrent change. If
+   * `edit` returns undefined, the profile is deleted. A new profile has no handle. Rejects with
+   * HANDLE_TAKEN.
+   * @param picture the picture's content, needed if the edited profile may refer to a new picture.
    */
   async change<R extends StoredProfile | undefined>(
     uid: string,
@@ -134,7 +142,7 @@ export class ProfileStore {
     })
   }
 
-  /** False after a concurrent change. */
+  /** Returns false if the profile was changed concurrently. */
   async #write(
     uid: string,
     stored: Item<StoredProfile> | undefined,
@@ -195,8 +203,8 @@ export class ProfileStore {
   }
 
   /**
-   * The caller has read its profile before, and writes it afterwards only if it is unchanged. False
-   * after a concurrent change. Rejects with HANDLE_TAKEN.
+   * Claims a handle. The caller must read the profile first, and afterwards write it only if it is
+   * unchanged. Returns false on a concurrent change. Rejects with HANDLE_TAKEN.
    */
   async #claim(uid: string, handle: string): Promise<boolean> {
     const prefix = this.#options.prefixOf(uid)
@@ -207,11 +215,11 @@ export class ProfileStore {
       if (this.#holdsIn(prefix, holder, handle)) throw new RingsetError('HANDLE_TAKEN')
       if (!(await this.#fence(holder))) return false
     }
-    // Even the user's own claim is written: a concurrent removal of it must fail.
+    // Rewrite even the user's own claim, so that a concurrent attempt to remove it fails.
     return await this.#claims.put(owner, '', uid, { version: claim?.version ?? 0 })
   }
 
-  /** Rejects with HANDLE_TAKEN if the handle's user has not been through `reindex` yet. */
+  /** Rejects with HANDLE_TAKEN if the handle belongs to a user who has not been reindexed yet. */
   async #refuseFormerClaim(uid: string, handle: string): Promise<void> {
     const prefix = this.#options.prefixOf(uid)
     if (this.#options.formerPrefixes(prefix).length === 0) return
@@ -220,7 +228,7 @@ export class ProfileStore {
   }
 
   /**
-   * Deletes the user's claim unless the profile confirms it. False after a concurrent change.
+   * Deletes the user's claim unless the profile confirms it. Returns false on a concurrent change.
    */
   async #release(prefix: string, uid: string, handle: string): Promise<boolean> {
     const owner = claimOwner(prefix, handle)
@@ -256,7 +264,7 @@ export class ProfileStore {
       for (const former of this.#options.formerPrefixes(prefix)) {
         if (uid.startsWith(former)) released.push(await this.#leave(former, uid, touched, names))
       }
-      // These writes may have overwritten a later change.
+      // Check again, because these writes may have overwritten a later change.
       const present = await this.get(uid)
       if (derivedFrom(present) === derivedFrom(profile) && !released.includes(false)) return
       profile = present
@@ -266,7 +274,7 @@ export class ProfileStore {
 
   /**
    * Deletes a user's entries and claims under a former prefix. A claim stays while it is the only
-   * claim on the user's handle. False after a concurrent change.
+   * claim on the user's handle. Returns false on a concurrent change.
    */
   async #leave(prefix: string, uid: string, terms: Set<string>, names: Names): Promise<boolean> {
     const { records, prefixOf } = this.#options
@@ -305,7 +313,9 @@ function holds(profile: StoredProfile | undefined, handle: string): boolean {
   return profile !== undefined && skeletonOf(profile.handle) === skeletonOf(handle)
 }
 
-/** With the prefix, the record is in its tenant's slots. A skeleton can be long. */
+/**
+ * The prefix places the record in its tenant's slots. The skeleton is hashed, as it can be long.
+ */
 function claimOwner(prefix: string, handle: string): string {
   return `${prefix}#handle/${createHash('sha256').update(skeletonOf(handle)).digest('base64url')}`
 }

@@ -28,8 +28,8 @@ import { payloadOf } from './push-payload.ts'
 /** An event as receivers get it: see docs/build/events.md. */
 export interface PublicEvent {
   /**
-   * The id of the event, the same in each delivery: the slot, a number that increases within it,
-   * and the branch.
+   * The event id, which is the same in every delivery. It consists of the slot, a number that
+   * increases within the slot, and the branch.
    */
   readonly id: string
   readonly type: EventType
@@ -51,14 +51,14 @@ interface EventData {
  */
 const eraEvents = 2 ** 40
 
-/** APNs and FCM accept 4,096 bytes, of which the gateway needs some. */
+/** The payload limit. APNs and FCM accept 4,096 bytes, but the push gateway needs some of them. */
 export const gatewayPayloadBytes = 3_072
 
 const contentTypes: Readonly<Record<number, string>> = Object.fromEntries(
   Object.entries(messageTypes).map(([name, number]) => [number, name])
 )
 
-/** Undefined unless the text has the form of an id. */
+/** Parses an event id. Returns undefined if it is malformed. */
 export function parseEventId(id: string): { slot: number; position: number } | undefined {
   const [, slot, number] = /^(\d{1,5})-([1-9]\d{0,14})(?:-[0-9a-f]{12})?$/.exec(id) ?? []
   return slot === undefined ? undefined : { slot: +slot, position: Number(number) % eraEvents }
@@ -68,7 +68,7 @@ type Placed = Pick<JournalEvent, 'slot' | 'position' | 'item'>
 
 const versionOf = ({ item, position }: Placed): number => item.era * eraEvents + position
 
-/** A set or cluster that has rolled back reuses positions, but in a new branch. */
+/** The id includes the branch, because a set or cluster reuses positions after a rollback. */
 export function eventId(event: Placed): string {
   const branch = event.item.branch?.toString(16).padStart(12, '0')
   return `${event.slot}-${versionOf(event)}${branch === undefined ? '' : `-${branch}`}`
@@ -114,7 +114,7 @@ export function publicEvent({
   }
 }
 
-/** The event of a message in its stored form. Undefined as for `publicEvent`. */
+/** Converts a stored message to an event. Returns undefined in the same cases as `publicEvent`. */
 export function messageEvent(
   session: string,
   message: Message
@@ -122,7 +122,7 @@ export function messageEvent(
   const [type, fields] = describe(message) ?? []
   if (type === undefined) return undefined
   const data = { ...conversationOf(session), msgid: message.msgid, ...fields }
-  // A receiver that notifies users of new messages must not treat these as new.
+  // A receiver that notifies users of new messages must not treat imported messages as new.
   if (!message.header?.importedAtMs || type === 'group.changed' || type === 'message.expired')
     return { type, data }
   return {
@@ -131,7 +131,7 @@ export function messageEvent(
   }
 }
 
-/** Undefined if the device has changed to Web Push since. */
+/** Returns undefined if the device has since switched to Web Push. */
 function pushOf(
   notification: Notification,
   made: (type: EventType, data: EventData) => PublicEvent
@@ -165,7 +165,7 @@ function describe(message: Message): readonly [EventType, object] | undefined {
   const { kind = messageKinds.content, target = 0, withheld = false } = header ?? {}
   const sender = { from, deviceId }
   if (kind === messageKinds.recall) return ['message.recalled', { ...sender, target }]
-  // A receiver may notify the other member, who has blocked the sender.
+  // Use a separate type, or a receiver might notify the member who has blocked the sender.
   if (withheld) return ['message.withheld', sender]
   const step = callStepOf(message)
   if (step)
@@ -246,7 +246,7 @@ export const largestEventBytes = (bodyBytes: number): number =>
 /**
  * The JSON of an event. Escapes can make a text six times as large, and structured content contains
  * its text twice. So above the limit, only `body` has the whole content. The result may still
- * exceed it.
+ * exceed the limit.
  */
 export function encodeEvent(event: PublicEvent, limitBytes: number): string {
   const whole = JSON.stringify(event)
@@ -273,7 +273,7 @@ const typesOfMessages = eventTypes.filter(type =>
 )
 
 /**
- * Whether a type passes a filter. An event that stands for lost ones passes if any of these would.
+ * Whether a type passes a filter. An event that stands for lost events passes if any of them would.
  */
 export function passesType(patterns: readonly string[], type: EventType): boolean {
   if (patterns.length === 0 || type === 'journal.gap') return true

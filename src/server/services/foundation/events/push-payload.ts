@@ -12,7 +12,7 @@ import { isGroup, parseSession } from '@ringset/core/protocol/session.ts'
 /** How long a push service keeps a notification for an unreachable device. */
 const ttlMs = 86_400_000
 
-/** Created on demand: creating the first one takes many milliseconds. */
+/** Created on demand, because creating the first segmenter takes many milliseconds. */
 let graphemes: Intl.Segmenter | undefined
 const headingBytes = 256
 const ellipsis = '…'
@@ -77,7 +77,7 @@ const defaultTexts = {
 /**
  * A message for a push service whose notifications the phone's OS displays. Its JSON fits the limit
  * of APNs and FCM.
- * @param wrap receives the texts to show, and the payload without them.
+ * @param wrap builds the message from the alert texts and the rest of the payload.
  */
 export function fittedAlert<T>(
   { text, bodyType, body, title, fromName, ...facts }: PushPayload,
@@ -114,6 +114,6 @@ function cutText(text: string, roomBytes: number): string {
     end += character.length
   }
   graphemes ??= new Intl.Segmenter()
-  // An emoji or a letter with accents has several code points.
+  // Cut at a grapheme boundary, because emoji and accented letters can span several code points.
   return text.slice(0, graphemes.segment(text).containing(end)!.index) + ellipsis
 }

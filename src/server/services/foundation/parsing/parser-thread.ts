@@ -8,7 +8,7 @@ import { Limiter, type LimiterEnv } from '@ringset/core/limits'
 import { packagePath } from '#config/package-path.ts'
 import type { ParseAnswer, ParserTable } from './serve-parsers.ts'
 
-/** The built file of each feature's parsers, by its name. The build defines it. */
+/** The bundled parser file of each feature, keyed by feature name. Defined at build time. */
 declare const PARSER_FILES: Readonly<Record<string, string>> | undefined
 
 /** See docs/reference/limits.md. */
@@ -19,7 +19,7 @@ export const parsingLimits = {
   /** The share of one core that the thread may use. */
   busyPercent: 10,
   /**
-   * The longest pause after a job. If `busyPercent` requires a longer one, it is charged to the
+   * The longest pause after a job. If `busyPercent` requires a longer pause, that is charged to the
    * job's user, so that it does not delay other users.
    */
   pauseMs: 500,
@@ -148,7 +148,7 @@ export class ParserThread<P extends ParserTable> {
     const startMs = performance.now()
     const deadline = setTimeout(() => void this.#stop(), this.#limits.timeoutMs)
     try {
-      // A buffer may be a view of a much larger one, all of which would be copied.
+      // Copy the input. If it is a view of a larger buffer, that whole buffer would be sent.
       const copy = new Uint8Array(input)
       worker.postMessage({ name, input: copy, args }, [copy.buffer])
       const { value, error, busyMs } = (await nextMessage(worker)) as ParseAnswer

@@ -38,12 +38,15 @@ export interface Item<T> {
   readonly value: T
   /** Changes with each write. Versions are not ordered. */
   readonly version: number
-  /** A wall-clock time; 0 means never. */
+  /** The wall-clock time at which the record becomes due, or 0 for never. */
   readonly dueAtMs: number
 }
 
 export interface WriteOptions {
-  /** The version that the record must have; 0 if it must not exist. By default, any. */
+  /**
+   * The version that the record must have; 0 if it must not exist. By default, any version is
+   * accepted.
+   */
   readonly version?: number | undefined
   /** Defaults to 0, which means never. */
   readonly dueAtMs?: number | undefined
@@ -51,7 +54,7 @@ export interface WriteOptions {
 
 export interface ListOptions {
   readonly prefix?: string
-  /** `next` of the previous page. */
+  /** The `next` value of the previous page. */
   readonly after?: string | undefined
   /** At most `recordLimits.page`, which is the default. */
   readonly limit?: number
@@ -65,7 +68,7 @@ export interface FindOptions extends ListOptions {
 export interface FoundPage<T> {
   readonly items: Item<T>[]
   readonly next: string | undefined
-  /** A set has not answered, and its records are missing. */
+  /** True if a set did not respond, so that its records are missing. */
   readonly isPartial: boolean
 }
 
@@ -74,8 +77,8 @@ export const newestFirst = (atMs: number): string =>
   (2 ** 48 - 1 - atMs).toString(16).padStart(12, '0')
 
 /**
- * Applies all changes to the records of one owner, or none if a version differs: the result is then
- * false. After a rejection with an unknown outcome, the write may have been applied.
+ * Atomically applies changes to one owner's records. On a version conflict, applies none and
+ * returns false. After a rejection with an unknown outcome, the write may have been applied.
  */
 export async function writeRecords(
   port: RecordPort,
@@ -139,7 +142,10 @@ export class Collection<T> {
     } while (after !== undefined)
   }
 
-  /** False if the version differs. With version 0, it also replaces a record that has expired. */
+  /**
+   * Returns false on a version conflict. With version 0, it also replaces a record that has
+   * expired.
+   */
   async put(owner: string, key: string, value: T, options: WriteOptions = {}): Promise<boolean> {
     const write = (version: number | undefined) =>
       writeRecords(this.#port, owner, [this.putting(key, value, { ...options, version })])
@@ -150,7 +156,7 @@ export class Collection<T> {
   }
 
   /**
-   * False if the version differs. Among concurrent deletions of the same version, only one
+   * Returns false on a version conflict. Among concurrent deletions of the same version, only one
    * succeeds.
    */
   async delete(owner: string, key: string, version?: number): Promise<boolean> {
@@ -158,10 +164,9 @@ export class Collection<T> {
   }
 
   /**
-   * Reads a record, and writes the result of `change` unless the record has changed in between;
-   * then it retries both. A result of undefined deletes the record. An unchanged value is not
-   * written. `change` may throw.
-   * @param dueAtMs by default, the record keeps its time.
+   * Reads a record and writes the result of `change`, retrying if the record changed in between. A
+   * result of undefined deletes the record. An unchanged value is not written. `change` may throw.
+   * @param dueAtMs the new due time. By default, the due time is unchanged.
    */
   async update<R extends T | undefined>(
     owner: string,
@@ -186,7 +191,7 @@ export class Collection<T> {
     })
   }
 
-  /** A change for `Records.write`. */
+  /** Builds a put for `Records.write`. */
   putting(key: string, value: T, { version, dueAtMs = 0 }: WriteOptions = {}): RecordChange {
     const json = encodeValue(value)
     checkSize('the value of a record', json.length, recordLimits.valueBytes)
@@ -195,7 +200,7 @@ export class Collection<T> {
     return { key: this.#keyOf(key), version, content }
   }
 
-  /** A change for `Records.write`. */
+  /** Builds a deletion for `Records.write`. */
   deleting(key: string, version?: number): RecordChange {
     return { key: this.#keyOf(key), version, content: undefined }
   }

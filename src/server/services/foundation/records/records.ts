@@ -77,14 +77,14 @@ export class Records {
     return this.#port.wallMs()
   }
 
-  /** @param format a declaration in `protocol/records`. */
+  /** @param format the collection's declaration, from `protocol/records`. */
   collection<T>(format: CollectionFormat<T>): Collection<T> {
     return new Collection(this.#port, format)
   }
 
   /**
-   * Changes several records of one owner atomically, even across collections. False if a version
-   * differs, in which case nothing is changed. A record that has expired keeps its version for a
+   * Changes several records of one owner atomically, even across collections. On a version
+   * conflict, changes nothing and returns false. A record that has expired keeps its version for a
    * few seconds.
    * @param version the version to assign: a new random number of 48 bits, above 0.
    */
@@ -140,7 +140,7 @@ export class Records {
       pauses.set(setId, Number.POSITIVE_INFINITY)
       const find = async (after: string) =>
         isStopped ? { records: [], next: '' } : source.findDue(setId, after)
-      // The health checks report an unresponsive set.
+      // Ignore errors, because the health checks already report unresponsive sets.
       const found = await this.#queueDue(find, lanes, setId, handle).catch(() => 0)
       pauses.set(setId, Math.floor(found / duePerPoll))
     }

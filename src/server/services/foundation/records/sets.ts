@@ -7,7 +7,10 @@ import type { StoredRecord } from '@ringset/core/protocol/packets/record-kinds.t
 export interface Sets {
   /** Changes whenever a slot has moved. */
   readonly layout: number
-  /** @param tenant its prefix; empty for the users without one. By default, all sets with slots. */
+  /**
+   * @param tenant a tenant's prefix, or an empty string for users without a tenant. If omitted, all
+   * sets with slots are returned.
+   */
   ids(tenant?: string): string[]
   /** An owner whose records are in this set. */
   ownerIn(setId: string): string
@@ -23,7 +26,10 @@ export function ignoreUnavailable(error: unknown): undefined {
   if (!(error instanceof RingsetError && errorCodes[error.code].retry)) throw error
 }
 
-/** The defined results of `read`, in order. `hasGaps`: the set of an input has not answered. */
+/**
+ * Returns the results of `read` in order, omitting undefined. `hasGaps` means that some input's set
+ * did not respond.
+ */
 export async function readAvailable<I, T>(
   inputs: readonly I[],
   read: (input: I) => Promise<T | undefined>
@@ -37,7 +43,7 @@ export async function readAvailable<I, T>(
   return { found: results.filter(result => result !== undefined), hasGaps }
 }
 
-/** Merges the pages of those sets that answer. Rejects if none does. */
+/** Merges the pages from the sets that respond. Rejects if no set responds. */
 export async function findInSets(
   sets: Sets,
   tenant: string | undefined,
@@ -50,7 +56,7 @@ export async function findInSets(
   const found = pages.flatMap(page => page.records)
   const all = [...new Map(found.map(record => [`${record.key}\n${record.owner}`, record])).values()]
   all.sort((a, b) => (a.key < b.key ? -1 : 1))
-  // Past the end of any one page, that set's records would be missing.
+  // Stop at the earliest page end, because that set's later records would be missing.
   const ends = pages.flatMap(page => page.next || [])
   if (all.length > request.limit) ends.push(all[request.limit - 1]!.key)
   const [next] = ends.sort()

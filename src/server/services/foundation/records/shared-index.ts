@@ -25,7 +25,8 @@ export interface IndexEntry<T> {
 
 /**
  * An index that maps to users, and whose record owners may be in any set. Each user has a copy of
- * their own entries. While an owner's set is down, the other sets answer from these (ADR 176).
+ * their own entries. While an owner's set is down, the other sets serve lookups from these copies
+ * (ADR 176).
  */
 export class SharedIndex<T> {
   readonly entries: Collection<T>
@@ -91,7 +92,7 @@ export class SharedIndex<T> {
     }
   }
 
-  /** The `owner` of an item is its user. */
+  /** Lists the users' copies of an owner's entries. Each item's `owner` is its user. */
   async copies(owner: string, options: FindOptions = {}): Promise<FoundPage<T>> {
     const { prefix = '', after } = options
     const start = this.#copyKey(owner, '')
@@ -114,7 +115,7 @@ export class SharedIndex<T> {
     return compareAndSet<void>(async () => {
       const copy = await this.#copies.get(uid, copyKey)
       await this.#writeEntry(change, copy ?? {})
-      // This write may have overwritten a later change.
+      // Check again, because this write may have overwritten a later change.
       const present = await this.#copies.get(uid, copyKey)
       return JSON.stringify(present?.value) === JSON.stringify(copy?.value) ? undefined : conflict
     })

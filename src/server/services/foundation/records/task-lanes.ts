@@ -18,7 +18,7 @@ interface Share {
 
 interface Lane {
   readonly shares: Map<string, Share>
-  /** Has one item for each waiting task. */
+  /** The fair queue across tenants, with one item for each waiting task. */
   readonly turns: FairQueue<Share>
   readonly workers: Set<Promise<void>>
 }
@@ -27,8 +27,8 @@ const newShare = (): Share => ({ ids: new Set(), waiting: new FairQueue(1) })
 const newLane = (): Lane => ({ shares: new Map(), turns: new FairQueue(1), workers: new Set() })
 
 /**
- * Runs tasks in independent queues, so that slow tasks delay only those of their own kind. In a
- * queue the tenants take turns, and so do the owners within a tenant.
+ * Runs tasks in independent queues, so that slow tasks delay only those of their own kind. Each
+ * queue serves tenants round-robin, and likewise the owners within a tenant.
  */
 export class TaskLanes {
   readonly #lanes = new Map<string, Lane>()
@@ -38,7 +38,10 @@ export class TaskLanes {
     this.#tenantOf = tenantOf
   }
 
-  /** Has no effect if the lane has this id, or is full. @param task never rejects. */
+  /**
+   * Queues a task, unless the lane is full or already has this id.
+   * @param task the work to run, which must never reject.
+   */
   add(name: string, owner: string, id: string, task: () => Promise<void>): void {
     const { shares, turns, workers } = getOrInsert(this.#lanes, name, newLane)
     const tenant = this.#tenantOf(owner)

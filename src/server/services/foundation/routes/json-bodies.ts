@@ -4,7 +4,7 @@ import { admitJson, type ShapeLimits } from '@ringset/core/protocol/work/json-sh
 import { textOfBody } from '@ringset/net/body-text.ts'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 
-/** Route schemas validate every value, even after the first error. */
+/** The limits are tight, because route schemas validate every value, even after the first error. */
 const bodyShape: ShapeLimits = { values: 512, depth: 16 }
 
 interface JsonSize {
@@ -15,8 +15,8 @@ interface JsonSize {
 const sizes = new WeakMap<FastifyRequest, JsonSize>()
 
 /**
- * Makes a scope refuse a JSON body with too many values or levels before it is parsed, and one
- * whose strings or numbers the parser would change.
+ * Makes a Fastify scope reject, before parsing, JSON bodies that have too many values or levels, or
+ * whose strings or numbers the parser would alter.
  */
 export function readJsonBodies(scope: FastifyInstance, valuesMax = bodyShape.values): void {
   // Fastify's parser also refuses keys such as `__proto__`.
@@ -50,7 +50,7 @@ function admitted(json: string, values: number): number {
   }
 }
 
-/** Zeros for a request without a JSON body. */
+/** Returns the size of a request's JSON body, or zeros if it has none. */
 export function jsonSizeOf(request: FastifyRequest): JsonSize {
   return sizes.get(request) ?? { bytes: 0, values: 0 }
 }

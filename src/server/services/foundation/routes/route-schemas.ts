@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { httpCodes } from './http-errors.ts'
 
-/** A random key with which only the same caller can retry a single-use step of a sign-in. */
+/** A random key that lets the original caller, and no one else, retry a single-use sign-in step. */
 export const attemptKey = z
   .string()
   .min(22)

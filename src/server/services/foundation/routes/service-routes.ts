@@ -27,18 +27,18 @@ export interface Route<A, Body, Query, Params, Answer> {
   readonly method: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE'
   /** Relative to `/v1`, such as `/files/:id`. */
   readonly path: string
-  /** For the OpenAPI description, like the descriptions in the schemas. */
+  /** The route's summary in the OpenAPI description. */
   readonly summary: string
-  /** Extension fields for that description, or `hide` to omit the route. */
+  /** OpenAPI extension fields, or `hide` to omit the route from the description. */
   readonly description?: { readonly hide?: boolean; readonly [name: `x-${string}`]: unknown }
   readonly access: A
   /** Marks a route needed to evict an intruder, so other devices cannot exhaust its rate limit. */
   readonly isRecovery?: boolean
   readonly body?: Body
-  /** Its values are strings, like those of `params`: use `z.coerce.number()`. */
+  /** The query schema. As with `params`, values are strings, so use `z.coerce.number()`. */
   readonly query?: Query
   readonly params?: Params
-  /** Other fields of the result are not sent. Without it, the result is sent as it is. */
+  /** The response schema. Unlisted fields are dropped. If omitted, the result is sent as is. */
   readonly answer?: Answer
   /** For non-JSON routes: the success statuses and their meanings. */
   readonly statuses?: Readonly<Record<number, string>>
@@ -111,7 +111,7 @@ export class ServiceRoutes {
       },
       handler: async (request, reply) => {
         const { caller, work } = admitted.get(request)!
-        // A client can hold the body back until after its sign-out.
+        // Check again, because a client could delay the body until after it is signed out.
         if (caller !== undefined && request.body !== undefined) {
           await this.#callers.check(caller)
           await this.#requireAccess(caller, access)
@@ -141,7 +141,7 @@ export class ServiceRoutes {
     if (access === 'public' || access === 'custom') return {}
     const caller = await this.#callers.authenticate(request, isRecovery)
     await this.#requireAccess(caller, access)
-    // An intruder could use up the user's budget.
+    // Recovery routes are not charged, because an intruder could use up the user's budget.
     if (isRecovery) return { caller }
     const { budgets } = this.#callers
     return { caller, work: await budgets.limited(caller.uid, () => budgets.admit(caller.uid)) }

@@ -19,7 +19,7 @@ export interface EntryContext {
   readonly records: Records
   readonly callers: Callers
   readonly signIns: SignInHooks
-  /** These two are for services that implement a sign-in method. */
+  /** `devices` and `verifier` are for services that implement a sign-in method. */
   readonly devices: Devices
   readonly verifier: SignIn
   /** See `serveMethods`. The request and the response are JSON values. */

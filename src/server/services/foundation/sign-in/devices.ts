@@ -34,7 +34,9 @@ import {
 import type { SignInHooks } from './sign-in-hooks.ts'
 import type { VerifiedUser } from './user-verifier.ts'
 
-/** The maximum number of sign-ins per user; the least recently used one is revoked. */
+/**
+ * The maximum number of sign-ins per user. Beyond it, the least recently used sign-in is revoked.
+ */
 const signInsMax = 100
 /**
  * A renewal updates the last-used time and calls `Recheck` only if that time is older than this.
@@ -54,12 +56,12 @@ export const deviceSchema = z.object({
 })
 type Device = z.output<typeof deviceSchema>
 
-/** What a renewal secret proves. */
+/** The claims contained in a renewal secret. */
 export interface SignInClaim extends Caller {
-  /** Wall clock. */
+  /** The wall-clock expiry time. */
   readonly untilMs: number
   readonly generation?: Generation
-  /** Replaces `entry.tokenMs`. */
+  /** Overrides `entry.tokenMs`. */
   readonly tokenMs?: number
   /** See `UserCredential.accountId`. */
   readonly accountId?: string | undefined
@@ -92,9 +94,9 @@ export interface DeviceOptions extends CallerOptions {
 }
 
 /**
- * Manages user sign-ins, one per device. The set of the user decides whether a sign-in is valid.
- * Its record describes it, tracks its renewal secret, and is the task that reports its end (ADR
- * 115).
+ * Manages user sign-ins, one per device. The user's set decides whether a sign-in is valid. Each
+ * sign-in has a record, which describes it, tracks its renewal secret, and doubles as the task that
+ * reports its end (ADR 115).
  */
 export class Devices {
   readonly #options: DeviceOptions
@@ -122,7 +124,7 @@ export class Devices {
    * hooks. It continues if the set does not respond, unless the role would be lost or the
    * credentials can change. That is safe: the tokens carry the credentials' timestamp, and the set
    * checks it for each connection.
-   * @param name the device's name; by default from its user agent.
+   * @param name the device's name. By default, it is derived from the user agent.
    */
   async signIn(user: VerifiedUser, request: DeviceRequest, name?: string): Promise<SignInClaim> {
     const claim = await this.#begin(user, request, name)
@@ -175,7 +177,7 @@ export class Devices {
   /**
    * Rejects with BAD_TOKEN, TOKEN_EXPIRED, TOKEN_REVOKED and BANNED. Like `signIn`, it continues if
    * the set does not respond, unless the secret has expired.
-   * @param rotates the client stores the next secret.
+   * @param rotates true if the client supports rotation, and will store the next secret.
    */
   async renew(renewal: string, request: DeviceRequest, rotates = false): Promise<SignInClaim> {
     const { settings, clock } = this.#options
@@ -236,7 +238,7 @@ export class Devices {
 
   /**
    * After a credential change, invalidates all renewal secrets of the caller's sign-in. Resolves
-   * with the next one, unless the caller has no sign-in.
+   * with a new secret, unless the caller has no sign-in.
    */
   async replaceSecret(caller: Caller, proof: string): Promise<string | undefined> {
     const { uid, signInId, isSignedIn } = caller
@@ -353,14 +355,14 @@ export class Devices {
     return ids.length
   }
 
-  /** Ends the sign-in of a renewal secret. False if the secret was already invalid. */
+  /** Ends the sign-in of a renewal secret. Returns false if the secret was already invalid. */
   async logOut(renewal: string): Promise<boolean> {
     const { uid, signInId, accountId } = this.claimOf(renewal)
     const access = await this.#options.accessOf(uid)
     const refusal = credentialRefusal({ uid, issuedAtMs: signInId, accountId }, this.#table, access)
     if (refusal === 'SET_UNAVAILABLE') throw refusalError(refusal)
     // A revoked sign-in must not cause writes, for example after the erasure of its user. A
-    // suspended one would work again, so its user must be able to end it.
+    // suspended sign-in would work again later, so its user must be able to end it.
     if (refusal !== undefined && refusal !== 'TENANT_SUSPENDED') return false
     await this.end(uid, [signInId])
     return true
@@ -383,11 +385,11 @@ export class Devices {
     }
   }
 
-  /** Resolves with a free id near that of `claim`. */
+  /** Stores a sign-in under a free id close to `claim.signInId`, and resolves with that id. */
   async #add(claim: SignInClaim, value: StoredSignIn, access: UserAccess): Promise<number> {
     const { uid, untilMs: dueAtMs } = claim
     const known = await this.#valid(uid, access)
-    // An id in the future would survive a sign-out, and one before the last sign-out is revoked.
+    // A future id would survive a sign-out, and an id before the last sign-out is already revoked.
     const step = claim.signInId - access.notBeforeMs > 1_000 ? -1 : 1
     for (let id = claim.signInId; ; id += step) {
       if (known.has(id) || access.endedSignIns?.includes(id)) continue
@@ -399,7 +401,7 @@ export class Devices {
 
   /**
    * Revokes the sign-ins that exceed the per-user limit. It counts after the write, so that the
-   * last of concurrent sign-ins sees all of them.
+   * last of several concurrent sign-ins sees all of them.
    */
   async #endExcess(uid: string, newId: number, access: UserAccess): Promise<void> {
     const lastUse = ([id, { lastUsedAtMs }]: [number, StoredSignIn]): number =>
@@ -444,8 +446,8 @@ export class Devices {
   }
 
   /**
-   * Changing the sign-in method invalidates renewal secrets, since anyone can get one for a demo
-   * user.
+   * Changing the sign-in method invalidates renewal secrets, since anyone can get a secret for a
+   * demo user.
    */
   #ofRenewals(): TokenCluster {
     const { tokenKeys, settings, clock, table } = this.#options

@@ -45,7 +45,7 @@ export function jwtVerifier(settings: JwtSettings, clock: Clock): VerifyUser {
     })
     const uid = claims[uidClaim]
     checkVisibleUid(uid, `the claim "${uidClaim}" of the JWT`)
-    // A JWT without an issue time, or with one in the future, would survive a sign-out.
+    // A JWT whose issue time is missing or in the future would survive a sign-out.
     const issuedAtMs = Math.max(0, (claims.iat ?? 0) * 1_000)
     if (issuedAtMs > clock.wallMs() + clockToleranceSeconds * 1_000) {
       throw new RingsetError('SIGN_IN_REFUSED', undefined, {}, new Error('"iat" is in the future'))

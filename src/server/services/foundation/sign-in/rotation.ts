@@ -4,8 +4,8 @@ import type { Generation } from '@ringset/core/protocol/records/account-records.
 export const firstGeneration: Generation = { step: 0, id: '', atMs: 0 }
 
 /**
- * A secret younger than this invalidates no other, so concurrent requests from several tabs are
- * safe.
+ * A secret younger than this does not invalidate other secrets, so concurrent requests from several
+ * tabs are safe.
  */
 const settleMs = 60_000
 

@@ -28,8 +28,8 @@ export class SignInHooks {
 
   /**
    * Called at one entry point after a sign-in has expired or its device was signed out, and again
-   * until all handlers have resolved. A ban or a sign-out of all devices calls it only at the
-   * expiry: see `Callers.hasEnded`.
+   * until all handlers have resolved. After a ban or a sign-out of all devices, it is called only
+   * when the sign-in expires: see `Callers.hasEnded`.
    */
   onEnd(handler: (signIn: Caller) => Promise<void>): void {
     this.#ends.push(handler)

@@ -217,7 +217,7 @@ describe('a service of the operator', () => {
     expect(await from('10.0.0.1', 'guess')).toBe(401)
     expect(await from('10.0.0.1', 'right')).toBe(429)
 
-    // Another entry point knows the network too, and the device in any network.
+    // Another entry point also recognizes the network, and recognizes the device on any network.
     const device = { ...known, deviceKey: 'a secret of the laptop' }
     test.nowMs += 60_000
     expect((await post(login, device)).status).toBe(200)

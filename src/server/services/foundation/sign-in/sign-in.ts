@@ -22,7 +22,7 @@ const refusalStepMs = 500
 /** A sign-in continues without the known sources if their set takes longer than this. */
 const sourcesTimeoutMs = 1_000
 
-/** Gauge: 1 when the last user could not be verified, because a service did not respond. */
+/** A gauge that is 1 if the last verification failed because a service did not respond. */
 const failingMetric = 'entry_sign_in_failing'
 
 export interface SignInOptions extends Instruments {
@@ -58,10 +58,10 @@ export class SignIn {
     this.#uidOf = uidOf
   }
 
-  /** Rejects like `VerifyUser`, and with RATE_LIMITED. */
+  /** Rejects with the errors of `VerifyUser`, and with RATE_LIMITED. */
   async login(credentials: Credentials, address: string): Promise<VerifiedUser> {
     const { signIn } = this.#options.settings
-    // A JWT cannot be guessed, so other failed attempts must not block a valid one.
+    // A JWT cannot be guessed, so other failed attempts must not block a valid JWT.
     if (signIn !== 'webhook' && signIn !== 'accounts') {
       return await this.attempt(() => this.#verify(credentials, []), address)
     }
@@ -83,8 +83,9 @@ export class SignIn {
   }
 
   /**
-   * Checks the password of a user who is signed in. Rejects like `login`.
-   * @param signIn has a budget of its own. Callers without one share a budget per user.
+   * Checks a signed-in user's password. Rejects with the same errors as `login`.
+   * @param signIn the caller's sign-in, which gets its own budget of attempts. Callers without a
+   * sign-in share a budget per user.
    */
   async confirm<T>(
     uid: string,
@@ -116,8 +117,9 @@ export class SignIn {
   }
 
   /**
-   * Counts, logs and delays the refusals of `verify`. Rejects as it does, and with RATE_LIMITED.
-   * @param attempt if the credentials can be guessed.
+   * Counts, logs and delays the refusals of `verify`. Rejects with the errors of `verify`, and with
+   * RATE_LIMITED.
+   * @param attempt the rate-limited attempt. Pass it if the credentials can be guessed.
    */
   async attempt<T>(verify: () => Promise<T>, address: string, attempt?: Attempt): Promise<T> {
     const { settings, clock, metrics } = this.#options

@@ -26,14 +26,14 @@ export interface VerifiedUser {
   readonly proof?: string | undefined
   /** Identifies the session at an identity provider. */
   readonly session?: string | undefined
-  /** For credentials that can change: called when the sign-in is in the device list. */
+  /** Rechecks credentials that can change. Called once the sign-in is in the device list. */
   readonly isStillValid?: (signInId: number) => Promise<boolean>
 }
 
 /**
  * Rejects with SIGN_IN_REFUSED, TOKEN_EXPIRED (of a credential), BAD_UID, UNSUPPORTED, or
  * UNREACHABLE and OVERLOADED when the credentials could not be verified.
- * @param path the request's queue path, if it has to wait.
+ * @param path the request's path in the queue, used if it has to wait.
  */
 export type VerifyUser = (credentials: Credentials, path: QueuePath) => Promise<VerifiedUser>
 

@@ -27,7 +27,7 @@ const visibleJoiners = new RegExp(
  * Throws BAD_UID with the reason unless a user may sign in with this uid. The uid must be in
  * Unicode NFC, so that it has a single encoding.
  *
- * @param source names the uid in the message.
+ * @param source how the error message refers to the uid.
  */
 export function checkVisibleUid(uid: unknown, source: string): asserts uid is string {
   const fault = faultOf(uid)

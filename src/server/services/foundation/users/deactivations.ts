@@ -29,8 +29,8 @@ interface Outcome {
 }
 
 /**
- * One record says whether a user is deactivated. The ban, the label of the profile, the lists of
- * the sets and the owners of groups are derived from it.
+ * A single record says whether a user is deactivated. The ban, the profile label, the sets' lists
+ * and group ownership are all derived from it.
  */
 export class Deactivations {
   readonly #context: ServiceContext
@@ -83,7 +83,7 @@ export class Deactivations {
         isWritten ? [this.#states.putting(uid, { ...before, isExpiry }, { version })] : []
       )
       if (!outcome) return conflict
-      // The ban imposed by `#reconcile` is one that the user's tenant could lift.
+      // Add an operator ban, because the user's tenant could lift the ban from `#reconcile`.
       if (cause === 'operator') await this.#context.asBackend().ban(uid)
       return { ...outcome, changed }
     })
@@ -91,7 +91,7 @@ export class Deactivations {
 
   /**
    * Reactivates a user. Only this call lifts the ban, because a delayed task could lift a newer
-   * one. Rejects with BANNED_BY_OPERATOR. The cause `expiry` reverses only a deactivation with that
+   * ban. Rejects with BANNED_BY_OPERATOR. The cause `expiry` reverses only a deactivation with that
    * cause.
    */
   async reactivate(uid: string, cause: Cause): Promise<Outcome & { changed: boolean }> {
@@ -120,7 +120,7 @@ export class Deactivations {
     await this.#states.update(uid, uid, state => state && { ...state, staysBanned: true })
   }
 
-  /** Undefined after a concurrent change. */
+  /** Returns undefined if the state was changed concurrently. */
   async #change(uid: string, changes: RecordChange[]): Promise<Outcome | undefined> {
     const { records } = this.#context
     const version = randomInt(1, 2 ** 48)
@@ -148,7 +148,7 @@ export class Deactivations {
       const outcome = isDeactivated
         ? await this.passGroupsOn(uid)
         : { groups: [], isComplete: true }
-      // These writes may have overwritten a later change.
+      // Check again, because these writes may have overwritten a later change.
       if (isDeactivated !== (await this.has(uid))) return conflict
       return { ...outcome, isComplete: isInformed && outcome.isComplete }
     })
@@ -168,7 +168,10 @@ export class Deactivations {
     return { groups, isComplete }
   }
 
-  /** Resolves with the owner; with undefined if only members of an unavailable set remain. */
+  /**
+   * Resolves with the group's owner, or with undefined if the remaining members' sets are
+   * unavailable.
+   */
   async #passOn(name: string, former: string): Promise<string | undefined> {
     const { asBackend, directory } = this.#context
     const group = asBackend().group(name)
@@ -218,7 +221,7 @@ export class Deactivations {
   }
 }
 
-/** The admins, and then the other members. A large group yields several batches. */
+/** Yields the admins, and then the other members. A large group yields several batches. */
 async function* candidatesOf(
   group: Group,
   admins: readonly GroupMember[]

@@ -37,9 +37,9 @@ export interface GuestAccess extends Pick<GuestView, 'untilMs' | 'invitedBy'> {
 }
 
 /**
- * One record says that a user is a guest, and until when. The set of the user enforces both from
- * the entry that writes it. The label of the profile, the deactivation at the expiry and the
- * groups' guest flags are derived from it by a task, which doubles as the expiry timer.
+ * A single record says that a user is a guest, and until when. The user's set enforces both as soon
+ * as it applies the write. A task derives the profile label, the deactivation on expiry and the
+ * groups' guest flags from the record, and doubles as the expiry timer.
  */
 export class Guests {
   readonly #context: ServiceContext
@@ -72,9 +72,10 @@ export class Guests {
   }
 
   /**
-   * Makes an unused uid a guest, before it gets an account. For a guest whose account is not in
-   * use yet, it replaces the expiry. Rejects with ACCOUNT_EXISTS.
-   * @param mayBeLost a recovery may have lost the account, so the uid may have conversations.
+   * Makes an unused uid a guest, before it gets an account. For a guest whose account is not in use
+   * yet, it replaces the expiry. Rejects with ACCOUNT_EXISTS.
+   * @param mayBeLost true if a recovery may have lost the account, in which case the uid may
+   * already have conversations.
    */
   async create(
     uid: string,
@@ -131,7 +132,7 @@ export class Guests {
     await this.#change(address, [this.#guests.putting(address, invitation)])
   }
 
-  /** Gives a guest a profile with the guest label, unless there is one. */
+  /** Creates a profile with the guest label, unless the guest already has a profile. */
   async ensureProfile(uid: string, name: string | undefined, userName: string): Promise<void> {
     const { directory } = this.#context
     // Without the suffix, a number in the handle would reveal that another user has the same name.
@@ -141,8 +142,9 @@ export class Guests {
   }
 
   /**
-   * Whether any address has an unused invitation, even an expired one. Rejects with SET_UNAVAILABLE
-   * if an unavailable set may have one. @param prefix a tenant prefix.
+   * Whether any address has an unused invitation, including expired invitations. Rejects with
+   * SET_UNAVAILABLE if the result depends on an unavailable set.
+   * @param prefix the prefix of the tenant to check.
    */
   async hasInvitations(prefix: string): Promise<boolean> {
     let after: string | undefined
@@ -190,7 +192,7 @@ export class Guests {
 
   /**
    * Rejects with ACCOUNT_NOT_FOUND, and with the refusals of the groups.
-   * @param by a member who must be allowed to add users; empty for an operator.
+   * @param by the member who adds the guest, and needs permission to do so. Empty for an operator.
    */
   async addToGroups(uid: string, groups: readonly string[], by: string): Promise<void> {
     const { value } = await this.#require(uid)
@@ -222,7 +224,10 @@ export class Guests {
     }
   }
 
-  /** Sorted by uid. @param prefix a tenant prefix. */
+  /**
+   * Lists guests, sorted by uid.
+   * @param prefix restricts the list to the tenant with this prefix.
+   */
   async list(after?: string, prefix = '') {
     const range = { prefix, tenant: prefix || undefined, after, limit: pageGuests }
     const { items, next, isPartial } = await this.#guests.find(range)
@@ -277,8 +282,8 @@ export class Guests {
   }
 
   /**
-   * Writes changes to a guest together with a task; false after a concurrent change. While another
-   * set is down, the task does the rest.
+   * Writes changes to a guest together with a task. Returns false on a concurrent change. While
+   * another set is down, the task does the rest.
    */
   async #change(uid: string, changes: readonly RecordChange[]): Promise<boolean> {
     const { records } = this.#context
@@ -309,7 +314,7 @@ export class Guests {
         return conflict
       }
       await this.#markGroups(uid, stored !== undefined && !hasExpired)
-      // These writes may have overwritten a later change.
+      // Check again, because these writes may have overwritten a later change.
       if ((await this.#guests.get(uid, uid))?.version !== stored?.version) return conflict
       if (untilMs === 0 || hasExpired) await this.#tasks.delete(uid, '', version)
       else await this.#tasks.put(uid, '', {}, { version, dueAtMs: untilMs })

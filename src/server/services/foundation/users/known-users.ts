@@ -4,7 +4,8 @@ import type { ServiceContext } from '../context/context.ts'
 
 /**
  * A uid without an account may still have a role, a ban, or conversations, as a bot does.
- * @param ignoresConversations the caller is recreating an account that a recovery has lost.
+ * @param ignoresConversations true if the caller is recreating an account that was lost in a
+ * recovery.
  */
 export async function isTaken(
   context: ServiceContext,

@@ -10,7 +10,7 @@ import { requireOpen } from '@ringset/core/protocol/table/access/credentials.ts'
 import { hasLostKey, type LinkCreator } from '../accounts/link-creator.ts'
 import type { ServiceContext } from '../context/context.ts'
 
-/** @param grantsRole the link holder gets a role in the console. */
+/** @param grantsRole whether the link grants a role in the console. */
 export async function mayStillInvite(
   { accounts, asBackend, clock, config, table }: ServiceContext,
   creator: LinkCreator,

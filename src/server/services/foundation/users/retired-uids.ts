@@ -46,8 +46,8 @@ export async function retire(context: ServiceContext, uid: string): Promise<void
 }
 
 /**
- * The uid of the current or the next holder of a user name. If all its uids are retired, the result
- * is the name itself, which is banned.
+ * Returns the uid that owns a user name now, or will own it next. If all its uids are retired, the
+ * result is the name itself, which is banned.
  */
 export async function currentUid(context: ServiceContext, userName: string): Promise<string> {
   const { table } = context.table()

@@ -75,7 +75,9 @@ export async function copyRevocations(
   await Promise.all(copies.map(copy))
 }
 
-/** The group of a change; undefined if this history has another group with that name. */
+/**
+ * Looks up a change's group. Returns undefined if the name means a different group in this history.
+ */
 async function groupOf({ name, createdAtMs }: AccessChange, { asBackend }: ServiceContext) {
   const session = groupSession(name)
   const info = await asBackend().request(name, 'GROUP_INFO', { uid: '', session, invite: '' })
@@ -93,7 +95,7 @@ const executors: Record<SlotKind, Executor> = {
   async recall({ name, subject, createdAtMs }, { asBackend }) {
     const at = subject.lastIndexOf('#')
     const [session, msgid] = [subject.slice(0, at), Number(subject.slice(at + 1))]
-    // One of two users may have cleared the history, or blocked the other.
+    // Try both users, because either may have cleared the history or blocked the other.
     const parts = parseSession(session)
     for (const uid of parts.type === 'group' ? [''] : parts.members) {
       const range = { uid, session, from: msgid, limit: 1, copy: false }
@@ -113,8 +115,8 @@ const executors: Record<SlotKind, Executor> = {
       standings[change.to]
     ]
     if (group === undefined) return
-    // The recorded successor may be an intruder, or unknown here, and any other choice would be a
-    // guess.
+    // Leave the group without an owner. The recorded successor may be an intruder or unknown here,
+    // and any other choice would be a guess.
     if (group.owner === uid) await group.change({ action: 'role', role: 'owner', uids: [noOwner] })
     if (standing === 'member') {
       await group.change({ action: 'role', uids: [uid] }).catch(ignoring('TARGET_NOT_MEMBER'))

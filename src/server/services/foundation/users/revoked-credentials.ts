@@ -74,7 +74,7 @@ function withoutSecret(
   return { ...account, id: newAccountId(), factors, factorSecrets: { ...secrets!, totp } }
 }
 
-/** The user needs a new link to choose a password. */
+/** Removes the password. The user then needs a new link to choose another. */
 function withoutPassword({ passwordHash, ...account }: Account): Account {
   const isReset = passwordHash !== undefined || account.link?.isReset === true
   return { ...(account as Account), id: newAccountId(), link: { ...voidLink, isReset } }

@@ -5,7 +5,8 @@ import { hashOf } from '../../sign-in/guesses/known-sources.ts'
 
 const stepMs = 30_000
 /**
- * The number of consecutive wrong codes before a lockout. Each additional one doubles the lockout.
+ * The number of consecutive wrong codes before a lockout. Each further wrong code doubles the
+ * lockout.
  */
 const wrongCodesMax = 5
 const pauseMaxMs = 86_400_000
@@ -68,7 +69,8 @@ export function afterCode(
 }
 
 /**
- * @param skewed the step of a code that is refused because of clock skew. That code is invalidated.
+ * @param skewed the time step of a code that was refused because of clock skew. That code is
+ * invalidated.
  */
 export function afterWrongCode(
   secrets: FactorSecrets,

@@ -187,7 +187,7 @@ it('a first factor ends other sign-ins and enrolments', async () => {
   expect(await step.remove('totp')).toMatchObject({ factors: [], recoveryCodesLeft: 0 })
 })
 
-/** The request arrives, but its response does not. */
+/** Runs a call whose request arrives, but whose response is lost. */
 async function withLostAnswer(call: () => Promise<unknown>): Promise<void> {
   const { fetch } = globalThis
   const lossy = vi.spyOn(globalThis, 'fetch').mockImplementationOnce(async (...request) => {

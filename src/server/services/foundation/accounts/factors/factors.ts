@@ -26,7 +26,7 @@ import { passkeyOptions, verifyNewPasskey, verifyPasskey } from './passkeys.ts'
 import { expired, type Ticket, Tickets } from './tickets.ts'
 
 const factorsMax = 8
-/** An account has one authenticator app. */
+/** A fixed id, because an account can have only one authenticator app. */
 const totpId = 'totp'
 
 /** A plain code, or the response of `navigator.credentials`. */
@@ -41,8 +41,8 @@ export interface Step {
 }
 
 /**
- * The second factors of built-in accounts. While one is required, a correct password yields only a
- * short-lived ticket. A weaker token would have to be refused by every port.
+ * The second factors of built-in accounts. When a second factor is required, a correct password
+ * yields only a short-lived ticket. A weaker token would have to be refused by every port.
  */
 export class Factors {
   readonly tickets: Tickets
@@ -164,7 +164,7 @@ export class Factors {
     return codes
   }
 
-  /** Rejects with FORBIDDEN for the last factor, if one is required. */
+  /** Rejects with FORBIDDEN if this is the last factor and a second factor is required. */
   async remove(step: Step, id: string): Promise<void> {
     await this.#change(step, id === totpId ? 'remove-totp' : 'remove-passkey', before => {
       const factors = before.factors?.filter(factor => factor.id !== id) ?? []
@@ -281,14 +281,14 @@ function requireProof(account: Account, ticket: Ticket): void {
   if (!mayChange(account, ticket)) throw new RingsetError('SECOND_FACTOR_REQUIRED')
 }
 
-/** Throws BAD_REQUEST above `factorsMax`. */
+/** Throws BAD_REQUEST if the account would have more than `factorsMax` factors. */
 function withFactor(account: Account, factor: Factor): Account {
   const factors = [...(account.factors ?? []).filter(({ id }) => id !== factor.id), factor]
   if (factors.length <= factorsMax) return { ...account, factors }
   throw new RingsetError('BAD_REQUEST', `an account can have at most ${factorsMax} second factors`)
 }
 
-/** @param skewed see `skewedStep`. */
+/** @param skewed the result of `skewedStep`. */
 function refuse(skewed?: number): never {
   if (skewed === undefined) throw new RingsetError('SECOND_FACTOR_REFUSED')
   const text =

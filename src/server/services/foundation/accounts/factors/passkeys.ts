@@ -8,7 +8,7 @@ const algorithms = [-8, -7, -257]
 /** The maximum combined length of the id and public key, so that they fit in a record. */
 const passkeyLengthMax = 3_000
 
-/** The library is large, and many clusters have no passkeys. */
+/** Loaded on demand, because the library is large and many clusters do not use passkeys. */
 const library = () => import('@simplewebauthn/server')
 
 /** The id of the relying party, or undefined for a page on which browsers refuse passkeys. */
@@ -30,13 +30,13 @@ export function passkeyOptions(
   if (rpId === undefined) return {}
   const type = 'public-key'
   const own = passkeys.filter(passkey => passkey.origin === origin).map(({ id }) => ({ id, type }))
-  // The password is the other factor.
+  // User verification is not needed, because the password is the other factor.
   const userVerification = 'discouraged'
   return {
     passkeyCreation: {
       challenge,
       rp: { id: rpId, name: rpId },
-      // Random: the handle must not identify the user (WebAuthn, 14.6.1).
+      // Use a random handle, because it must not identify the user (WebAuthn, 14.6.1).
       user: { id: challenge, name: uid, displayName: uid },
       pubKeyCredParams: algorithms.map(alg => ({ alg, type })),
       excludeCredentials: own,
@@ -60,8 +60,8 @@ export async function verifyNewPasskey(
     const response = given as RegistrationResponseJSON
     const bytes = Uint8Array.from(Buffer.from(response.response.attestationObject, 'base64url'))
     const attestation = decodeAttestationObject(bytes)
-    // No attestation was requested, and the library would fetch the revocation lists that
-    // certificates name.
+    // Refuse attestation certificates. None were requested, and the library would fetch the
+    // revocation lists that they reference.
     if (
       !['none', 'packed'].includes(attestation.get('fmt')) ||
       attestation.get('attStmt').get('x5c')

@@ -20,7 +20,7 @@ export type Ticket = Item<StoredTicket>
 
 const randomText = (): string => randomBytes(24).toString('base64url')
 
-/** A ticket proves that its holder has entered the password. Methods reject with TICKET_EXPIRED. */
+/** A ticket proves that its bearer has entered the password. Methods reject with TICKET_EXPIRED. */
 export class Tickets {
   readonly #tickets: Collection<StoredTicket>
 
@@ -28,7 +28,7 @@ export class Tickets {
     this.#tickets = records.collection(accountRecords.ticket)
   }
 
-  /** Resolves with the secret, of which only the hash is stored. */
+  /** Issues a ticket and resolves with its secret. Only the secret's hash is stored. */
   async issue(uid: string, given: TicketFacts): Promise<string> {
     const secret = `${Buffer.from(uid).toString('base64url')}.${randomText()}`
     const value = {
@@ -41,7 +41,7 @@ export class Tickets {
     return secret
   }
 
-  /** @param attempt opens a ticket that was passed to `end` with the same value. */
+  /** @param attempt allows reopening a ticket that `end` consumed with the same value. */
   async open(secret: string, attempt = ''): Promise<Ticket> {
     const uid = readUid(secret.split('.')[0]!)
     const ticket = (uid && (await this.#tickets.get(uid, hashOf(secret)))) || expired()
@@ -49,7 +49,9 @@ export class Tickets {
     return finishedBy === hashOf(attempt) ? ticket : expired()
   }
 
-  /** Also replaces the challenge and the secret for an app, so that each one is used once. */
+  /**
+   * Also replaces the challenge and the authenticator app secret, so that neither is used twice.
+   */
   async advance(
     { owner, key, value, version, dueAtMs }: Ticket,
     epoch = value.epoch

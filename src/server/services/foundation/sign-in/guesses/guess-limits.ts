@@ -10,12 +10,12 @@ const pollMs = 100
  * bypass the limit.
  */
 export interface Attempt {
-  /** Its path in the verifier's queue. */
+  /** The attempt's path in the verifier's queue. */
   readonly path: QueuePath
   forget(): void
 }
 
-/** Requests with this kind of path get every second turn of a verifier, and users share them. */
+/** Requests with this kind of path get half of the verifier's capacity, which their users share. */
 export const reservedPath = (user: string): QueuePath => ['known', user]
 
 /** Rate limits on failed sign-ins. All methods fail with RATE_LIMITED. */
@@ -37,7 +37,8 @@ export class GuessLimits {
   }
 
   /**
-   * @param source a device or network of the user. It is limited only by its own failed attempts.
+   * @param source one of the user's known devices or networks. Only its own failed attempts count
+   * against it.
    */
   admitKnown(name: string, address: string, source: string): Attempt {
     const key = `${name} ${source}`
@@ -52,7 +53,9 @@ export class GuessLimits {
     return { path: [...reservedPath(name), source], forget }
   }
 
-  /** All other sources share the user name's budget, and take turns when it is used up. */
+  /**
+   * Unknown sources share the user name's budget, and are served round-robin once it is used up.
+   */
   async admitUnknown(name: string, address: string): Promise<Attempt> {
     const network = networkOf(address)
     const prefixes = prefixesOf(address)
@@ -73,7 +76,7 @@ export class GuessLimits {
   #turn(name: string, prefixes: QueuePath): Promise<void> {
     const waitMs = this.#waitMs(name)
     if (waitMs > waitMaxMs) {
-      // The client must be in the queue in time, and may wait twice the requested delay.
+      // Halve the delay, because the client may wait twice as long and must be queued in time.
       const retryAfterMs = Math.ceil((waitMs - waitMaxMs) / 2) + pollMs
       throw this.#ofName.of(name).refuse(retryAfterMs)
     }

@@ -8,7 +8,7 @@ import { SharedIndex } from '../../records/shared-index.ts'
 
 /** The maximum number of devices, networks and names kept per user; the oldest is evicted. */
 const knownMax = 10
-/** Retention after the user's last sign-in. */
+/** How long known sources are kept after the user's last sign-in. */
 const keepMs = 365 * 86_400_000
 
 /** Where a sign-in comes from. */
@@ -18,7 +18,10 @@ export interface Source {
   readonly deviceKey?: string | undefined
 }
 
-/** The devices and networks from which users have signed in. Methods reject like `Collection`. */
+/**
+ * The devices and networks from which users have signed in. Methods reject with the same errors as
+ * `Collection`.
+ */
 export class KnownSources {
   readonly #known: Collection<ValueOfCollection<typeof accountRecords.knownSource>>
   /** The uid of each user name that an operator's service has accepted. */
@@ -46,7 +49,7 @@ export class KnownSources {
     )
   }
 
-  /** @param nameKey for `uidOf`. */
+  /** @param nameKey the key under which `uidOf` will find this user. */
   async add(uid: string, { address, deviceKey }: Source, nameKey?: string): Promise<void> {
     const dueAtMs = this.#wallMs() + keepMs
     await this.#known.update(

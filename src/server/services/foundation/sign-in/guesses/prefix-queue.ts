@@ -11,7 +11,7 @@ export type QueuePath = readonly string[]
  */
 export const waitMaxMs = 7_000
 const waitingMax = 256
-/** The maximum number of groups whose last turn is tracked; the oldest is evicted. */
+/** The maximum number of groups whose last service time is tracked. The oldest is evicted first. */
 const turnsMax = 50_000
 
 interface Waiting {
@@ -39,7 +39,7 @@ export class PrefixQueue {
   readonly #refusal: 'OVERLOADED' | 'RATE_LIMITED'
   #turn = 0
 
-  /** @param refusal the error of a request that is dropped or has waited too long. */
+  /** @param refusal the error code for a request that is dropped or has waited too long. */
   constructor(refusal: 'OVERLOADED' | 'RATE_LIMITED') {
     this.#refusal = refusal
   }
@@ -69,7 +69,9 @@ export class PrefixQueue {
     })
   }
 
-  /** Returns the widest group of the request that has started, or undefined if none may start. */
+  /**
+   * Starts the next request and returns its top-level group, or undefined if no request may start.
+   */
   startNext(): string | undefined {
     const ready = [...this.#waiting].filter(request => request.mayStart())
     const next = this.#highest(ready, (_, turn) => -turn)
@@ -82,7 +84,7 @@ export class PrefixQueue {
     return next.groups[0]
   }
 
-  /** Follows the group with the highest rank at each level. The first one wins ties. */
+  /** Follows the group with the highest rank at each level. The first group wins ties. */
   #highest(
     requests: readonly Waiting[],
     rankOf: (size: number, turn: number) => number,
