@@ -8,7 +8,7 @@ export interface HostPort {
   readonly port: number
 }
 
-/** The address of a process, and the expected node id; empty when unknown. */
+/** A process's address and its expected node id. The id is empty if it is unknown. */
 export interface DialedAddress {
   readonly address: string
   readonly nodeId: string
@@ -77,7 +77,7 @@ export function listenOn(server: Server, at: HostPort, log: Log): Promise<HostPo
 }
 
 /**
- * Why a server cannot listen: ALREADY_RUNNING when another process uses the port,
+ * Returns the error for a failed `listen`: ALREADY_RUNNING when another process uses the port,
  * NO_DESCRIPTORS, or CONFIG_INVALID.
  */
 export function listenFailure(cause: unknown, { host, port }: HostPort): RingsetError {

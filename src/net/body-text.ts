@@ -2,13 +2,13 @@ import { isUtf8 } from 'node:buffer'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 
 const charsetParameter = /;\s*charset\s*=\s*"?([^\s;"]{1,40})/i
-/** ASCII is a subset of UTF-8. */
+/** Matches the charsets that can be decoded as UTF-8, which includes ASCII. */
 const unicodeLabel = /^(?:utf-?8|(?:us-)?ascii)$/i
 
 /**
- * The text of an HTTP body, without a byte order mark. It is UTF-8 unless the content type names
- * another encoding of the Encoding Standard. Rejects with BAD_REQUEST if the encoding is unknown,
- * or the bytes are not valid in it.
+ * Decodes an HTTP body as text, and strips any byte order mark. Assumes UTF-8 unless the content
+ * type specifies another encoding from the Encoding Standard. Rejects with BAD_REQUEST if the
+ * encoding is unknown or the body cannot be decoded.
  */
 export async function textOfBody(body: Buffer, contentType = ''): Promise<string> {
   const label = charsetParameter.exec(contentType)?.[1] ?? 'utf-8'

@@ -8,7 +8,7 @@ import { Reloaded } from './reloaded.ts'
 
 /** Paths of PEM files. */
 export interface CertificateFiles {
-  /** The certificate, followed by those of intermediate authorities. */
+  /** The server certificate, followed by any intermediate CA certificates. */
   readonly certificate: string
   readonly key: string
 }
@@ -20,7 +20,7 @@ interface Loaded {
 
 /**
  * The TLS certificate for client ports. After a reload, new connections use the new certificate;
- * existing ones stay. An expired certificate never replaces a valid one.
+ * existing connections are unaffected. An expired certificate never replaces a valid one.
  */
 export class Certificate extends Reloaded<Loaded> {
   /**
@@ -50,8 +50,7 @@ export class Certificate extends Reloaded<Loaded> {
   }
 
   /**
-   * The server's end of a TLS connection over `socket`. Data is buffered until the handshake
-   * completes.
+   * Wraps `socket` in a server-side TLS connection. Data is buffered until the handshake completes.
    */
   secure(socket: Socket, protocols?: string[]): TLSSocket {
     const options = { isServer: true, secureContext: this.value.context }

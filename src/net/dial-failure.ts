@@ -4,11 +4,11 @@ import type { PeerLink } from './peers/peer-link.ts'
 
 export interface DialFailure {
   readonly error: RingsetError
-  /** Another attempt would fail with the same error. */
+  /** True if a retry would fail with the same error. */
   readonly final: boolean
 }
 
-/** Whether the connection failed because of the network. */
+/** Creates the failure for a connection attempt that hit a network error. */
 export function unreachable(address: string, cause: Error): DialFailure {
   const text = `cannot connect to a node at ${address}: ${cause.message}`
   return { error: new RingsetError('UNREACHABLE', text, { address }, cause), final: false }

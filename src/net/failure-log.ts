@@ -8,7 +8,7 @@ interface Held {
 }
 
 /**
- * Limits the warnings that unauthenticated processes can cause. The first one is written
+ * Rate-limits the warnings that unauthenticated processes can cause. The first one is written
  * immediately. Warnings in the following minute are counted and written as one line with the newest
  * facts.
  */
@@ -24,7 +24,7 @@ export class FailureLog {
     this.#event = event
   }
 
-  /** @param source each source is logged separately. The number of sources must be limited. */
+  /** @param source the rate-limiting key. The caller must keep the number of sources bounded. */
   warn(source: string, facts: LogFacts): void {
     const held = this.#held.get(source)
     if (held === undefined) {

@@ -2,17 +2,17 @@ import type { ByteWriter } from '@ringset/core/base/bytes.ts'
 
 /** Provides buffers for frames, and reuses them when the socket has sent the bytes. */
 export interface WriterPool {
-  /** @param busy whether much data is expected, so that a large buffer is better. */
+  /** @param busy if true, a lot of data is expected, so a large buffer is preferred. */
   takeWriter(busy: boolean): ByteWriter
 }
 
 /**
- * At this size, data is written before the end of the turn and in one call. Larger writes would
- * save few system calls.
+ * Once this much data is queued, it is written in one call without waiting for the end of the event
+ * loop turn. Larger writes would save few system calls.
  */
 export const pieceBytes = 64 * 1024
 
-/** Frames waiting for their socket, in order, in chunks of about 64 KiB or one frame. */
+/** A queue of frames to write, grouped into chunks of about 64 KiB or one larger frame. */
 export class FrameQueue {
   readonly #pieces: ByteWriter[] = []
   /** Bytes of all chunks except the last, which may still grow. */
@@ -40,7 +40,7 @@ export class FrameQueue {
   }
 }
 
-/** Frames that wait while the socket accepts no data. */
+/** Frames that are held back while the socket is full. */
 export class HeldFrames {
   readonly urgent = new FrameQueue()
   readonly bulk = new FrameQueue()

@@ -21,11 +21,17 @@ export interface HttpRequest {
    * `timeoutMs`.
    */
   readonly connectTimeoutMs?: number
-  /** Longer responses fail. Responses are not decompressed. `ignored`: the body is empty. */
+  /**
+   * The maximum response size; a larger response fails the request. Responses are not decompressed.
+   * With `ignored`, the body is discarded.
+   */
   readonly answerBytes: number | 'ignored'
   /** Truncate a longer response after about `answerBytes` instead of failing. */
   readonly truncates?: boolean
-  /** How many redirects of a GET are followed, with no header but `user-agent`. Default: none. */
+  /**
+   * The maximum number of redirects to follow for a GET. Only the `user-agent` header is sent to a
+   * redirect target. Default: 0.
+   */
   readonly redirects?: number
   readonly signal?: AbortSignal
 }
@@ -41,7 +47,7 @@ export interface HttpAnswer {
 
 /** An ignored body is drained for this long, so that its connection can be reused. */
 const discardMs = 1_000
-/** If the body is larger than this, the connection is closed instead. */
+/** If an ignored body is larger than this, the connection is closed instead of drained. */
 const discardBytes = 1024 * 1024
 const redirectStatuses = [301, 302, 303, 307, 308]
 
@@ -86,7 +92,7 @@ export class HttpClient {
     this.#connections.close()
   }
 
-  /** Throws if `url` must not be used. The result replaces the system's lookup of its name. */
+  /** Throws if `url` must not be used. May return a replacement for the system's DNS lookup. */
   protected lookupFor(_url: URL): LookupFunction | undefined {
     return undefined
   }
@@ -119,7 +125,7 @@ export class HttpClient {
     signal!.throwIfAborted()
     const budget = new PieceBudget()
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
-      // A request that waits for its tunnel reports no error.
+      // Reject explicitly: a request that is waiting for its tunnel emits no error on abort.
       signal!.addEventListener('abort', () => reject(new Error('aborted')))
       const sent = this.#connections.request(url, { method, headers, signal, lookup }, address)
       sent
@@ -131,7 +137,7 @@ export class HttpClient {
         })
         .on('information', () => {
           if (budget.take(0)) return
-          // The response may be in the same read, and would precede an error of `destroy`.
+          // Reject first: a response in the same read would arrive before the error from `destroy`.
           reject(fragmented())
           sent.destroy()
         })
@@ -157,13 +163,13 @@ export class HttpClient {
 
 const fragmented = (): Error => new Error('the response is split into too many small chunks')
 
-/** Closes the connection after about `limitBytes`. */
+/** Reads the response body, and closes the connection if it exceeds about `limitBytes`. */
 export function readBody(response: IncomingMessage, limitBytes: number, budget: PieceBudget) {
   return new Promise<{ body: Buffer; isCut: boolean }>((resolve, reject) => {
     const pieces: Buffer[] = []
     let bytes = 0
     const end = (isCut: boolean): void => resolve({ body: Buffer.concat(pieces), isCut })
-    // An iterator would join the chunks before they are counted.
+    // Use `data` events, because an iterator would merge chunks before they could be counted.
     response.on('data', (piece: Buffer) => {
       if (response.destroyed) return
       pieces.push(piece)
@@ -179,10 +185,7 @@ export function readBody(response: IncomingMessage, limitBytes: number, budget: 
 
 const libraryClient = new HttpClient()
 
-/**
- * A `fetch` for libraries that uses the proxy. It does not follow redirects, and reads at most 4
- * MiB.
- */
+/** A proxy-aware `fetch` for libraries. It does not follow redirects, and reads at most 4 MiB. */
 export async function outboundFetch(url: string, init: object): Promise<Response> {
   const request = new Request(url, init)
   const { signal } = init as RequestInit
@@ -224,7 +227,7 @@ export class PublicHttpClient extends HttpClient {
   }
 
   /**
-   * Throws ADDRESS_FORBIDDEN if the text of `address` shows that no request can use it. A name that
+   * Throws ADDRESS_FORBIDDEN if the URL can be rejected without a DNS lookup. A hostname that
    * passes can still resolve to a forbidden address.
    */
   check(address: string | URL): void {
@@ -272,7 +275,7 @@ export class PublicHttpClient extends HttpClient {
 const forbidden = (text = 'the address is not public') =>
   new RingsetError('ADDRESS_FORBIDDEN', text)
 
-/** The host's IP address if it is a literal. `URL` has converted forms such as 0x7f.1. */
+/** Returns the host's IP address if it is a literal. `URL` already normalized forms like 0x7f.1. */
 function literalOf(host: string): string | undefined {
   if (/(^|\.)localhost\.?$/.test(host)) return '127.0.0.1'
   const bare = host.replace(/^\[|\]$/g, '')
@@ -280,7 +283,7 @@ function literalOf(host: string): string | undefined {
 }
 
 /**
- * Queries DNS directly. The system's lookup blocks a thread of the pool that LevelDB uses too, so a
+ * Queries DNS directly. The system's lookup blocks a thread in the pool shared with LevelDB, so a
  * user's slow name server could delay the whole node.
  */
 async function resolveName(name: string): Promise<string[]> {
@@ -290,7 +293,7 @@ async function resolveName(name: string): Promise<string[]> {
 }
 
 const blocksOf = (list: string) => list.split(/\s+/).map(cidr => new NetworkBlock(cidr))
-/** IANA's registries of special-purpose addresses, multicast, and the host agent of Azure. */
+/** The non-public networks: IANA's special-purpose addresses, multicast, and Azure's host agent. */
 const special = blocksOf(`0.0.0.0/8 10.0.0.0/8 100.64.0.0/10 127.0.0.0/8 168.63.129.16
   169.254.0.0/16 172.16.0.0/12 192.0.0.0/24 192.0.2.0/24 192.88.99.0/24 192.168.0.0/16
   198.18.0.0/15 198.51.100.0/24 203.0.113.0/24 224.0.0.0/3

@@ -6,7 +6,7 @@ import { type ConnectionOptions, connect } from 'node:tls'
 import { hostPort, isLoopback } from '@ringset/core/base/host-port.ts'
 import { NetworkBlock } from './clients/network-block.ts'
 
-/** Below the 5 s after which many servers close an unused connection. */
+/** The idle timeout is below the 5 s after which many servers close an idle connection. */
 const agentOptions = { keepAlive: true, timeout: 4_000 }
 const tunnelTimeoutMs = 15_000
 
@@ -28,7 +28,7 @@ export function proxyFor(url: URL, env = process.env): URL | undefined {
   if (exceptions.some(entry => entry !== '' && covers(entry, url))) return undefined
   const address = given.includes('://') ? given : `http://${given}`
   if (/^https?:/.test(address) && isDecodable(address)) return new URL(address)
-  // The value may contain a password.
+  // Keep the value out of the message, because it may contain a password.
   throw new Error(
     `${name} is not an http or https URL. If the URL contains a password, percent-encode it`
   )
@@ -44,7 +44,8 @@ function isDecodable(address: string): boolean {
 }
 
 /**
- * @param entry `*`, an address, a network, or a domain with its subdomains, optionally with a port.
+ * @param entry a `NO_PROXY` entry with an optional port: `*`, an address, a network, or a domain
+ *   (which also matches its subdomains).
  */
 function covers(entry: string, url: URL): boolean {
   const host = bare(url.hostname)
@@ -56,7 +57,7 @@ function covers(entry: string, url: URL): boolean {
   return name === '*' || `.${host}`.endsWith(`.${name.replace(/^\*?\./, '')}`)
 }
 
-/** Reusable connections to HTTP servers, through the proxy of the environment if there is one. */
+/** A pool of HTTP connections that honours the proxy environment variables. */
 export class HttpConnections {
   readonly #http = new HttpAgent(agentOptions)
   readonly #https = new HttpsAgent(agentOptions)
@@ -65,14 +66,14 @@ export class HttpConnections {
 
   /**
    * Starts with no connections.
-   * @param keepsProxy whether plain requests share their connections to the proxy. Some proxies
-   * silently close the connection after each response, so the caller must be able to retry.
+   * @param keepsProxy whether plain HTTP requests reuse connections to the proxy. Some proxies
+   *   silently close the connection after each response, so the caller must be able to retry.
    */
   constructor(keepsProxy = false) {
     this.#keepsProxy = keepsProxy
   }
 
-  /** @param address the proxy connects to this IP address, and does not look up the name. */
+  /** @param address if set, the proxy connects to this IP address without resolving the name. */
   request(url: URL, options: RequestOptions, address?: string): ClientRequest {
     const proxy = proxyFor(url)
     if (proxy === undefined) return this.#send(url, options)
@@ -138,7 +139,7 @@ export class TunnelAgent extends HttpsAgent {
   }
 }
 
-/** Connects through a proxy by CONNECT. Rejects with an error that names the proxy. */
+/** Opens a CONNECT tunnel through a proxy. Rejects with an error that names the proxy. */
 export function openTunnel(
   proxy: URL,
   host: string,

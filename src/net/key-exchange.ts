@@ -1,4 +1,4 @@
-/** OpenSSL has the post-quantum hybrid from version 3.5 on. */
+/** Whether OpenSSL supports the post-quantum hybrid key exchange, which was added in 3.5. */
 const hasHybrid = !/^([0-2]|3\.[0-4])\./.test(process.versions.openssl)
 
 /**

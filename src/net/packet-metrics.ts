@@ -8,7 +8,7 @@ function namesOf(direction: string): Readonly<Record<KindName, string>> {
   return Object.fromEntries(names)
 }
 
-/** The counters of the packets that enter or leave a process, by their kind. */
+/** The counter names for packets that enter or leave a process, by packet kind. */
 export const packetMetrics = {
   toPeers: namesOf('to_peers'),
   toClients: namesOf('to_clients'),

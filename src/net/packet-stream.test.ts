@@ -13,11 +13,11 @@ const view = new FakeTableKeeper().view()
 const frameLimit = 1 << 24
 const owner = { onFrame() {}, onRefused() {}, onGarbage() {}, onClosed() {} }
 
-/** Accepts the bytes of a write only on request, and decodes the frames. */
+/** A socket that completes writes only when the test says so, and decodes the written frames. */
 class SlowSocket extends Duplex {
   readonly #reader = new FrameReader(frameLimit)
   #take: (() => void) | undefined
-  /** Accepts every write immediately. */
+  /** If true, every write completes immediately. */
   free = false
   taken: string[] = []
 
@@ -51,7 +51,8 @@ class SlowSocket extends Duplex {
   }
 
   /**
-   * Accepts the data in transit; false when there was none. Returns after the stream was notified.
+   * Completes the pending write, and waits until the stream has been notified. Returns false if no
+   * write was pending.
    */
   async takes(): Promise<boolean> {
     if (this.#take === undefined) return false
@@ -85,7 +86,7 @@ class Fixture {
     this.#send(packet('RAFT', { data: Buffer.alloc(20) }, header))
   }
 
-  /** Frames since the last call. */
+  /** Returns the frames written since the last call. */
   taken(): string[] {
     const { taken } = this.socket
     this.socket.taken = []

@@ -26,10 +26,13 @@ import type { Transport, TransportOwner } from './transports/transport.ts'
 /** The sender's routing table stamp, included in each frame. */
 export type FrameStamp = Pick<TableView, 'clusterTag' | 'epoch'>
 
-/** A larger writer is not kept for the next turn. */
+/** The size of the largest writer that is kept for reuse. */
 const keptWriterBytes = 2 * pieceBytes
 const keptWriters = 256
-/** Encoded frames of this size are written at once. A copy for each receiver would cost more. */
+/**
+ * Pre-encoded frames of at least this size are written directly, which is cheaper than copying them
+ * for each receiver.
+ */
 const sharedBytes = 2 * 1024
 
 /** Calls a function at the end of the current event loop turn. */
@@ -64,7 +67,7 @@ export class WriteTurn implements WriterPool {
     for (let left = this.#due.size; left > 0; left--) this.#due.shift()?.flush()
   }
 
-  /** @param busy whether much data is expected, so that a large buffer is better. */
+  /** @param busy if true, a lot of data is expected, so a large buffer is preferred. */
   takeWriter(busy: boolean): ByteWriter {
     return this.#spare.pop() ?? new ByteWriter(busy ? keptWriterBytes : 512)
   }
@@ -77,18 +80,18 @@ export class WriteTurn implements WriterPool {
 }
 
 /**
- * Handles the events of a stream. `onFrame` must not throw: that is a broken invariant and is not
+ * Handles the events of a stream. `onFrame` must not throw: an exception indicates a bug and is not
  * caught.
  */
 export interface StreamOwner {
   onFrame(frame: Frame): void
-  /** Data has arrived, to be read or discarded. 0 bytes: a control frame of the transport. */
+  /** Called when data arrives, even if it is discarded. Size 0 means a transport control frame. */
   onPiece?(sizeBytes: number): void
-  /** UNKNOWN_KIND or BAD_PACKET, with the ids of the packet as facts. The stream continues. */
+  /** Called with UNKNOWN_KIND or BAD_PACKET, and the packet's ids as facts. Reading continues. */
   onRefused(error: RingsetError): void
-  /** BAD_FRAME or FRAME_TOO_LARGE. The stream reads no more; the owner must close it. */
+  /** Called with BAD_FRAME or FRAME_TOO_LARGE. Reading stops; the owner must close the stream. */
   onGarbage(error: RingsetError): void
-  /** The connection is closed. Called once. */
+  /** Called once, when the connection has closed. */
   onClosed(): void
 }
 
@@ -105,20 +108,20 @@ export class PacketStream implements TransportOwner {
   readonly owner: StreamOwner
   discarding = false
   #reading = true
-  /** Data that arrived while reading was stopped, after the data in `#reader`. */
+  /** Data that arrived while reading was paused. It follows the data in `#reader`. */
   #unread: Buffer[] = []
   readonly #turn: WriteTurn
   readonly #reader: FrameReader
   #writer: ByteWriter | undefined
-  /** Whether the end of this turn writes `#writer`. */
+  /** Whether `#writer` is scheduled to be flushed at the end of this event loop turn. */
   #isDue = false
   #held: HeldFrames | undefined
-  /** The owner calls `flush` regularly, so packets that `mayWait` cause no write. */
+  /** If true, the owner calls `flush` regularly, so `mayWait` packets do not schedule a write. */
   isFlushedRegularly = false
   /** The bytes of all frames that `send` has queued. */
   sentBytes = 0
 
-  /** @param limitBytes largest frame that is accepted before `authenticated`. */
+  /** @param limitBytes the maximum incoming frame size until `authenticated` is called. */
   constructor(transport: Transport, owner: StreamOwner, turn: WriteTurn, limitBytes: number) {
     this.transport = transport
     this.owner = owner
@@ -127,7 +130,10 @@ export class PacketStream implements TransportOwner {
     transport.owner = this
   }
 
-  /** The peer is authenticated. @param limitBytes largest accepted frame from now on. */
+  /**
+   * Marks the peer as authenticated.
+   * @param limitBytes the new maximum size of incoming frames.
+   */
   authenticated(limitBytes: number): void {
     this.#reader.limitBytes = limitBytes
     this.transport.authenticated?.()
@@ -140,7 +146,7 @@ export class PacketStream implements TransportOwner {
     return (this.#writer?.length ?? 0) + heldBytes + this.transport.pendingBytes
   }
 
-  /** The waiting urgent bytes. */
+  /** The total size of the queued urgent frames. */
   get urgentBytes(): number {
     return this.#held?.urgent.bytes ?? 0
   }
@@ -171,8 +177,8 @@ export class PacketStream implements TransportOwner {
   }
 
   /**
-   * Queues bytes that consist of whole frames and never change. Returns false when the transport is
-   * closed.
+   * Queues complete, pre-encoded frames. The buffer must not be modified afterwards. Returns false
+   * when the transport is closed.
    */
   sendEncoded(frames: Buffer): boolean {
     const { transport } = this
@@ -274,8 +280,8 @@ export class PacketStream implements TransportOwner {
   }
 
   /**
-   * Stops or resumes reading: backpressure. While it is stopped, the owner gets no frames, not even
-   * those that have already arrived. They are lost if the connection closes.
+   * Pauses or resumes reading, to apply backpressure. While paused, the owner gets no frames, not
+   * even those that have already arrived. They are lost if the connection closes.
    */
   setReading(reading: boolean): void {
     this.#reading = reading
@@ -318,7 +324,7 @@ export class PacketStream implements TransportOwner {
     }
   }
 
-  /** Undefined for a frame that is refused. */
+  /** Returns the next frame, `none` if there is none, or undefined if the frame was refused. */
   #next(lent: Buffer | undefined): Frame | 'none' | undefined {
     const reader = this.#reader
     try {

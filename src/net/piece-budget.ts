@@ -8,7 +8,7 @@ export const pieceLimits = { free: 1_024, averageBytes: 64 } as const
 export class PieceBudget {
   #pieces: number = pieceLimits.free
 
-  /** Returns false if the chunks have been too small. */
+  /** Counts a chunk. Returns false if the chunks have been too small on average. */
   take(sizeBytes: number): boolean {
     this.#pieces += sizeBytes / pieceLimits.averageBytes - 1
     return this.#pieces >= 0

@@ -27,8 +27,9 @@ export interface ReloadedOptions<T> {
 const reloadMs = 2_000
 
 /**
- * A value from files that are read again every two seconds. While the files are invalid or missing,
- * the old value stays. Unlike a file watcher, polling also works for symlinks and mounted volumes.
+ * A value loaded from files, which are reread every two seconds. While the files are invalid or
+ * missing, the old value is kept. Unlike a file watcher, polling also works for symlinks and
+ * mounted volumes.
  */
 export class Reloaded<T> implements Current<T> {
   readonly #options: ReloadedOptions<T>
@@ -36,10 +37,10 @@ export class Reloaded<T> implements Current<T> {
   readonly #timer: NodeJS.Timeout
   #texts: readonly string[]
   #value: T
-  /** The last logged error, until a reload succeeds. */
+  /** The last logged error. A successful reload clears it. */
   #refusal: string | undefined
 
-  /** Throws CONFIG_INVALID when a file cannot be read, and the errors of `parse`. */
+  /** Throws CONFIG_INVALID if a file cannot be read, and propagates errors from `parse`. */
   constructor(options: ReloadedOptions<T>) {
     this.#options = options
     this.#texts = options.paths.map(read)

@@ -1,4 +1,4 @@
-/** Whether an HTTP status says that a server or its proxy is over a limit, or has no capacity. */
+/** Whether an HTTP status means that a server or its proxy is rate limiting or overloaded. */
 export function isBusyStatus(status: unknown): boolean {
   return status === 429 || status === 503
 }

@@ -9,7 +9,7 @@ import { PieceBudget } from './piece-budget.ts'
 
 export interface S3Options {
   readonly region: string
-  /** The access key id and its secret, separated by white space. Read for each request. */
+  /** Returns the access key id and secret, separated by white space. Called for each request. */
   credentials(): string
   /** A request fails if the store is silent for this long. */
   readonly silenceMs: number
@@ -24,11 +24,14 @@ export interface S3Options {
 export interface S3Request {
   readonly method: string
   readonly headers?: Record<string, string>
-  /** A stream cannot be replayed, so its request is not retried. It needs `content-length`. */
+  /**
+   * A stream cannot be replayed, so its request is not retried. A stream also requires
+   * `content-length`.
+   */
   readonly body?: Uint8Array | Readable
 }
 
-/** Healthy stores also fail in these ways at times, and expect a retry. */
+/** Transient failures, which even healthy stores return at times and expect clients to retry. */
 const temporaryStatuses = [408, 429, 500, 502, 503, 504]
 const temporaryCodes = [
   'InternalError',
@@ -42,11 +45,11 @@ const temporaryCodes = [
 /** Limit on the cached signing keys. Each day has its own key. */
 const signingKeysMax = 8
 
-/** A request has failed. The users of `S3Client` convert this into their own coded errors. */
+/** A failed request. Callers of `S3Client` convert it into their own coded errors. */
 export class S3Failure extends Error {
   /** The HTTP status; 0 if there was no usable response. In that case, `cause` gives the reason. */
   readonly status: number
-  /** The error code of the store, such as `NoSuchKey`, or of the system. It may be empty. */
+  /** The store's error code, such as `NoSuchKey`, or a system error code. It may be empty. */
   readonly code: string
 
   constructor(status: number, code: string, cause?: unknown) {
@@ -113,7 +116,7 @@ export class S3Client {
     let timer: NodeJS.Timeout | undefined
     try {
       const response = await new Promise<IncomingMessage>((resolve, reject) => {
-        // A request that waits for the tunnel of a proxy does not report its destruction.
+        // Reject explicitly: a request waiting for a proxy tunnel emits no error when destroyed.
         const fail = (error: Error): void => {
           reject(error)
           request.destroy(error)

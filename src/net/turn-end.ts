@@ -1,4 +1,4 @@
 import type { TurnEnd } from './packet-stream.ts'
 
-/** The end of a turn in a process without roles. A node has its own: see `RoleRunner`. */
+/** The `TurnEnd` for a process without roles. A node has its own: see `RoleRunner`. */
 export const turnEnd: TurnEnd = run => void setImmediate(run)

@@ -10,16 +10,16 @@ const shownOriginMax = 120
 export interface AllowedPages {
   /** The configured origins. */
   readonly origins: readonly string[]
-  /** Whether to allow all pages from loopback, for the development servers of demo users. */
+  /** Whether to allow all loopback origins, so that demo users can run a development server. */
   readonly loopback: boolean
   /** The entry points, whose chat page is always allowed. */
   readonly entryPoints: readonly HostPort[]
 }
 
 /**
- * Whether the page is listed, or has come from the cluster.
+ * Whether the page's origin is on the allowlist, or the cluster itself served the page.
  *
- * @param host the `Host` header of the request.
+ * @param host the request's `Host` header.
  */
 export function isAllowedPage(
   origin: string,
@@ -38,8 +38,8 @@ export function isAllowedPage(
 }
 
 /**
- * Like `isAllowedPage`. Without listed origins, a gateway also accepts other ports of the hosts of
- * the cluster, because a proxy may serve the page. A client needs a token in any case.
+ * Like `isAllowedPage`, but if no origins are configured, it also accepts any port on the cluster's
+ * hosts, because a proxy may serve the page. The client still needs a token.
  */
 export function isAllowedAtGateway(
   origin: string,
@@ -53,7 +53,7 @@ export function isAllowedAtGateway(
   return pages.entryPoints.some(entry => isSameHost(page, entry))
 }
 
-/** ORIGIN_REFUSED, with the shortened origin as a fact. */
+/** Creates an ORIGIN_REFUSED error that includes the truncated origin. */
 export function originRefusal(origin: string): RingsetError {
   const shown = origin.slice(0, shownOriginMax)
   const text = `the origin ${shown} is not in \`cluster.origins\``
@@ -68,6 +68,6 @@ function placeOf(url: string): HostPort | undefined {
   if (!URL.canParse(url)) return undefined
   const { hostname, port, protocol } = new URL(url)
   const usualPort = protocol === 'https:' ? 443 : 80
-  // An IPv6 address comes in brackets.
+  // Strip the brackets around an IPv6 address.
   return { host: hostname.replace(/^\[|\]$/g, ''), port: Number(port || usualPort) }
 }

@@ -23,16 +23,16 @@ export class ClientBacklogs {
   }
 
   /**
-   * Smaller backlogs are not checked: all connections together then have at most half of the
-   * permitted total.
+   * The backlog size at which a connection starts being tracked. Untracked backlogs add up to at
+   * most half of the total limit.
    */
   get #behindBytes(): number {
     return this.#limits.totalBacklogBytes / 2 / this.#limits.connections
   }
 
   /**
-   * Decides what may be sent when a backlog is above the soft limit. `little`: only answers may be
-   * sent. `none`: the connection must be closed.
+   * Decides what may be sent when a backlog is above the soft limit. `little`: only responses may
+   * be sent. `none`: the connection must be closed.
    */
   roomFor(link: ClientLink, nowMs: number): 'little' | 'none' {
     if (link.stream.backlogBytes > this.#limits.hardBacklogBytes) return 'none'
@@ -64,8 +64,8 @@ export class ClientBacklogs {
   }
 
   /**
-   * Limits the memory of all backlogs together: thousands of slow clients, each below its own
-   * limit, would exhaust it.
+   * Enforces the limit on total backlog memory. Thousands of slow clients could otherwise exhaust
+   * memory, even if each stays below its own limit.
    */
   #relieve(links: ReadonlyMap<number, ClientLink>): void {
     const { totalBacklogBytes } = this.#limits

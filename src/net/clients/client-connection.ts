@@ -18,7 +18,7 @@ export interface ClientConnectionOptions {
   /** Called before the other events, which may fire before `connect` resolves. */
   onOpen?(connection: ClientConnection): void
   onPacket(packet: Packet): void
-  /** Called once when an established connection has ended; undefined after `close`. */
+  /** Called once when an established connection closes. `error` is undefined after `close`. */
   onClose(error: RingsetError | undefined): void
 }
 
@@ -27,27 +27,26 @@ const defaultLimits: ClientConnectionLimits = {
   queueBytes: 4 * 1024 * 1024
 }
 
-/** A client accepts any cluster: CONNECTED tells it when it has reached another one. */
+/**
+ * An empty stamp. A client accepts any cluster, and learns from CONNECTED if the cluster changed.
+ */
 const stamp = { clusterTag: 0, epoch: 0 }
 
-/** Time for the gateway to read the last packets. */
+/** How long a closing connection waits for the gateway to read the last packets. */
 const closingMs = 1_000
 
-/** How clients reach gateways; different in Node and browsers. */
+/** Opens connections to gateways. Node and browsers have different implementations. */
 export interface ClientTransports {
   /**
-   * All connections of the process write in the same turn and share buffers, so that thousands of
-   * them are cheap.
+   * Batches the writes of all connections in the process and shares their buffers, so that
+   * thousands of connections are cheap.
    */
   readonly turn: WriteTurn
   /** Rejects with UNREACHABLE, RATE_LIMITED, or CONFIG_INVALID for a bad address. */
   open(address: string): Promise<Transport>
 }
 
-/**
- * The connection of a client to a gateway. Transports packets with stamps and does not interpret
- * them.
- */
+/** A client's connection to a gateway. It carries stamped packets without interpreting them. */
 export class ClientConnection implements StreamOwner {
   readonly #options: ClientConnectionOptions
   readonly #limits: ClientConnectionLimits
@@ -57,7 +56,7 @@ export class ClientConnection implements StreamOwner {
   #farewell: RingsetError | undefined
   #closing: ReturnType<typeof setTimeout> | undefined
 
-  /** Rejects like `ClientTransports.open`. */
+  /** Connects to a gateway. Rejects with the same errors as `ClientTransports.open`. */
   static async connect(
     transports: ClientTransports,
     address: string,
@@ -106,7 +105,7 @@ export class ClientConnection implements StreamOwner {
     this.#options.onPacket(received)
   }
 
-  /** Newer servers may send kinds that this client does not know. */
+  /** Ignores undecodable packets: a newer server may send kinds that this client does not know. */
   onRefused(): void {}
 
   onGarbage(error: RingsetError): void {

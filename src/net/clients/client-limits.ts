@@ -2,9 +2,9 @@ import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
 
 /** Limits on a `ClientListener`. All have defaults. */
 export interface ClientLimits {
-  /** Largest frame of an authenticated client, sent or received. */
+  /** The maximum frame size for an authenticated client, in either direction. */
   readonly frameBytes: number
-  /** The limit on both frame size and total bytes before authentication. */
+  /** The limits on frame size and on total bytes before authentication. */
   readonly greetingFrameBytes: number
   readonly greetingBytes: number
   /**
@@ -19,7 +19,7 @@ export interface ClientLimits {
    */
   readonly connectionsPerAddress: number
   readonly connectionsPerSecondPerAddress: number
-  /** Addresses and networks without these limits, such as proxies. */
+  /** Addresses and networks that are exempt from the per-address limits, such as proxies. */
   readonly exemptNetworks: readonly string[]
   /** Addresses and networks of load balancers that send the PROXY protocol. */
   readonly proxyProtocolFrom: readonly string[]
@@ -28,14 +28,11 @@ export interface ClientLimits {
    * descriptors are reserved for other uses.
    */
   readonly descriptors: number
-  /**
-   * Time from accept to `authenticated`. After that, the connection is closed with
-   * HANDSHAKE_TIMEOUT.
-   */
+  /** How long a new connection has to authenticate before it is closed with HANDSHAKE_TIMEOUT. */
   readonly greetingTimeoutMs: number
   /**
-   * Unsent bytes per connection above which PUSH is dropped. The client fetches the messages by its
-   * cursors.
+   * Once a connection has more unsent bytes than this, PUSH packets are dropped. The client later
+   * uses its cursors to fetch the missed messages.
    */
   readonly softBacklogBytes: number
   /**
@@ -44,9 +41,12 @@ export interface ClientLimits {
    */
   readonly hardBacklogBytes: number
   readonly slowMs: number
-  /** Unsent bytes of all connections, above which those with the largest backlog are closed. */
+  /**
+   * The limit on unsent bytes across all connections. When it is exceeded, the connections with the
+   * largest backlogs are closed.
+   */
   readonly totalBacklogBytes: number
-  /** Time for a closing connection to read its queued data. */
+  /** How long the client of a closing connection has to read the queued data. */
   readonly closingMs: number
   /** The per-user rate limit for frames; see `ClientPacer`. */
   readonly userBytesPerSecond: number

@@ -14,10 +14,10 @@ import type { PacedLink } from './client-pacer.ts'
 const violationsMax = 100
 const forgiveMs = 1_000
 
-/** Events of a client connection for its listener. */
+/** The callbacks through which a client connection reports events to its listener. */
 export interface ClientLinkHost {
   readonly turn: WriteTurn
-  /** @param sizeBytes 0 for a control frame of the transport. */
+  /** @param sizeBytes the size of the received chunk, or 0 for a transport control frame. */
   onLinkPiece(link: ClientLink, sizeBytes: number): void
   onLinkPacket(link: ClientLink, packet: Packet): void
   onLinkRefused(link: ClientLink, error: RingsetError): void
@@ -36,7 +36,7 @@ export class ClientLink implements StreamOwner, PacedLink {
   paused = false
   /** The number of inputs received before sign-in or while closing: see `unpaidInputsMax`. */
   unpaidInputs = 0
-  /** Start of the current state. */
+  /** When the connection entered its current state. */
   sinceMs: number
   /** Undefined when the connection is closed, or was refused. */
   origin: ClientOrigin | undefined
@@ -61,7 +61,7 @@ export class ClientLink implements StreamOwner, PacedLink {
     this.stream = new PacketStream(transport, this, host.turn, limitBytes)
   }
 
-  /** Counts an invalid packet. True when there are too many. */
+  /** Records an invalid packet. Returns true if the client has sent too many. */
   violates(nowMs: number): boolean {
     this.#forgivenAtMs = Math.max(this.#forgivenAtMs, nowMs) + forgiveMs
     return this.#forgivenAtMs - nowMs > violationsMax * forgiveMs

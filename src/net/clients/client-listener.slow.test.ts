@@ -269,7 +269,7 @@ overEach('a malicious client', scheme => {
     const raw = dial(under)
     raw.write(frameOf(connectPacket))
     await raw.gone()
-    // Without a descriptor there is no time to open a WebSocket.
+    // When descriptors run out, the socket is closed before the WebSocket handshake.
     expect(raw.errors).toEqual(scheme === 'tcp' ? [number('TOO_MANY_CONNECTIONS')] : [])
     expect(under.opened).toEqual([])
     expect(under.listener.connections).toBe(0)

@@ -61,33 +61,33 @@ import { RelayShares } from './relay-shares.ts'
 
 export interface ClientListenerOptions extends Instruments {
   readonly limits?: Partial<ClientLimits> | undefined
-  /** Tag of the cluster id; 0 while it is not known. */
+  /** Returns the tag derived from the cluster id, or 0 if the id is not known yet. */
   clusterTag(): number
   readonly pages?: AllowedPages | undefined
   /** The gateways to which long-polling requests are forwarded. */
   readonly peers?: PollingPeers | undefined
   /** Defaults to a dedicated `setImmediate`. */
   readonly turnEnd?: TurnEnd
-  /** Without it, tenants have no shared limit. */
+  /** Enforces per-tenant limits. If omitted, a tenant's users have no shared limit. */
   readonly tenantWork?: TenantWork | undefined
   /** Injects faults into connections. */
   readonly faults?: LinkFaults | undefined
 }
 
 /**
- * Makes a connection of another protocol look like one of the client protocol.
- * @param charge charges data that does not become a frame to the user's budget.
+ * Adapts a connection that speaks another protocol to the client protocol.
+ * @param charge charges the user's budget for received data that produces no frame.
  */
 export type Translate = (stream: Duplex, charge: (sizeBytes: number) => void) => Transport
 
-/** @param link returns the connection of the transport, after this function has returned. */
+/** @param link returns the transport's connection. Call it only after this function returns. */
 type OpenTransport = (charge: (sizeBytes: number) => void, link: () => ClientLink) => Transport
 
 /** A client port. */
 export interface ClientPort extends HostPort {
   /** The scheme of the address that clients use. A proxy may have terminated TLS. */
   readonly scheme: ClientScheme
-  /** Encrypts the connections. */
+  /** If set, connections use TLS with this certificate. */
   readonly certificate?: Certificate | undefined
   readonly translate?: Translate | undefined
 }
@@ -97,14 +97,14 @@ const sweepMs = 250
 const graceMs = 1_000
 
 /**
- * Limit on the reads, packets and polling requests of a connection that is not signed in or is
- * closing. No user's rate limit slows these down. With the rate of new connections, this is the
- * budget of an anonymous address.
+ * The maximum number of reads, packets and polling requests on a connection that is not signed in
+ * or is closing. No per-user rate limit applies to such a connection, so this limit and the
+ * connection rate limit together bound the work that an anonymous address can cause.
  */
 const unpaidInputsMax = 256
 
 const scarceLogMs = 60_000
-/** Refusals of packets that no correct client sends often. */
+/** The errors that count as protocol violations, because a correct client rarely causes them. */
 const violations = new Set<ErrorCode>(['BAD_PACKET', 'UNKNOWN_KIND', 'UNEXPECTED_PACKET'])
 
 /** The client connections of one gateway. */
@@ -124,20 +124,23 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
   readonly #backlogs: ClientBacklogs
   #events: ClientEvents | undefined
   readonly #links = new Map<number, ClientLink>()
-  /** Oldest first, like `#closing`. */
+  /** The unauthenticated connections, oldest first. `#closing` has the same order. */
   readonly #greeting = new Set<ClientLink>()
   readonly #closing = new Set<ClientLink>()
   #lastConnId = 0
-  /** Time of the last log line about missing descriptors. */
+  /** When a shortage of file descriptors was last logged. */
   #scarceAtMs = Number.NEGATIVE_INFINITY
   readonly #sweeper: Periodic
   #stopped: Promise<void> | undefined
-  /** The last sent packet and, from its third receiver, its encoded bytes. */
+  /** The most recently sent packet. Its encoding is cached once it has a third receiver. */
   #repeated: Packet | undefined
   #receivers = 0
   readonly #stamp = { clusterTag: 0, epoch: 0 }
   #repeatedFrame: Buffer | undefined
-  /** Encoded pushes. A large fan-out is interleaved with other packets, which evict `#repeated`. */
+  /**
+   * Caches encoded pushes. `#repeated` is not enough for a large fan-out, because interleaved
+   * packets evict it.
+   */
   readonly #pushFrames = new WeakMap<Packet, Buffer>()
 
   constructor(options: ClientListenerOptions) {
@@ -191,7 +194,8 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
     assert(this.#events === undefined || this.#events === events, 'a listener serves one transfer')
     this.#events = events
     const server = createServer({ noDelay: true }, socket => {
-      // MQTT has no `X-Forwarded-For`, so the generated proxy names its client in a PROXY header.
+      // MQTT has no `X-Forwarded-For`, so the generated proxy sends the client's address in a PROXY
+      // header.
       const mayHaveHeader =
         at.scheme === 'mqtts' && this.#origins.isExempt(socket.remoteAddress ?? '')
       this.#addresses.find(socket, address => this.#accept(socket, at, address), mayHaveHeader)
@@ -200,7 +204,7 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
     return listenOn(server, at, this.#options.log)
   }
 
-  /** Open connections, including closing ones. */
+  /** The number of open connections, including those that are closing. */
   get connections(): number {
     return this.#links.size
   }
@@ -298,7 +302,7 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
     this.turn.flush()
   }
 
-  /** Checks the timeouts of the connections. If nobody calls this, a timer does. */
+  /** Checks for connection timeouts. A fallback timer does this if `tick` is not called. */
   tick(): void {
     this.#sweeper.tick()
   }
@@ -327,8 +331,8 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
   }
 
   /**
-   * Adopts a client that another gateway has accepted, and whose address it has counted. False
-   * while this gateway has no open port.
+   * Adopts a client that another gateway has already accepted and counted against its address
+   * limit. Returns false if this gateway has no open port.
    */
   adopt(stream: Duplex, scheme: ClientScheme, translate: Translate): boolean {
     if (this.#events === undefined || this.#stopped !== undefined) return false
@@ -368,7 +372,7 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
 
   /**
    * Counts a connection against the client that the request identifies, instead of against its
-   * proxy. Returns false if it exceeds a limit of that client.
+   * proxy. Returns false if that client is over a limit.
    */
   #countForClient(link: ClientLink, peer: string, request: IncomingMessage): boolean {
     const client = this.#origins.clientOf(peer, request)
@@ -382,8 +386,8 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
    * Accepts a connection that a relay carries. Returns false if it exceeds a limit; the caller must
    * then close the transport.
    *
-   * @param address IP address of the client.
-   * @param relay the name in the certificate of the link.
+   * @param address the client's IP address.
+   * @param relay the relay's name, from the certificate that it presented.
    */
   acceptRelayed(
     transport: Transport,
@@ -400,7 +404,8 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
   }
 
   /**
-   * Admits a connection that does not begin with a new socket. Returns false if it exceeds a limit.
+   * Admits a connection that did not arrive as a newly accepted socket. Returns false if it exceeds
+   * a limit.
    */
   #admitFrom(address: string, scheme: ClientScheme, open: OpenTransport, relay?: string): boolean {
     if (!this.#isAccepting) return false
@@ -409,7 +414,7 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
     return origin !== undefined
   }
 
-  /** Like `ClientOrigins.enter`, and reports a refusal. */
+  /** Like `ClientOrigins.enter`, but also reports refused connections. */
   #enter(address: string): ClientOrigin | undefined {
     const origin = this.#origins.enter(address)
     if (origin !== undefined) return origin
@@ -494,7 +499,10 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
     this.onLinkClosed(link)
   }
 
-  /** Charges an input to the user of a connection, or else to its `unpaidInputsMax`. */
+  /**
+   * Charges an input to the connection's user. If the connection is not authenticated, the input
+   * counts towards `unpaidInputsMax`.
+   */
   #charge(link: ClientLink, kind: Charged, sizeBytes: number): void {
     this.#pacer.charge(link, kind, sizeBytes)
     if (link.state === 'authenticated' || ++link.unpaidInputs <= unpaidInputsMax) return

@@ -17,16 +17,16 @@ export type OriginLimits = Pick<
  * because some proxies open one for each request.
  */
 const openingsPerPoller = 5
-/** The number of entries of `X-Forwarded-For` that are examined, counted from its end. */
+/** How many trailing `X-Forwarded-For` entries are examined. */
 const forwardedHopsMax = 8
 
 /** The open connections of one client address. */
 export interface ClientOrigin {
   readonly network: string
-  /** The limits do not apply. */
+  /** Whether the address is exempt from the limits. */
   readonly exempt: boolean
   connections: number
-  /** The number of the connections that are signed in and use long polling. */
+  /** How many of the connections are signed in and use long polling. */
   pollers: number
 }
 
@@ -47,15 +47,15 @@ export class ClientOrigins {
     this.#openings = new Limiter('newConnections', limiterEnv({ clock, metrics }), perSecond)
   }
 
-  /** Whether the address is that of a proxy or of this machine, to which no limit applies. */
+  /** Whether the address is exempt from limits because it belongs to a proxy or this machine. */
   isExempt(address: string): boolean {
     return this.#exempt.some(block => block.contains(address))
   }
 
   /**
-   * The address that is charged for a request. A proxy is exempt, but its clients are not, so this
-   * is the last entry of `X-Forwarded-For` that is not a proxy. Earlier entries may be forged.
-   * @param peer the address from which the request has arrived.
+   * Returns the address to charge for a request. A proxy is exempt, but its clients are not, so
+   * this is the last entry of `X-Forwarded-For` that is not a proxy. Earlier entries may be forged.
+   * @param peer the address that the request came from.
    */
   clientOf(peer: string, { headers }: Pick<IncomingMessage, 'headers'>): string {
     const hops = headers['x-forwarded-for']?.toString().split(',').slice(-forwardedHopsMax) ?? []
@@ -68,7 +68,10 @@ export class ClientOrigins {
     return client
   }
 
-  /** Counts a new connection; `leave` must follow. Undefined if it exceeds a limit. */
+  /**
+   * Counts a new connection, or returns undefined if it would exceed a limit. The caller must call
+   * `leave` when a counted connection closes.
+   */
   enter(address: string): ClientOrigin | undefined {
     const network = networkOf(address)
     const exempt = this.isExempt(address)
@@ -90,7 +93,7 @@ export class ClientOrigins {
   }
 }
 
-/** An entry of `X-Forwarded-For` without the client's port, which some proxies add. */
+/** Strips the client's port, which some proxies add, from an `X-Forwarded-For` entry. */
 export function withoutPort(entry: string): string {
   const text = entry.trim()
   const match = /^(?:\[([\da-f:.]+)\]|([\d.]+))(?::\d{1,5})?$/i.exec(text)

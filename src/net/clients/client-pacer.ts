@@ -22,9 +22,9 @@ import { handlerLimits } from '@ringset/core/protocol/handlers/handler-kinds.ts'
 import type { KindName } from '@ringset/core/protocol/packets/kinds.ts'
 import type { PacketStream, TurnEnd } from '../packet-stream.ts'
 
-/** Cost of a frame in addition to its size. */
+/** The fixed cost of a frame, which is added to its size. */
 const frameCostBytes = 128
-/** Prices that replace `frameCostBytes`. `piece` is charged for each chunk read from a socket. */
+/** Per-kind overrides of `frameCostBytes`. `piece` is charged for each chunk read from a socket. */
 const costsBytes: Partial<Record<KindName | 'piece', number>> = {
   CONNECT: 2 * 1024,
   TOKEN: 1024,
@@ -35,14 +35,14 @@ const costsBytes: Partial<Record<KindName | 'piece', number>> = {
   ERROR: 1024,
   piece: 16
 }
-/** This much work in the sets costs as much as one received byte. */
+/** The amount of work in the sets that is charged like one received byte. */
 const workPerByte = 32
 /**
- * The maximum cost of one user's frames in one event-loop turn. The last one may exceed it, and
- * each connection may have one more.
+ * The maximum cost of one user's frames in one event-loop turn. The last frame may overshoot the
+ * limit, and each connection may add one more frame.
  */
 const turnCostBytes = 1024
-/** The work that a tenant pays for each byte of a frame's cost, up to `frameCostBytes`. */
+/** The work charged to a tenant per byte of frame cost, for up to `frameCostBytes` bytes. */
 const tenantWorkPerByte = 16
 
 interface PacerParts {
@@ -52,8 +52,8 @@ interface PacerParts {
 }
 
 /**
- * What is charged: a received packet of this kind, a sent ERROR, or a piece of received data.
- * Undefined: a refused packet, or a control frame of the transport.
+ * What a charge is for: a received packet of this kind, a sent ERROR, or a chunk of received data.
+ * Undefined means a refused packet or a transport control frame.
  */
 export type Charged = KindName | 'piece' | undefined
 
@@ -70,7 +70,10 @@ export class ClientPacer {
   readonly #tenants: TenantWork | undefined
   #isStopped = false
 
-  /** Creates the pacer of a gateway. @param limits may change in place. */
+  /**
+   * Creates a gateway's pacer.
+   * @param limits the rate limits, which the caller may update in place.
+   */
   constructor(parts: PacerParts, turnEnd: TurnEnd, limits: SentRates) {
     const schedule = (run: () => void, afterMs: number): void => {
       if (this.#isStopped) return
@@ -114,7 +117,7 @@ export class ClientPacer {
     )
   }
 
-  /** Charges the work for a message, unless the cost of its frame has covered it. */
+  /** Charges for the work that a message causes, beyond what its frame cost already covered. */
   chargeWork(uid: string, workBytes: number): void {
     this.#tenants?.charge(this.#tenants.tenantOf(uid), workBytes)
     const costBytes = workBytes / workPerByte - frameCostBytes

@@ -5,7 +5,7 @@ import { readToken } from './cluster-tokens.ts'
 import { apiOrigin, createToken } from './token.ts'
 
 const secret = Buffer.alloc(32, 7)
-/** `third` has taken over from `second` at 200, and that one from `first` at 100. */
+/** Cluster `second` replaced `first` at time 100, and `third` replaced `second` at time 200. */
 const table = {
   level: highestLevel,
   clusterId: 'third',

@@ -7,14 +7,17 @@ import { createToken, type VerifiedToken, verifyToken } from './token.ts'
 
 /** What a node needs to issue and verify the tokens of its cluster. */
 export interface TokenCluster {
-  /** The accepted secrets. The first one signs. */
+  /** The accepted secrets. New tokens are signed with the first. */
   readonly tokenKeys: { readonly value: readonly Buffer[] }
   /**
-   * No back end signs with these secrets, so a token without an origin must also come from a
-   * cluster.
+   * True if no back end signs with these secrets. In that case, even a token without an origin must
+   * have been issued by a cluster.
    */
   readonly isOnlyIssuer?: boolean
-  /** The caller of `readToken` checks `expiresAtMs`, which is 0 for an abandoned history. */
+  /**
+   * If true, the caller of `readToken` must check `expiresAtMs` itself. That value is 0 for a token
+   * from an abandoned history.
+   */
   readonly ignoresExpiry?: boolean
   readonly clock: Pick<Clock, 'wallMs'>
   table(): TableView
@@ -30,9 +33,9 @@ interface NewToken {
 }
 
 /**
- * A token of this cluster. A restored cluster shares its secret with the original, but has older
- * passwords, bans and links. So its tokens name it, and the original refuses them (ADR 411).
- * Throws BAD_UID.
+ * Signs a token for this cluster. A restored cluster shares its secret with the original, but has
+ * older passwords, bans and links. Its tokens therefore include its cluster id, so that the
+ * original refuses them (ADR 411). Throws BAD_UID.
  */
 export function signToken(cluster: TokenCluster, token: NewToken): string {
   const { uid, expiresAtMs, issuedAtMs, origin, accountId } = token
@@ -50,10 +53,10 @@ export function signToken(cluster: TokenCluster, token: NewToken): string {
 }
 
 /**
- * The content of a token that this cluster accepts, or BAD_TOKEN, TOKEN_EXPIRED or NO_TABLE. An
- * ancestor cluster that is still running does not know about later passwords, links or keys. So a
- * sign-in there is accepted only if it precedes the backup. `credentialRefusal` decides whether the
- * token is still valid.
+ * Returns the token's content if this cluster accepts it, or BAD_TOKEN, TOKEN_EXPIRED or NO_TABLE.
+ * An ancestor cluster that is still running does not know about later passwords, links or keys. So
+ * a sign-in there is accepted only if it precedes the backup. `credentialRefusal` decides whether
+ * the token is still valid.
  */
 export function readToken(cluster: TokenCluster, token: string): VerifiedToken | ErrorCode {
   const { table } = cluster.table()
@@ -66,13 +69,13 @@ export function readToken(cluster: TokenCluster, token: string): VerifiedToken |
     cluster.ignoresExpiry
   )
   if (typeof verified === 'string') return verified
-  // The sign-in to a built-in account always names that account, even if it has no id.
+  // A token for a built-in account is always bound to that account, even if it has no id.
   const isOfAccount = verified.origin === 'accounts' || isGuestOrigin(verified.origin)
   const claim = isOfAccount ? { accountId: noAccountId, ...verified } : verified
   if (table?.replacedAtMs === undefined) return claim
   const { origin, clusterId, issuedAtMs } = claim
   const isOfBackEnd = (origin ?? clusterId) === undefined && !cluster.isOnlyIssuer
-  // The oldest ancestor was never restored, so its tokens do not name it.
+  // The oldest ancestor was never restored, so its tokens carry no cluster id.
   const replacedAtMs = table.replacedAtMs[clusterId === undefined ? 0 : family.indexOf(clusterId)]
   if (isOfBackEnd || issuedAtMs <= (replacedAtMs ?? Infinity)) return claim
   return cluster.ignoresExpiry ? { ...claim, expiresAtMs: 0 } : 'TOKEN_EXPIRED'

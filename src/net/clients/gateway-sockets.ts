@@ -19,7 +19,10 @@ const untrusted = new Set([
 const authorityHint = ' (for a private CA, set NODE_EXTRA_CA_CERTS or the option `ca`)'
 
 const sharedTurn = new WriteTurn(turnEnd)
-/** A read buffer shared by all sockets. A read through a stream allocates several times as much. */
+/**
+ * A read buffer shared by all sockets. Reading through a stream would allocate several times as
+ * much memory.
+ */
 const readBuffer = Buffer.allocUnsafeSlow(64 * 1024)
 
 let lastTrust: { readonly ca: string; readonly context: SecureContext } | undefined

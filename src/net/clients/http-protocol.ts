@@ -14,23 +14,23 @@ import { SocketPacer, sliced, unpaced } from './paced-socket.ts'
 
 export interface HttpTimeouts {
   /**
-   * Timeout for a request's head, and again for its body. For the first head, it includes the TLS
-   * handshake. A later head has up to twice this time from its first byte.
+   * The timeout for receiving a request's head, and separately its body. For the first request, it
+   * includes the TLS handshake. Later heads may take up to twice as long from their first byte.
    */
   readonly requestMs: number
   /** An unused connection is closed after this time. */
   readonly idleMs: number
-  /** Time from the start of a request until the client has accepted the whole response. */
+  /** The timeout from the start of a request until the client has received the whole response. */
   readonly responseMs: number
 }
 
 export interface HttpProtocolOptions {
   readonly timeouts?: Partial<HttpTimeouts>
-  /** The metrics to which limited addresses are reported. */
+  /** Where to report rate-limited addresses. */
   readonly metrics?: Metrics
-  /** The whole response to a malformed or late request. Default: one without a body. */
+  /** The raw response to a malformed or timed-out request. The default response has no body. */
   readonly malformedAnswer?: string | undefined
-  /** A connection was closed because too many of its requests were waiting. */
+  /** Called when a connection is closed for having too many queued requests. */
   onRefused(): void
   /**
    * Takes over an idle connection whose request asks for another protocol. `socket` is the one that
@@ -44,16 +44,19 @@ export interface HttpProtocolOptions {
 /** Tells the owner of a connection whether it is in use. */
 export interface HttpActivity {
   onRequest(): void
-  /** A response has ended. */
+  /** Called when a response has finished. */
   onResponse(): void
 }
 
 const defaultTimeouts: HttpTimeouts = { requestMs: 10_000, idleMs: 30_000, responseMs: 60_000 }
-/** Limit on the requests of one connection that wait for the response to an earlier one. */
+/** The maximum number of pipelined requests that can be queued on one connection. */
 const pipelinedMax = 16
 const lateAnswer = 'HTTP/1.1 408 Request Timeout\r\nConnection: close\r\n\r\n'
 
-/** A `data` listener would start the flow before the handler reads. */
+/**
+ * A request that limits how fragmented its body may be. Counting chunks in a `data` listener would
+ * start the stream flowing before the handler reads it.
+ */
 class BoundedRequest extends IncomingMessage {
   readonly #budget = new PieceBudget()
 
@@ -65,16 +68,15 @@ class BoundedRequest extends IncomingMessage {
 }
 
 /**
- * HTTP/1.1 for untrusted clients, and the only user of the `node:http` server. Its parser reads
- * slices, and each connection has one request in progress and a deadline at all times. The caller
- * accepts, counts and decrypts the connections.
+ * Serves HTTP/1.1 to untrusted clients. This is the only user of the `node:http` server. The parser
+ * is fed small slices, and each connection has one request in progress and a deadline at all times.
+ * The caller accepts, counts and decrypts the connections.
  */
 export class HttpProtocol {
   readonly #options: HttpProtocolOptions
   readonly #timeouts: HttpTimeouts
   /**
-   * This server only parses requests. It never listens, so the request timeouts of Node do not
-   * apply.
+   * This server only parses requests. It never listens, so Node's request timeouts do not apply.
    */
   readonly #parser: Server
   readonly #pacer: SocketPacer
@@ -85,7 +87,7 @@ export class HttpProtocol {
     this.#options = options
     this.#pacer = new SocketPacer(options.metrics)
     this.#timeouts = { ...defaultTimeouts, ...options.timeouts }
-    // Node must not answer a request itself, because the queue of its connection would miss it.
+    // Node must not respond on its own, because that would bypass the connection's request queue.
     this.#parser = createServer({
       IncomingMessage: BoundedRequest,
       keepAliveTimeout: this.#timeouts.idleMs,
@@ -145,9 +147,9 @@ interface Exchange {
   readonly serve: RequestListener
 }
 
-/** The requests and the deadline of one connection of an `HttpProtocol`. */
+/** Tracks the requests and the deadline of one `HttpProtocol` connection. */
 export class HttpConnection {
-  /** The `socket` of the requests of this connection. */
+  /** The socket that handlers see as `request.socket`. */
   readonly socket: Socket
   readonly #timeouts: HttpTimeouts
   readonly #failureAnswer: string
@@ -177,8 +179,9 @@ export class HttpConnection {
   }
 
   /**
-   * Queues a request; false if too many are waiting. Node reports all pipelined requests at once,
-   * but a closed connection only to the first response. The others would keep their files forever.
+   * Queues a request, or returns false if the queue is full. Node emits all pipelined requests at
+   * once, but notifies only the first response when the connection closes. Without this queue, the
+   * other responses would keep their files open forever.
    */
   add(exchange: Exchange): boolean {
     if (this.#exchanges.length > pipelinedMax) return false
@@ -186,7 +189,7 @@ export class HttpConnection {
     return true
   }
 
-  /** Cancels the deadline before an upgrade. False if another request is in progress. */
+  /** Cancels the deadline before an upgrade. Returns false if another request is in progress. */
   detach(): boolean {
     if (!this.isIdle || !this.socket.writable) return false
     clearTimeout(this.#deadline)
@@ -209,8 +212,9 @@ export class HttpConnection {
       if (request.complete) this.#after(responseMs - requestMs, () => this.socket.destroy())
       else this.fail()
     })
-    // The next handler must not run inside a `finish` or `socket` event. Node emits them also from
-    // the callback of a failed write, and a write at that point makes it finish a response twice.
+    // The next handler must not run inside a `finish` or `socket` event. Node also emits these
+    // events from the callback of a failed write, and a write at that point makes it finish a
+    // response twice.
     response.once('close', () => this.#next())
     this.#activity?.onRequest()
     serve(request, response)
@@ -226,7 +230,10 @@ export class HttpConnection {
     else this.#awaitRequest(socket.bytesRead, this.#timeouts.idleMs)
   }
 
-  /** No event reports the first byte of a request, and each byte restarts Node's idle timeout. */
+  /**
+   * Polls for the start of the next request. Node has no event for its first byte, and every byte
+   * resets Node's idle timeout.
+   */
   #awaitRequest(bytesRead: number, leftMs: number): void {
     const { requestMs } = this.#timeouts
     this.#after(Math.min(requestMs, leftMs), () => {

@@ -15,17 +15,17 @@ import {
 export interface HttpLimits extends OriginLimits, Partial<HttpTimeouts> {
   /** Limit on all open connections. */
   readonly connections: number
-  /** The rate of `chargeDocument` for each client address. Default: no limit. */
+  /** The per-address rate limit that `chargeDocument` enforces. Default: no limit. */
   readonly documentBytesPerMinute?: number
 }
 
 export interface HttpServerOptions
   extends Pick<HttpProtocolOptions, 'malformedAnswer' | 'metrics' | 'onUpgrade'> {
-  /** Without it, the server speaks plain HTTP. */
+  /** The TLS certificate. If omitted, the server speaks plain HTTP. */
   readonly certificate?: Certificate | undefined
   readonly limits: HttpLimits
   readonly clock: Clock
-  /** A connection was refused or closed because of a limit. */
+  /** Called when a connection is refused or closed because of a limit. */
   onRefused(): void
 }
 
@@ -36,15 +36,15 @@ const evictionCandidates = 32
  * of long polls at once.
  */
 const heldAfterMs = 5_000
-/** The cost of a document in addition to its bytes. */
+/** The fixed cost of a document, which is added to its size. */
 const documentPriceBytes = 16 * 1024
 
 interface Connection {
   readonly origin: ClientOrigin
   readonly http: HttpConnection
-  /** The request in progress has called `hold`. */
+  /** Whether `hold` was called for the current request. */
   isHeld: boolean
-  /** Ends `hold` unless another request arrives. */
+  /** Releases the hold unless another request arrives first. */
   releaseTimer: NodeJS.Timeout | undefined
 }
 
@@ -53,7 +53,7 @@ interface Connection {
  * addresses can take all connections, and serves them with `HttpProtocol`.
  */
 export class HttpServer {
-  /** Does not listen yet. */
+  /** The underlying server. The caller must start it listening. */
   readonly server: Server
   readonly #options: HttpServerOptions
   readonly #origins: ClientOrigins
@@ -61,7 +61,7 @@ export class HttpServer {
   readonly #documents: Limiter
   /** Ordered by the start of their last request, oldest first. */
   readonly #connections = new Map<Socket, Connection>()
-  /** See `hold`. */
+  /** The connections that are exempt from `limits.connections`: see `hold`. */
   readonly #held = new Map<Socket, Connection>()
   #isClosing = false
 
@@ -78,10 +78,11 @@ export class HttpServer {
   }
 
   /**
-   * Serves a connection, even one from another port. Returns the socket of its requests, or
-   * undefined if it was refused, which costs neither a parser nor a TLS handshake.
+   * Serves a connection, which may have been accepted on another port. Returns the socket that its
+   * requests will have, or undefined if the connection is refused. Refusal happens before any
+   * parsing or TLS handshake.
    *
-   * @param address IP address of the client.
+   * @param address the client's IP address.
    */
   adopt(plain: Socket, address: string): Socket | undefined {
     const { certificate, limits } = this.#options
@@ -102,8 +103,8 @@ export class HttpServer {
   }
 
   /**
-   * Charges the bytes of a response that needs no sign-in, such as a script of the chat page, to
-   * its client's address. Call it before the response begins. Throws RATE_LIMITED.
+   * Charges the client's address for the size of a public response, such as a chat page script.
+   * Call it before the response begins. Throws RATE_LIMITED.
    */
   chargeDocument(response: ServerResponse): void {
     const { socket } = response.req
@@ -115,7 +116,7 @@ export class HttpServer {
     response.once('close', () => budget().charge(socket.bytesWritten - startBytes))
   }
 
-  /** Stops listening, and closes each connection after its request, or else after `graceMs`. */
+  /** Stops listening. Closes each connection when its request completes, or after `graceMs`. */
   async close(graceMs: number): Promise<void> {
     this.#isClosing = true
     const closed = new Promise(resolve => this.server.close(resolve))
@@ -141,9 +142,9 @@ export class HttpServer {
   }
 
   /**
-   * Declares that this socket's current request may wait up to this long for its response. While
-   * such requests keep coming, the connection does not count towards `limits.connections`, so it
-   * evicts no other. The caller must limit these requests.
+   * Declares that this socket's current request may wait up to `forMs` for its response. While such
+   * requests keep coming, the connection does not count towards `limits.connections`, so it causes
+   * no evictions. The caller must limit these requests.
    */
   hold(socket: Socket, forMs: number): void {
     const connection = this.#connectionOf(socket)
@@ -154,7 +155,7 @@ export class HttpServer {
     connection.http.extend(forMs)
   }
 
-  /** Ends `hold`: the connection counts towards `limits.connections` again, or is closed. */
+  /** Releases a hold: the connection counts towards `limits.connections` again, or is closed. */
   release(socket: Socket): void {
     const connection = this.#held.get(socket)
     if (connection === undefined) return
@@ -180,7 +181,7 @@ export class HttpServer {
     } else if (!socket.destroyed) this.release(socket)
   }
 
-  /** Closes one of the oldest connections: that of the address with the most connections. */
+  /** Among the oldest connections, closes the one whose address has the most connections. */
   #evict(): void {
     let selected: Socket | undefined
     let most = 0

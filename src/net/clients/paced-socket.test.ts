@@ -28,7 +28,7 @@ it.each([
   ['chunks', 'POST / HTTP/1.1\r\nhost: a\r\ntransfer-encoding: chunked\r\n\r\n', '1\r\n \r\n', 1]
 ])('the parser stops soon after too many %s', async (_, head, item, isBody) => {
   const port = await listen(request => request.on('error', () => {}).resume())
-  // The server makes one request, or one piece of its body, for each item that it parses.
+  // Count the parsed items: the server creates one request or body chunk for each.
   const parsed = isBody
     ? vi.spyOn(IncomingMessage.prototype, 'destroy')
     : vi.spyOn(IncomingMessage.prototype as never, '_addHeaderLines')

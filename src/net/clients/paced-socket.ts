@@ -5,11 +5,11 @@ import { noMetrics } from '@ringset/core/base/ports.ts'
 import { type Budget, Limiter } from '@ringset/core/limits'
 import type { ClientOrigin } from './client-origins.ts'
 
-/** The limits of one client address at one port. See docs/reference/limits.md. */
+/** The parsing limits per client address and port. See docs/reference/limits.md. */
 export const parsingLimits = {
   /** The most data passed to a parser at once, because Node's parsers cannot be interrupted. */
   sliceBytes: 2 * 1024,
-  /** No further slice begins in an event loop turn after this time. */
+  /** Once this much time is spent in an event loop turn, no further slice is started. */
   turnMs: 0.25,
   msPerSecond: 200,
   /**
@@ -19,8 +19,8 @@ export const parsingLimits = {
 } as const
 
 /**
- * The connections of one address that have data. Their cost is their processing time, in
- * milliseconds.
+ * Schedules one address's connections that have pending data. The address is charged for their
+ * processing time, in milliseconds.
  */
 class Turns {
   readonly #budget: () => Budget
@@ -42,8 +42,8 @@ class Turns {
   }
 
   /**
-   * The `nextTick` callbacks and promises from a turn run between these two, so their time is
-   * counted.
+   * Any `nextTick` callbacks and promises that `#feed` triggers run before `#charge`, so their time
+   * is charged too.
    */
   readonly #schedule = (): void => {
     setImmediate(this.#feed)
@@ -82,7 +82,7 @@ class Turns {
  */
 export class SocketPacer {
   readonly #limiter: Limiter
-  /** The turns of each address that has pending data or is over its budget. */
+  /** The scheduler for each address that has pending data or is over its budget. */
   readonly #turns = new Map<string, Turns>()
 
   constructor(metrics = noMetrics) {
@@ -91,7 +91,8 @@ export class SocketPacer {
   }
 
   /**
-   * Returns the stream that the parser must read. A proxy takes turns too, but has no rate limit.
+   * Returns the stream that the parser must read. A proxy is scheduled like any other address, but
+   * has no rate limit.
    */
   pace(socket: Socket, { network, exempt }: ClientOrigin): Socket {
     const create = () =>
@@ -100,12 +101,12 @@ export class SocketPacer {
         () => this.#turns.delete(network)
       )
     const enqueue = (paced: PacedSocket) => getOrInsert(this.#turns, network, create).enqueue(paced)
-    // The servers of Node accept any duplex stream as a connection.
+    // Node's servers accept any duplex stream as a connection.
     return new PacedSocket(socket, enqueue) as unknown as Socket
   }
 }
 
-/** Passes on data in slices, but without a budget: a parser stops soon after a refusal. */
+/** Delivers data in slices without rate limiting, so that parsing stops soon after a refusal. */
 export function sliced(socket: Socket): Socket {
   return new PacedSocket(socket, paced => {
     while (paced.feed());
@@ -118,13 +119,14 @@ export function unpaced(stream: Duplex): Socket {
 }
 
 /**
- * Suspends the pacing of a connection that has presented an API key, whenever `isUnpaced` says so.
+ * Suspends the pacing of a connection that has presented an API key, whenever `isUnpaced` returns
+ * true.
  */
 export function stopPacing(socket: Duplex, isUnpaced: () => boolean): void {
   if (socket instanceof PacedSocket) socket.isUnpaced = isUnpaced
 }
 
-/** A socket whose received data is passed on in slices, when its address has a turn. */
+/** A socket that delivers received data in slices, whenever its address is scheduled. */
 class PacedSocket extends Duplex {
   isUnpaced: (() => boolean) | undefined
   bytesWritten = 0
@@ -146,7 +148,7 @@ class PacedSocket extends Duplex {
   })
 
   constructor(socket: Socket, enqueue: (socket: PacedSocket) => void) {
-    // Slices buffered here would reach the parser all at once.
+    // Disable buffering: buffered slices would reach the parser all at once.
     super({ readableHighWaterMark: 1 })
     this.#socket = socket
     this.remoteAddress = socket.remoteAddress
@@ -154,7 +156,7 @@ class PacedSocket extends Duplex {
     for (const [event, listener] of this.#listeners) socket.on(event, listener)
   }
 
-  /** Ends the pacing, and returns the socket with its unread data. */
+  /** Stops pacing, and returns the socket with its unread data. */
   detach(): Socket {
     for (const [event, listener] of this.#listeners) this.#socket.off(event, listener)
     this.#isDetached = true
@@ -181,7 +183,7 @@ class PacedSocket extends Duplex {
     return this
   }
 
-  /** Passes on one slice. Returns whether another one may follow. */
+  /** Delivers one slice. Returns whether more data may be ready. */
   feed(): boolean {
     if (!this.#isWanted || this.destroyed) return false
     const { readableLength } = this.#socket

@@ -22,20 +22,20 @@ export const forwardedBytesMax = pollingHeadBytes + pollingDataBytes
 /** With this much unsent data, a link refuses further requests or responses. */
 const linkBacklogBytes = 16 * 1024 * 1024
 /**
- * Requests above `smallRequestBytes` are refused at this lower backlog. Their secrets are not
- * checked yet, so anonymous uploads could otherwise displace the requests of users.
+ * A lower backlog limit for requests larger than `smallRequestBytes`. Their secrets are not checked
+ * yet, so anonymous uploads could otherwise displace the requests of users.
  */
 const uploadBacklogBytes = 4 * 1024 * 1024
 const smallRequestBytes = 8 * 1024
-/** A link without a received frame for this long is unused, or its peer has failed. */
+/** The idle timeout. If no frame arrives for this long, the link is unused or its peer failed. */
 const linkSilenceMs = pollingWaitMs + 10_000
 
-/** The first bytes of each secret name the gateway of the connection. */
+/** Returns a gateway's tag. Each connection secret starts with the tag of its owning gateway. */
 export function gatewayTag(gatewayId: string): number {
   return createHash('sha256').update(gatewayId).digest().readUInt32BE(0)
 }
 
-/** How a gateway finds and reaches the others. */
+/** How a gateway finds and connects to other gateways. */
 export interface PollingPeers {
   /** The `gatewayTag` of this gateway. */
   readonly ownTag: number
@@ -72,12 +72,12 @@ interface OutgoingLink {
   readonly pending: Map<number, Pending>
   /** The stream of the link; undefined while the link is being opened. */
   stream: Duplex | undefined
-  /** The requests that wait for the link to open, by their ids. */
+  /** The requests waiting for the link to open, keyed by id. */
   readonly unsent: Map<number, Buffer>
   unsentBytes: number
 }
 
-/** The links of one gateway, in both directions. They open when they are needed. */
+/** A gateway's incoming and outgoing forwarding links. Links are opened on demand. */
 export class PollingLinks {
   readonly #peers: Pick<PollingPeers, 'dial'>
   readonly #serve: (request: Buffer, reply: ForwardedReply) => void
@@ -88,7 +88,7 @@ export class PollingLinks {
 
   /**
    * Starts with no links.
-   * @param serve handles requests from other gateways. Each includes at least its head.
+   * @param serve handles requests from other gateways. Each request has a complete head.
    */
   constructor(
     peers: Pick<PollingPeers, 'dial'>,
@@ -98,9 +98,7 @@ export class PollingLinks {
     this.#serve = serve
   }
 
-  /**
-   * Forwards a request, and answers with the response of the other gateway, or with `unreachable`.
-   */
+  /** Forwards a request, and replies with the other gateway's response or with `unreachable`. */
   forward(gatewayId: string, request: Buffer, reply: PollingReply, onHeld: () => void): void {
     const link = this.#outgoing.get(gatewayId) ?? this.#open(gatewayId)
     const limitBytes = request.length > smallRequestBytes ? uploadBacklogBytes : linkBacklogBytes
@@ -187,7 +185,7 @@ export class PollingLinks {
     return link
   }
 
-  /** Closes the stream on an oversized frame or an idle timeout. */
+  /** Reads frames. Closes the stream on an oversized frame or an idle timeout. */
   #readFrames(stream: Duplex, onFrame: (id: number, code: number, data: Buffer) => void): void {
     const close = (): void => void stream.destroy()
     const timer = setTimeout(close, linkSilenceMs).unref()
@@ -215,7 +213,7 @@ export class PollingLinks {
   }
 }
 
-/** The frames of one turn share a write. */
+/** Writes a frame. Frames from the same event loop turn are batched into one write. */
 function write(stream: Duplex, id: number, code: number, data?: Buffer): void {
   if (!stream.writable) return
   if (stream.writableCorked === 0) {

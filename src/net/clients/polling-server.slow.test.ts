@@ -172,7 +172,8 @@ describe('a gateway with clients by long polling', () => {
   it('limits the connections that one address opens on one socket', async () => {
     const { open } = await start({ limits: { exemptNetworks: [], connectionsPerAddress: 3 } })
     const statuses: number[] = []
-    // A socket counts until its first request, so the last one may be refused instead.
+    // A socket counts as a connection until its first request, so the last socket may be refused
+    // before it can get a 429.
     for (let i = 0; i < 4; i++) statuses.push((await open().catch(() => ({ status: 429 }))).status)
     expect(statuses).toEqual([200, 200, 200, 429])
   })

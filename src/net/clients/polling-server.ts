@@ -21,7 +21,7 @@ import type { ClientLimits } from './client-limits.ts'
 import { HttpServer } from './http-server.ts'
 import { forwardedBytesMax, PollingLinks, type PollingPeers } from './polling-links.ts'
 
-/** How a socket has reached the gateway. */
+/** How a socket reached the gateway. */
 export interface Arrival {
   readonly scheme: ClientScheme
   /** IP address of the client. */
@@ -32,9 +32,9 @@ export interface PollingServerOptions {
   readonly limits: ClientLimits
   readonly clock: Clock
   readonly metrics: Metrics
-  /** The other gateways. Without them, a request for another gateway is refused. */
+  /** The other gateways. If omitted, a request for another gateway is refused. */
   readonly peers?: PollingPeers | undefined
-  /** Treats a new connection like a socket. Does not call `open` if it exceeds a limit. */
+  /** Admits a new polling connection like a new socket. Skips `open` if a limit is exceeded. */
   admit(
     arrival: Arrival,
     request: IncomingMessage,
@@ -55,8 +55,8 @@ const preflightSeconds = 7_200
 const noPeers: PollingPeers = { ownTag: 0, find: () => undefined, dial: async () => undefined }
 
 /**
- * Answers the requests of clients that use long polling. It has no port: the gateway passes on the
- * sockets of its WebSocket ports that do not begin with an upgrade.
+ * Answers the requests of clients that use long polling. It has no port of its own: the gateway
+ * hands it any socket on a WebSocket port whose first request is not an upgrade.
  */
 export class PollingServer {
   readonly #options: PollingServerOptions
@@ -64,10 +64,13 @@ export class PollingServer {
   readonly #peers: PollingPeers
   readonly #links: PollingLinks
   readonly #arrivals = new WeakMap<Socket, Arrival>()
-  /** The key of a transport is its secret, in hexadecimal. */
+  /** The transports, keyed by their hex-encoded secret. */
   readonly #transports = new Map<string, PollingTransport>()
   readonly #heldSockets = new WeakMap<PollingTransport, Socket>()
-  /** A proxy uses one socket for many clients, so only the last of them may release it. */
+  /**
+   * The transport that last held each socket. A proxy reuses one socket for many clients, so only
+   * that transport may release it.
+   */
   readonly #holders = new WeakMap<Socket, PollingTransport>()
   #isStopping = false
 
@@ -121,7 +124,7 @@ export class PollingServer {
     this.#links.accept(stream)
   }
 
-  /** Closes all sockets as soon as the owners have closed the connections of the clients. */
+  /** Closes all sockets once every client connection has been closed by its owner. */
   stop(): void {
     this.#isStopping = true
     this.#closeIfDone()
@@ -129,7 +132,7 @@ export class PollingServer {
 
   #closeIfDone(): void {
     if (!this.#isStopping || this.connections > 0) return
-    // The last responses are written in this turn.
+    // Defer closing, because the last responses are written in this event loop turn.
     setImmediate(() => {
       this.#http.closeConnections()
       this.#links.close()
@@ -142,7 +145,7 @@ export class PollingServer {
     if (request.method === 'GET') {
       const header = request.headers[pollingHeader]
       const bytes = Buffer.from(typeof header === 'string' ? header : '', 'hex')
-      // A proxy may retry a GET, and each `open` would make a connection.
+      // Reject `open` in a GET: a proxy may retry it, and each retry would create a connection.
       if (bytes.length < pollingHeadBytes || bytes[0] === pollingOperations.open) {
         reply.send(pollingStatuses.invalid)
       } else this.#route(response, reply, bytes, undefined)
@@ -160,8 +163,8 @@ export class PollingServer {
   }
 
   /**
-   * Passes a request to the connection or the gateway that it names.
-   * @param bytes the head of the request; without `body`, also its data.
+   * Routes a request to the connection or gateway that it addresses.
+   * @param bytes the request's head, followed by its data if `body` is omitted.
    * @param body the stream that contains the data.
    */
   #route(response: ServerResponse, reply: PollingReply, bytes: Buffer, body?: Readable): void {
@@ -180,7 +183,7 @@ export class PollingServer {
       reply.send(isOwn ? pollingStatuses.ended : pollingStatuses.unknown)
       return
     }
-    // An upload may be on a slow link, or wait for its user's budget.
+    // Extend the timeout: an upload may be on a slow link, or throttled by its user's budget.
     if (isUpload(bytes[0]!)) this.#http.extend(request.socket)
     if (transport !== undefined) {
       if (serve(transport, bytes, body, reply)) this.#hold(transport, request.socket)
@@ -206,7 +209,7 @@ export class PollingServer {
     })
   }
 
-  /** Each connection of a user has one socket that is not evicted for others. */
+  /** Protects this socket from eviction. Each user connection can hold one socket. */
   #hold(transport: PollingTransport, socket: Socket): void {
     if (this.#heldSockets.get(transport) !== socket) this.#release(transport)
     this.#heldSockets.set(transport, socket)
@@ -283,7 +286,7 @@ function streamOf(data: Buffer): Readable {
 }
 
 /**
- * Reads the head of a request. Calls `onHead` once, unless the socket closes first; with undefined
+ * Reads a request's head, and calls `onHead` once unless the socket closes first. Passes undefined
  * if the body is too short.
  */
 function readHead(request: IncomingMessage, onHead: (head: Buffer | undefined) => void): void {
@@ -299,8 +302,8 @@ function readHead(request: IncomingMessage, onHead: (head: Buffer | undefined) =
 }
 
 /**
- * Reads the rest of a request. Calls `onWhole` once, unless the socket closes first; with undefined
- * if the body is too long.
+ * Reads the rest of a request, and calls `onWhole` once unless the socket closes first. Passes
+ * undefined if the body is too long.
  */
 function readRest(head: Buffer, body: Readable, onWhole: (whole?: Buffer) => void): void {
   const pieces = [head]

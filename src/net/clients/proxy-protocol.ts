@@ -11,7 +11,7 @@ import { NetworkBlock } from './network-block.ts'
 
 export interface ProxyHeader {
   readonly sizeBytes: number
-  /** Undefined for a connection of the load balancer itself, such as a health check. */
+  /** The client's address. Undefined for the load balancer's own traffic, such as health checks. */
   readonly address: string | undefined
 }
 
@@ -20,12 +20,15 @@ const textSignature = Buffer.from('PROXY ')
 const textBytesMax = 107
 const binarySignature = Buffer.from('\r\n\r\n\0\r\nQUIT\n')
 const binaryFixedBytes = 16
-/** Limit on a header of version 2, including its extensions. */
+/** The maximum size of a version 2 header, including extensions. */
 const binaryBytesMax = 4_096
 const commands = { local: 0x20, proxy: 0x21 }
 const families = { unspecified: 0x00, tcp4: 0x11, tcp6: 0x21, unixStream: 0x31 }
 
-/** The header at the start of `bytes`; undefined while it is incomplete. Throws BAD_FRAME. */
+/**
+ * Parses the header at the start of `bytes`. Returns undefined if it is incomplete. Throws
+ * BAD_FRAME.
+ */
 export function parseProxyHeader(bytes: Buffer): ProxyHeader | undefined {
   if (beginsLike(bytes, textSignature)) return parseText(bytes)
   if (beginsLike(bytes, binarySignature)) return parseBinary(bytes)
@@ -68,9 +71,9 @@ function parseBinary(bytes: Buffer): ProxyHeader | undefined {
 }
 
 /**
- * The notation that sockets use, so that one address has one set of limits. The zone is removed: it
- * has a meaning only on the machine of the sender, and `SocketAddress` throws for some addresses
- * with a zone.
+ * Normalizes an address to the notation that sockets use, so that all its spellings share the same
+ * limits. The zone is removed: it is meaningful only on the sender's machine, and `SocketAddress`
+ * throws for some addresses with a zone.
  */
 export function canonicalAddress(text: string): string {
   const address = text.split('%')[0]!
@@ -107,7 +110,7 @@ export class ClientAddresses {
   readonly #limits: ProxyLimits
   readonly #metrics: Metrics
   readonly #failures: FailureLog
-  /** Oldest first. */
+  /** The sockets whose header is incomplete, oldest first. */
   readonly #waiting = new Set<Socket>()
   /** The list that `#blocks` was made from. A cluster-wide setting may replace it. */
   #networks: readonly string[] | undefined
@@ -122,7 +125,8 @@ export class ClientAddresses {
   /**
    * Calls `onAddress` once the header has been consumed, before the TLS handshake. Closes the
    * socket instead if its header is invalid or late.
-   * @param mayHaveHeader the peer is exempt from all limits, so a header can only add limits.
+   * @param mayHaveHeader if true, accepts an optional header. Use it for a peer that is exempt from
+   *   all limits, which gains nothing by forging one.
    */
   find(socket: Socket, onAddress: (address: string) => void, mayHaveHeader = false): void {
     const peer = socket.remoteAddress ?? ''

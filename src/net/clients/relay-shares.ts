@@ -3,7 +3,7 @@ import type { ClientLink } from './client-link.ts'
 
 interface Share {
   connections: number
-  /** Not authenticated yet, or closing. */
+  /** The connections that are not authenticated yet, or are closing. */
   readonly transient: Set<ClientLink>
 }
 
@@ -18,8 +18,9 @@ export class RelayShares {
   }
 
   /**
-   * A relay may use as many connections as remain for all others (Choudhury, Hahne 1998).
-   * @param used the number of all connections of the gateway.
+   * Whether a relay may open another connection. Its limit is the number of connections that are
+   * still free (Choudhury, Hahne 1998).
+   * @param used the gateway's total number of connections.
    */
   hasRoom(relay: string, used: number): boolean {
     const share = this.#byRelay.get(relay)

@@ -9,20 +9,20 @@ const originLayout = 'rs2'
 const clusterLayout = 'rs3'
 /** Like `rs3`, with the account id before the MAC. The cluster id may be empty. */
 const accountLayout = 'rs4'
-/** The layouts by the number of their parts before the MAC. */
+/** The token layouts, keyed by the number of parts before the MAC. */
 const layouts: Readonly<Record<number, string>> = {
   4: tokenLayout,
   5: originLayout,
   6: clusterLayout,
   7: accountLayout
 }
-/** Tolerated amount by which an issuer's clock may be ahead. */
+/** How far ahead an issuer's clock may be. */
 const clockLeadMs = 30_000
 
 /** The origin of tokens issued by the control interface. */
 export const operatorOrigin = 'operator'
 
-/** The origin of the tokens that a key gets from the server API. */
+/** The origin of tokens requested from the server API with an API key. */
 export const apiOrigin = 'api'
 
 export interface VerifiedToken {
@@ -30,18 +30,18 @@ export interface VerifiedToken {
   readonly issuedAtMs: number
   readonly expiresAtMs: number
   readonly origin?: string
-  /** The restored cluster that has issued the token. */
+  /** The restored cluster that issued the token. */
   readonly clusterId?: string
   /** The account for which the token was issued. */
   readonly accountId?: string
 }
 
 /**
- * A connect token for `uid`, valid until `expiresAtMs` (wall clock). Throws BAD_UID.
+ * Creates a connect token for `uid`, valid until `expiresAtMs` (wall clock). Throws BAD_UID.
  *
  * @param issuedAtMs when the user was authenticated. A later sign-out revokes the token.
- * @param origin without dots: the sign-in method, `operatorOrigin` or `apiOrigin`. A back end that
- *   signs its own tokens omits it.
+ * @param origin the sign-in method, `operatorOrigin` or `apiOrigin`. It must not contain dots. A
+ *   back end that signs its own tokens omits it.
  * @param clusterId limits the token to this cluster, and to those that are restored from it.
  * @param accountId limits the token to this account of the uid.
  */
@@ -65,13 +65,13 @@ export function createToken(
 }
 
 /**
- * The content of a token, or BAD_TOKEN / TOKEN_EXPIRED. Accepts malicious input and compares in
- * constant time. Only the user's set knows whether the token is revoked.
+ * Returns the token's content, or BAD_TOKEN or TOKEN_EXPIRED. It is safe for malicious input and
+ * compares in constant time. It does not check revocation, which only the user's set knows about.
  *
  * @param secrets the accepted secrets.
- * @param family the ids of this cluster and of its ancestors; empty while they are unknown. The
- *   result for a token that names a cluster is then NO_TABLE.
- * @param ignoresExpiry the caller checks `expiresAtMs` itself.
+ * @param family the ids of this cluster and its ancestors, or an empty list if they are not known
+ *   yet. In that case, a token with a cluster id yields NO_TABLE.
+ * @param ignoresExpiry if true, skips the expiry check. The caller must check `expiresAtMs`.
  */
 export function verifyToken(
   secrets: readonly (Buffer | string)[],
@@ -99,9 +99,9 @@ export function verifyToken(
   const issuedAtMs = Number(issuedPart)
   const expiresAtMs = Number(expiryPart)
   if (nowMs >= expiresAtMs && !ignoresExpiry) return 'TOKEN_EXPIRED'
-  // A sign-out revokes tokens by their issue time.
+  // A sign-out revokes tokens by issue time, so a token dated in the future would escape it.
   if (issuedAtMs > nowMs + clockLeadMs) return 'BAD_TOKEN'
-  // As after an expiry, the client gets another token, or signs in again.
+  // Report another cluster's token as expired, so that the client renews it or signs in again.
   if (clusterId && !family.includes(clusterId))
     return family.length > 0 ? 'TOKEN_EXPIRED' : 'NO_TABLE'
   return {
@@ -128,7 +128,7 @@ export function createApiKey(): string {
   return `rsk_${randomBytes(32).toString('base64url')}`
 }
 
-/** A key has 256 random bits, so a fast hash is sufficient. */
+/** Hashes an API key. A key has 256 random bits, so a fast hash is sufficient. */
 export function hashOfApiKey(key: string): string {
   return createHash('sha256').update(key).digest('hex')
 }

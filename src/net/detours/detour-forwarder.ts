@@ -9,11 +9,11 @@ import type { Identity } from '../tls/credential.ts'
 import { SocketTransport } from '../transports/socket-transport.ts'
 import type { Transport, TransportOwner } from '../transports/transport.ts'
 
-/** Detects a detour whose two ends have both disappeared. */
+/** The TCP keepalive delay. Keepalives detect a detour whose ends have both disappeared. */
 const keepAliveMs = 30_000
-/** After one end has closed, the other has this time to read the remaining data. */
+/** How long one end has to read the remaining data after the other end closes. */
 const closingMs = 1_000
-/** The bytes that a direction buffers before it stops reading. */
+/** How many bytes are buffered in each direction before reading pauses. */
 const slackBytes = 64 * 1024
 
 export interface ForwarderHost {
@@ -32,13 +32,16 @@ export class DetourForwarder {
   readonly #addressOf: (nodeId: string) => string | undefined
   readonly #clients = new Map<Socket, Identity & { target: string; sinceMs: number }>()
 
-  /** @param addressOf the peer port of another node in the routing table. */
+  /** @param addressOf looks up another node's peer address in the routing table. */
   constructor(host: ForwarderHost, addressOf: (nodeId: string) => string | undefined) {
     this.#host = host
     this.#addressOf = addressOf
   }
 
-  /** Takes an authenticated connection. Throws UNREACHABLE for an unknown node, and OVERLOADED. */
+  /**
+   * Starts forwarding an authenticated connection. Throws UNREACHABLE if the node is unknown, or
+   * OVERLOADED.
+   */
   accept(socket: Socket, client: Identity, nodeId: string): void {
     const { limits, metrics, faults } = this.#host
     const address = this.#addressOf(nodeId)
@@ -71,8 +74,8 @@ export class DetourForwarder {
   }
 
   /**
-   * The detours that back ends use. Nodes report their own, and a recently opened one may be a
-   * trial.
+   * Returns the detours that back ends are using; nodes report their own detours. Recently opened
+   * detours are omitted, because they may only be trials.
    */
   ofBackends(): { name: string; host: string; target: string }[] {
     const beforeMs = this.#host.nowMs() - this.#host.limits.handshakeTimeoutMs
@@ -85,7 +88,7 @@ export class DetourForwarder {
     for (const socket of this.#clients.keys()) socket.destroy()
   }
 
-  /** One certificate gets a quarter of the capacity. Half of it is reserved for nodes. */
+  /** Each certificate may use a quarter of the capacity. Half the total is reserved for nodes. */
   #hasRoom({ role, name }: Identity): boolean {
     const limit = this.#host.limits.forwardedDetours
     const clients = [...this.#clients.values()]

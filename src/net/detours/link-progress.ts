@@ -1,20 +1,20 @@
 import { stretchedMs } from '@ringset/core/base/retry/recurring-lag.ts'
 import { overdueMs } from '@ringset/core/protocol/paths/path-selector.ts'
 
-/** The `sequence` of these pings. `RoundTrips` and `LinkWindow` use lower numbers. */
+/** The `sequence` of progress pings. `RoundTrips` and `LinkWindow` use lower numbers. */
 export const progressPing = 2 ** 31 + 1
 /** A ping is resent after this time, because a peer with a full queue drops its response. */
 const pingLostMs = 10_000
-/** A longer handshake indicates a slow process, not a long distance. */
+/** The cap on the round-trip time. A longer handshake means a slow process, not a distant one. */
 const roundTripMaxMs = 1_000
 
 /**
  * Measures whether the packets of a link arrive. Incoming data does not prove that: only one
  * direction may work, or a few bytes may trickle through. So a ping follows the packets on the same
- * connection, and its response confirms them all. An idle link sends none.
+ * connection, and its response acknowledges them all. An idle link sends no pings.
  */
 export class LinkProgress {
-  /** The shortest round trip, initially that of the handshake. */
+  /** The shortest round-trip time seen, initially measured from the handshake. */
   roundTripMs = roundTripMaxMs
   #hasTraffic = false
   #pingedAtMs: number | undefined
@@ -23,12 +23,12 @@ export class LinkProgress {
     this.roundTripMs = Math.min(this.roundTripMs, roundTripMs)
   }
 
-  /** The link has carried a packet. */
+  /** Records that the link carried a packet. */
   used(): void {
     this.#hasTraffic = true
   }
 
-  /** Whether there are packets to confirm, and no ping is in flight. */
+  /** Whether there are unacknowledged packets, and no ping is in flight. */
   needsPing(nowMs: number): boolean {
     return this.#pingedAtMs === undefined ? this.#hasTraffic : nowMs - this.#pingedAtMs > pingLostMs
   }
@@ -43,7 +43,7 @@ export class LinkProgress {
     this.#pingedAtMs = undefined
   }
 
-  /** @param lagMs the longer `RecurringLag` of the two processes. */
+  /** @param lagMs the larger of the two processes' `RecurringLag` values. */
   isStalled(nowMs: number, lagMs: number): boolean {
     return nowMs - (this.#pingedAtMs ?? nowMs) > this.roundTripMs + stretchedMs(overdueMs, lagMs)
   }

@@ -24,10 +24,10 @@ import { closeOnError } from '../transports/socket-transport.ts'
 
 /** The per-hop handshake timeout for a stream. */
 const streamTimeoutMs = 2_000
-/** Streams must leave room for links at the forwarding node. */
+/** The limit on detoured streams, which leaves room for links at the forwarding node. */
 const detouredStreamsMax = 128
 
-/** The errors of a TCP handshake that got no response from the other machine. */
+/** The error codes that mean the other machine did not respond to a TCP handshake. */
 const silenceCodes = ['ETIMEDOUT', 'EHOSTUNREACH', 'ENETUNREACH']
 
 export interface PathsHost {
@@ -44,7 +44,7 @@ export interface PathsHost {
   link(socket: TLSSocket, origin: DialedOrigin): PeerLink
 }
 
-/** Runs a `PathSelector` for each node of the routing table, with sockets as its trials. */
+/** Runs a `PathSelector` for each node in the routing table, and opens sockets for its trials. */
 export class PeerPaths {
   readonly #host: PathsHost
   /** Keyed by node id; only for nodes whose link has had a problem. */
@@ -81,7 +81,7 @@ export class PeerPaths {
     for (const selector of this.#selectors.values()) selector.stop()
   }
 
-  /** The peer port of another node in the routing table, if this process may connect to it. */
+  /** Returns another node's peer address from the routing table, if this process may dial it. */
   addressOf(nodeId: string): string | undefined {
     return this.#dialerOf(nodeId)?.address
   }
@@ -92,8 +92,8 @@ export class PeerPaths {
   }
 
   /**
-   * The hosts of the machines to which no direct path works. A slow or crashed process does not
-   * count. Regular calls keep one link to each machine active, so that its failure is detected.
+   * Returns the hosts that cannot be reached directly. A slow or crashed process does not count.
+   * Regular calls keep one link to each machine active, so that its failure is detected.
    */
   unreachableHosts(): string[] {
     const table = this.#host.table()
@@ -117,9 +117,9 @@ export class PeerPaths {
   }
 
   /**
-   * Opens a separate connection to a peer port, on the path of the link. A direct one is closed
-   * when the link takes a detour. Rejects if the node is unreachable.
-   * @param protocol for ALPN.
+   * Opens a separate connection to a peer port, over the same path as the node's link. A direct
+   * connection is closed when the link switches to a detour. Rejects if the node is unreachable.
+   * @param protocol the ALPN protocol name.
    */
   async openStream(to: DialedAddress, protocol: string): Promise<TLSSocket> {
     const via = this.#dialerOf(this.viaOf(to.nodeId))

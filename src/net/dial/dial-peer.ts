@@ -11,17 +11,20 @@ export interface PeerDial {
   readonly to: DialedAddress
   /** The node that forwards the connection; undefined for a direct one. */
   readonly via?: DialedAddress | undefined
-  /** The application protocol. Default: that of a link. */
+  /** The ALPN protocol. Defaults to the peer link protocol. */
   readonly protocol?: string | undefined
-  /** TCP handshake timeout. Only the signal limits the TLS handshake with the forwarding node. */
+  /**
+   * The TCP handshake timeout. The TLS handshake with a forwarding node is bounded only by
+   * `signal`.
+   */
   readonly timeoutMs: number
   readonly signal: AbortSignal
 }
 
 /**
  * Connects to the peer port of a node. Resolves when the TLS handshake with that node begins. A
- * detour carries this TLS connection inside one to the forwarding node, which therefore can neither
- * read nor change it. Rejects like `dial`.
+ * detour tunnels this TLS connection through an outer connection to the forwarding node, which
+ * therefore can neither read nor change it. Rejects like `dial`.
  */
 export async function dialPeer(request: PeerDial): Promise<TLSSocket> {
   const { credential, to, via, protocol, timeoutMs, signal } = request

@@ -4,13 +4,14 @@ import { type ConnectionOptions, checkServerIdentity, connect as connectTls } fr
 import type { HostPort } from '../address.ts'
 import { dial } from './dial.ts'
 
-/** The timeout of the TCP handshake, and then of the TLS handshake. */
+/** The timeout that applies separately to the TCP and TLS handshakes. */
 const connectTimeoutMs = 5_000
 
 /**
  * Connects a client to a public port. Resolves when data can be sent. Rejects like `dial`, or with
  * the error of the TLS handshake.
- * @param tls undefined for plain TCP. The certificate must be valid for the host.
+ * @param tls the TLS options, or undefined for plain TCP. The server's certificate must be valid
+ *   for the host.
  */
 export async function dialServer(
   to: HostPort,

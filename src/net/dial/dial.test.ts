@@ -49,7 +49,10 @@ it('reports a process as ended only with an up-to-date address', async () => {
   await a.network.close()
 })
 
-/** Dials a name with these addresses. The test completes or fails each connection attempt. */
+/**
+ * Dials a hostname that resolves to these addresses. The test completes or fails each connection
+ * attempt.
+ */
 function dialing(name: string, ...addresses: string[]) {
   lookups.mockResolvedValue(
     addresses.map(address => ({ address, family: address.includes(':') ? 6 : 4 }))

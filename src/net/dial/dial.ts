@@ -15,22 +15,25 @@ const avoidMs = 60_000
 const avoidedMax = 1_000
 
 const hostNames = new HostNames()
-/** `ADDRESS PORT` → when it was last avoided, oldest first. */
+/** Maps `ADDRESS PORT` to the time of its last `avoid` call, oldest first. */
 const avoided = new Map<string, number>()
 
 export interface DialOptions<S extends Socket> {
   /** Begins a TCP or TLS connection to an IP address. */
   connect(to: HostPort): S
-  /** Timeout of the TCP handshake with each address. Name resolution does not count. */
+  /** The TCP handshake timeout per address, excluding name resolution. */
   readonly timeoutMs: number
   readonly signal?: AbortSignal | undefined
 }
 
-/** No address of a host has accepted a connection. */
+/** Thrown when none of a host's addresses accepted a connection. */
 export class DialError extends Error {
   /** The system's error code for the first address. */
   readonly code: string | undefined
-  /** Nothing listens on the port: all addresses are up to date, and all refused the connection. */
+  /**
+   * True if nothing is listening on the port: all addresses are up to date, and all refused the
+   * connection.
+   */
   readonly isRefused: boolean
 
   constructor(errors: readonly NodeJS.ErrnoException[], isStale: boolean) {
@@ -43,8 +46,8 @@ export class DialError extends Error {
 }
 
 /**
- * Resolves with the first socket that completes its TCP handshake. Rejects with a `DialError`, the
- * error of the resolver, or the reason of the signal.
+ * Resolves with the first socket that completes its TCP handshake. Rejects with a `DialError`, a
+ * DNS error, or the signal's abort reason.
  */
 export async function dial<S extends Socket>(to: HostPort, options: DialOptions<S>): Promise<S> {
   if (isIP(to.host)) return await race([to], false, options)
@@ -122,7 +125,7 @@ function race<S extends Socket>(
         errors.push(error)
         startNext()
       }
-      // After a stall of this process, timers run before the event of a completed handshake.
+      // Defer the failure: after a process stall, timers fire before pending `connect` events.
       const expire = (): void => void setImmediate(fail, timeoutError(target))
       pending.set(socket, setTimeout(expire, timeoutMs))
       socket.on('error', fail).once('connect', () => settle(socket))

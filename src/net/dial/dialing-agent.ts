@@ -5,7 +5,7 @@ import type { ConnectionOptions } from 'node:tls'
 import { avoid } from './dial.ts'
 import { dialServer } from './dial-server.ts'
 
-/** Below the 5 s after which many servers close an unused connection. */
+/** The idle timeout. It is below the 5 s after which many servers close an idle connection. */
 const idleMs = 4_000
 
 /** A pool of HTTP connections that `dial` opens. */
@@ -13,7 +13,7 @@ export class DialingAgent extends Agent {
   protocol: string
   defaultPort: number
 
-  /** @param protocol `http:` or `https:`. All requests must trust the same authorities. */
+  /** @param protocol `http:` or `https:`. All requests must trust the same CAs. */
   constructor(protocol: string) {
     super({ keepAlive: true, timeout: idleMs })
     this.protocol = protocol

@@ -2,10 +2,10 @@ import type { LookupAddress } from 'node:dns'
 import { expect, it } from 'vitest'
 import { HostNames } from './host-names.ts'
 
-/** A name server that responds on request. */
+/** A fake name server that responds only when the test tells it to. */
 class Questions {
   readonly open: { answer(found: LookupAddress[]): void; fail(error: Error): void }[] = []
-  /** Number of times that the last result was used. */
+  /** How many times the cached result was used. */
   old = 0
   readonly names = new HostNames(
     () => new Promise((answer, fail) => void this.open.push({ answer, fail }))

@@ -4,13 +4,13 @@ import { within } from '@ringset/core/base/wait.ts'
 
 type Query = (name: string) => Promise<LookupAddress[]>
 
-/** Timeout of a query when an older result is known. */
+/** The query timeout when a cached result is available. */
 const queryTimeoutMs = 300
 const namesMax = 1_000
 
 export interface Resolved {
   readonly addresses: readonly LookupAddress[]
-  /** No name server has responded in time, so this is the last result. The host may have moved. */
+  /** True if the query timed out and this is the cached result. The host may have moved. */
   readonly isStale: boolean
 }
 
@@ -29,8 +29,8 @@ export class HostNames {
   }
 
   /**
-   * The first query for a name is limited only by the resolver's timeout, and rejects with its
-   * error.
+   * Resolves a name. Its first query waits for the resolver's own timeout, and rejects with the
+   * resolver's error.
    */
   async resolve(name: string): Promise<Resolved> {
     const answer = this.#answer(name)

@@ -1,13 +1,13 @@
 /** The faults of one direction of a link. */
 export interface LinePlan {
-  /** No data passes. Data in transit waits until the link is restored. */
+  /** If true, no data passes. Data in transit waits until the link is restored. */
   readonly cut: boolean
   readonly delayMs: number
   /** Random additional delay of up to this value. The order is preserved. */
   readonly jitterMs: number
-  /** Share of segments that are lost, including retransmitted ones. */
+  /** The fraction of segments that are lost, including retransmissions. */
   readonly lossShare: number
-  /** 0: no limit. */
+  /** The bandwidth limit, or 0 for no limit. */
   readonly bytesPerSecond: number
 }
 
@@ -19,7 +19,7 @@ export const freeLine: LinePlan = {
   bytesPerSecond: 0
 }
 
-/** Clock and random numbers for fault injection; real ones or those of a test. */
+/** The clock and random source for fault injection, which tests can replace. */
 export interface FaultPorts {
   nowMs(): number
   /** Returns a number in [0, 1). */
@@ -29,27 +29,27 @@ export interface FaultPorts {
 }
 
 const segmentBytes = 1_460
-/** First retransmission timeout of TCP. It doubles with each retry. */
+/** TCP's initial retransmission timeout. It doubles with each retry. */
 const resendMs = 200
 const resendsMax = 6
-/** Share of the lost segments that reset the connection. */
+/** The fraction of lost segments that cause a connection reset. */
 const resetShare = 0.01
 /** Limit on the bytes in transit, like the buffers of an operating system. */
 const windowBytes = 64 * 1024
 const delayedWindowBytes = 1024 * 1024
 
 interface Chunk {
-  /** When its last byte passes the rate limiter. */
+  /** When the chunk's last byte passes the rate limiter. */
   sentMs: number
-  /** Its delay from then on. */
+  /** How long after `sentMs` the chunk is delivered. */
   readonly lateMs: number
   readonly bytes: Buffer | undefined
 }
 
 interface LineOwner {
   /**
-   * Called in the order of `push`.
-   * @param bytes undefined: end of the stream.
+   * Receives the chunks in the order they were pushed.
+   * @param bytes the data, or undefined at the end of the stream.
    */
   deliver(bytes: Buffer | undefined): void
   /** Called when the line accepts data again after it was full. */
@@ -101,7 +101,7 @@ export class DelayLine {
     return this.#plan === freeLine && this.#queue.length === 0
   }
 
-  /** @param bytes must not be changed by the caller afterwards; undefined: end of the stream. */
+  /** @param bytes the data, or undefined to end the stream. The caller must not modify it later. */
   push(bytes: Buffer | undefined): void {
     if (!bytes?.length || this.#plan.bytesPerSecond === 0) this.#add(bytes)
     else {
@@ -134,8 +134,8 @@ export class DelayLine {
   }
 
   /**
-   * Applies the new rate to data that has not been sent yet. Otherwise a fault would outlast its
-   * repair.
+   * Applies the new rate to data that has not been sent yet. Otherwise a fault would still delay
+   * data after it was removed.
    */
   #changeRate(bytesPerSecond: number): void {
     const nowMs = this.#ports.nowMs()
@@ -146,7 +146,7 @@ export class DelayLine {
     this.#freeAtMs = changed(this.#freeAtMs)
   }
 
-  /** Additional delay by retransmissions, determined by the segment with the most losses. */
+  /** Returns the delay added by retransmissions, based on the segment that is lost most often. */
   #resentMs(sizeBytes: number): number {
     const { lossShare } = this.#plan
     if (lossShare === 0) return 0

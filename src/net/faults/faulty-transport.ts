@@ -15,7 +15,7 @@ export class FaultyTransport implements Transport, TransportOwner {
   /** Bytes received before incoming data was cut; undefined while data arrives. */
   #heardBytes: number | undefined
   #changing = false
-  /** The connection has closed, but the cut keeps this side from noticing. */
+  /** True if the connection has closed, but the cut prevents this side from noticing. */
   #closedUnheard = false
   #destroyed = false
 
@@ -79,7 +79,7 @@ export class FaultyTransport implements Transport, TransportOwner {
     return this.transport.writable
   }
 
-  /** Data that is only delayed has left the process, as on a long link. */
+  /** Excludes data that is merely delayed: as on a long-distance link, it counts as sent. */
   get pendingBytes(): number {
     const { cut, bytesPerSecond } = this.#out.plan
     const waitingBytes = cut || bytesPerSecond > 0 ? this.#out.bytes : 0
@@ -102,7 +102,7 @@ export class FaultyTransport implements Transport, TransportOwner {
     this.transport.authenticated?.()
   }
 
-  /** `bytes` are copied. */
+  /** Writes a copy of `bytes`. */
   write(bytes: Buffer): void {
     this.#out.push(Buffer.from(bytes))
     this.#flow()
@@ -123,7 +123,7 @@ export class FaultyTransport implements Transport, TransportOwner {
     this.transport.reset()
   }
 
-  /** A delayed chunk is copied. */
+  /** Copies the chunk if it has to be delayed. */
   received(chunk: Buffer): void {
     if (this.#in.idle) {
       this.owner.received(chunk)

@@ -45,7 +45,8 @@ async function pair(forLimits: object = {}) {
 }
 
 /**
- * Sends a packet from `b` to `a` and waits for it: all earlier packets of `a` had time to arrive.
+ * Sends a packet from `b` to `a` and waits for it, which gives all earlier packets from `a` time to
+ * arrive.
  */
 async function fence(a: NetworkUnderTest, b: NetworkUnderTest): Promise<void> {
   const before = a.received.length
@@ -213,7 +214,7 @@ class Line {
     return this
   }
 
-  /** The data that arrives, given enough time. */
+  /** Advances the clock far ahead, and returns all data that has arrived. */
   all(): string[] {
     this.time.advance(1_000_000)
     return this.arrived

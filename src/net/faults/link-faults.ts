@@ -2,20 +2,17 @@ import type { TransportOwner } from '../transports/transport.ts'
 import { type FaultPorts, freeLine, type LinePlan } from './delay-line.ts'
 import { FaultyTransport } from './faulty-transport.ts'
 
-/** The peer id of all clients: clients of gateways and logic clients. */
+/** The peer id that stands for all gateway clients and logic clients. */
 export const clientPeer = 'clients'
 
-/** A fault of all links to one peer, as seen from this process. */
+/** A fault on all links to one peer, as seen from this process. */
 export interface LinkFault extends LinePlan {
   /** Node id, or `clients`. */
   readonly peer: string
-  /**
-   * `host:port` of its listener, which identifies it during the connection attempt. Empty for
-   * clients.
-   */
+  /** The peer's listening `host:port`, which identifies it while dialing. Empty for clients. */
   readonly address: string
   readonly direction: 'out' | 'in' | 'both'
-  /** With `cut`: duration of alternating outages and working periods. 0: permanent outage. */
+  /** If `cut` is set, the link goes down and up at this interval. With 0, it stays down. */
   readonly flapMs: number
 }
 
@@ -27,20 +24,21 @@ interface Watched {
   peer: string
   readonly address: string
   /**
-   * During the handshake, a cut of one direction affects both: a connection needs both directions.
+   * Whether the handshake is in progress. It needs both directions, so a one-way cut then applies
+   * to both.
    */
   greeting: boolean
 }
 
 /**
- * The injected faults of the links of a process. Has no cost for links without faults. Does not
- * exist when `cluster.faultControl` is off.
+ * Injects faults into a process's links, at no cost to links without faults. It is created only if
+ * `cluster.faultControl` is on.
  */
 export class LinkFaults {
   readonly #ports: FaultPorts
   readonly #watched = new Map<Stream, Watched>()
   #faults: readonly LinkFault[] = []
-  /** Faults with `flapMs` that are in their working period. */
+  /** The flapping faults whose link is currently up. */
   readonly #resting = new Set<LinkFault>()
   #cancelFlaps: (() => void)[] = []
 
@@ -73,8 +71,8 @@ export class LinkFaults {
   }
 
   /**
-   * A connection is being opened.
-   * @param address the destination, if this process connects.
+   * Registers a connection that is being opened.
+   * @param address the destination of an outgoing connection.
    * @param peer the peer id, if known.
    */
   watch(stream: Stream, address = '', peer = ''): void {
@@ -83,15 +81,15 @@ export class LinkFaults {
     this.#applyTo(stream, watched)
   }
 
-  /** Whether a cut hides that an address has refused a connection. */
+  /** Whether a cut would prevent this process from seeing a connection refusal from `address`. */
   hides(address: string): boolean {
     const watched = { peer: '', address, greeting: true }
     return this.#plan(watched, 'out').cut || this.#plan(watched, 'in').cut
   }
 
   /**
-   * The next hop of the connection is known.
-   * @param greeting whether the handshake continues.
+   * Records the connection's next hop, once it is known.
+   * @param greeting whether the handshake is still in progress.
    */
   named(stream: Stream, peer: string, greeting = false): void {
     const watched = this.#watched.get(stream)
@@ -131,9 +129,7 @@ export class LinkFaults {
     disturbed.disturb(out, into)
   }
 
-  /**
-   * The combination of all faults of a direction. Returns `freeLine` itself when there are none.
-   */
+  /** Combines all faults in one direction. Returns `freeLine` itself if there are none. */
   #plan({ peer, address }: Watched, direction: 'out' | 'in'): LinePlan {
     let plan = freeLine
     for (const fault of this.#faults) {

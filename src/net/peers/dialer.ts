@@ -12,14 +12,14 @@ import type { PeerProcess } from './peer-process.ts'
 
 const firstDelayMs = 20
 /**
- * First delay after a refused connection. The process has exited, and a new one takes at least this
- * time to start and then initiates the connection itself.
+ * The first retry delay after a refused connection. The peer has exited, and its replacement needs
+ * at least this long to start, after which it connects on its own.
  */
 const refusedDelayMs = 250
 const lastDelayMs = 1_000
 /**
- * A connection that ends earlier counts as a failed attempt, so that two incompatible processes do
- * not reconnect in a fast loop.
+ * A connection that closes within this time counts as a failed attempt, so that two incompatible
+ * processes do not reconnect in a fast loop.
  */
 const provenMs = 1_000
 
@@ -32,13 +32,13 @@ export type EndpointState = 'unknown' | 'up' | 'lost' | 'down' | 'gone'
 /** State of one endpoint, in this process or in another one. */
 export class Endpoint {
   readonly id: EndpointId
-  /** −1 when the endpoint is in another process. */
+  /** The endpoint's index in this process, or −1 if it is in another process. */
   localIndex = -1
-  /** Dialer of its known address. */
+  /** The dialer for the endpoint's address, if the address is known. */
   dialer: Dialer | undefined
   /** Whether this process needs a connection to the endpoint. */
   wanted = false
-  /** The connected process of the endpoint. */
+  /** The process that hosts the endpoint, while it is connected. */
   process: PeerProcess | undefined
   /** Index of the endpoint in that process. */
   index = 0
@@ -50,7 +50,7 @@ export class Endpoint {
   }
 }
 
-/** A packet that waits for the connection. */
+/** A packet that is queued until the connection opens. */
 export interface Waiting {
   readonly to: Endpoint
   readonly fromIndex: number
@@ -75,7 +75,7 @@ export class Dialer {
   nodeId = ''
   /** Endpoints at this address. */
   readonly endpoints = new Set<Endpoint>()
-  /** The last attempt found that nothing listens at the address. */
+  /** Whether the last attempt found nothing listening at the address. */
   wasRefused = false
   /** Set from the start of an attempt until the connection is closed. */
   #attempt: AbortController | undefined
@@ -123,15 +123,12 @@ export class Dialer {
     return waiting
   }
 
-  /**
-   * Starts an attempt unless there is a connection, an attempt in progress, or a delay after a
-   * failed one.
-   */
+  /** Starts an attempt, unless the dialer is already connected, connecting or backing off. */
   dial(): void {
     if (this.#timer === undefined) this.dialNow()
   }
 
-  /** Like `dial`, but without the delay. Use it when there is new information about the address. */
+  /** Like `dial`, but skips the backoff. Use it when there is new information about the address. */
   dialNow(): void {
     if (this.#attempt !== undefined || this.#stopped) return
     clearTimeout(this.#timer)
@@ -147,7 +144,7 @@ export class Dialer {
     )
   }
 
-  /** The connection or the attempt has ended. */
+  /** Records that the connection closed or the attempt failed. */
   closed(nowMs: number, isRefused = false): void {
     const link = this.#link
     this.#link = undefined
@@ -193,7 +190,7 @@ export class DialerBook {
     return this.#byAddress.get(address)
   }
 
-  /** @param nodeId the newest non-empty one applies to all endpoints at the address. */
+  /** @param nodeId if not empty, becomes the expected node id for all endpoints at the address. */
   assign(endpoint: Endpoint, { address, nodeId }: DialedAddress): void {
     const dialer = getOrInsert(this.#byAddress, address, () => new Dialer(address, this.#host))
     if (nodeId !== '') dialer.nodeId = nodeId
@@ -204,7 +201,10 @@ export class DialerBook {
     if (dialer.wanted) dialer.dial()
   }
 
-  /** An open connection stays when its dialer has no endpoints left; an attempt is stopped. */
+  /**
+   * Detaches an endpoint from its dialer. If it was the dialer's last endpoint, a pending attempt
+   * is cancelled, but an open connection is kept.
+   */
   release(endpoint: Endpoint): void {
     const { dialer } = endpoint
     if (dialer === undefined) return

@@ -3,7 +3,7 @@ import type { EndpointId } from '@ringset/core/protocol/endpoint.ts'
 import { Endpoint } from './dialer.ts'
 import type { PeerProcess } from './peer-process.ts'
 
-/** All endpoints by id. Reports each change of their reachability once. */
+/** All endpoints, keyed by id. Reports each reachability change once. */
 export class EndpointTable {
   readonly #byId = new Map<EndpointId, Endpoint>()
   readonly #lost = new Set<Endpoint>()
@@ -17,7 +17,7 @@ export class EndpointTable {
     return this.#byId.get(id)
   }
 
-  /** Creates the endpoint at its first use. */
+  /** Returns the endpoint with this id, creating it on first use. */
   of(id: EndpointId): Endpoint {
     return getOrInsert(this.#byId, id, () => new Endpoint(id))
   }
@@ -32,9 +32,7 @@ export class EndpointTable {
     return found
   }
 
-  /**
-   * Removes an endpoint without references, so that endpoints of logic clients do not accumulate.
-   */
+  /** Removes an endpoint if it is unused, so that logic clients' endpoints do not accumulate. */
   release(endpoint: Endpoint): void {
     const { localIndex, dialer, wanted, process, state } = endpoint
     if (localIndex >= 0 || dialer || wanted || process || state === 'lost') return
@@ -48,7 +46,7 @@ export class EndpointTable {
     this.#onPeer(endpoint.id, true, false)
   }
 
-  /** The connection has ended. `down` follows when the state of the process is known. */
+  /** Records that the connection closed. `down` is called once the process's state is known. */
   lost(endpoint: Endpoint, nowMs: number): void {
     if (endpoint.state !== 'up') return
     endpoint.state = 'lost'
@@ -57,8 +55,8 @@ export class EndpointTable {
   }
 
   /**
-   * `refused` also updates an earlier report without it. Endpoints that were never up are not
-   * reported.
+   * Reports an endpoint as down, unless it was never up. An endpoint that is already down is
+   * reported again if `refused` has become true.
    */
   down(endpoint: Endpoint, refused: boolean): void {
     const { state } = endpoint

@@ -4,16 +4,16 @@ import { noSlot, type Packet } from '@ringset/core/protocol/packets/packet.ts'
 /** A newer routing table that arrived with a packet. */
 export interface TableArrival {
   readonly epoch: number
-  /** The node that has sent it. */
+  /** The node that sent the table. */
   readonly from: string
-  /** The kind of the packet that has carried it. */
+  /** The kind of packet that carried the table. */
   readonly carriedBy: string
   readonly sizeBytes: number
-  /** Only the difference from an earlier table was sent. */
+  /** Whether the table was sent as a delta from an earlier table. */
   readonly isDelta: boolean
 }
 
-/** A packet as its receiver saw it, without its content. `Hop` of control.proto has the details. */
+/** A packet as its receiver saw it, without its content. See `Hop` in control.proto. */
 export interface Hop {
   readonly atMs: number
   readonly from: string
@@ -50,7 +50,7 @@ export class HopTrace {
     if (namesSession(packet.payload, this.#session)) this.#requests.add(idOf(packet))
   }
 
-  /** Precedes `received` for the same packet. */
+  /** Records that a packet carried a newer table. Call it before `received` for that packet. */
   adopted(packet: Packet, arrival: TableArrival): void {
     this.#carried = { packet, arrival }
   }
@@ -81,7 +81,8 @@ export class HopTrace {
 }
 
 /**
- * The wall clock with fractions of a millisecond, unless it was adjusted since the process began.
+ * Returns the wall-clock time, with sub-millisecond precision unless the clock has been adjusted
+ * since the process started.
  */
 export function preciseWallMs(): number {
   const preciseMs = performance.timeOrigin + performance.now()

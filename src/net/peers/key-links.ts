@@ -15,11 +15,11 @@ import type { SendContext } from './peer-process.ts'
 const keyLinksMax = { ofKey: 512, share: 1 / 2 } as const
 
 /**
- * The links of the instances that have an API key instead of a certificate. They can only serve
+ * The links from instances that use an API key instead of a certificate. They can only serve
  * handlers, whereas a `backend` certificate reads all messages and cannot be revoked individually.
  */
 export class KeyLinks {
-  /** With this context, a link carries the outline of the routing table instead of the table. */
+  /** A send context that gives links only the routing table's outline, not the full table. */
   readonly context: SendContext
   readonly #network: SendContext
   readonly #clock: Clock

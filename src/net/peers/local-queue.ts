@@ -13,7 +13,7 @@ export class LocalQueue {
   readonly #limitPackets: number
   readonly #deliver: Deliver
   readonly #schedule: TurnEnd
-  /** Receiver, sender and packet of each of the first `#count` packets. The arrays are reused. */
+  /** A flat array with the receiver, sender and packet of `#count` entries. Arrays are reused. */
   #places: Places = []
   #sparePlaces: Places = []
   #count = 0

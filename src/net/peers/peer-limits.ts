@@ -2,13 +2,13 @@ import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
 
 /** Limits on a `PeerNetwork`. All have defaults. */
 export interface PeerLimits {
-  /** Largest frame of an open link, sent or received. */
+  /** The maximum frame size on an open link, in either direction. */
   readonly frameBytes: number
   /** Limit on unsent bytes per link. Above it, `send` returns false. */
   readonly queueBytes: number
   /** Additional limit for urgent packets. */
   readonly urgentQueueBytes: number
-  /** Limits on packets and bytes that wait for a connection. */
+  /** Limits on the packets and bytes that are queued while connecting. */
   readonly waitingPackets: number
   readonly waitingBytes: number
   /** Limit on queued packets between endpoints of this process. */
@@ -18,19 +18,19 @@ export interface PeerLimits {
   readonly handshakes: number
   /** Limit on the detours that this process forwards for others. */
   readonly forwardedDetours: number
-  /** Timeout of each step of a connection: the TCP handshake, the TLS handshake and HELLO. */
+  /** The timeout for each step of connecting: the TCP handshake, the TLS handshake and HELLO. */
   readonly handshakeTimeoutMs: number
-  /** Interval of LINK_PONG on an idle link. */
+  /** How often LINK_PONG is sent on an idle link. */
   readonly pingMs: number
-  /** A link without incoming data for this long is dead. */
+  /** A link that receives no data for this long is considered dead. */
   readonly linkTimeoutMs: number
-  /** The timeout of a link on which an instance offers handlers, whose code can block it. */
+  /** The link timeout for handler instances, whose handler code can block the link. */
   readonly instanceTimeoutMs: number
-  /** Timeout of an old link after its process has opened a new one. */
+  /** The timeout for an existing link after the same peer has opened a new one. */
   readonly suspectMs: number
   /**
-   * A process without a link is reported as down after this time, unless reconnecting gives a
-   * result earlier.
+   * A process without a link is reported as down after this time, unless a reconnection attempt
+   * succeeds or fails sooner.
    */
   readonly lostMs: number
 }

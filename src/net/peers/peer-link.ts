@@ -51,9 +51,9 @@ export interface LinkHost {
   view(): TableView
   announced(): AnnouncedEndpoint[]
   hints(): LeaderHint[]
-  /** Why this node incarnation must not be linked; undefined if it may. */
+  /** Returns the reason to refuse a link to this node incarnation, or undefined to allow it. */
   refusalOf(link: PeerLink, nodeId: string, bootId: number): ErrorCode | undefined
-  /** Fingerprints of the accepted cluster secrets, the signing one first. */
+  /** Returns the fingerprints of the accepted cluster secrets, with the signing secret first. */
   secretIds(): string[]
   onLinkOpen(
     link: PeerLink,
@@ -62,21 +62,21 @@ export interface LinkHost {
   ): void
   onLinkFrame(link: PeerLink, frame: Frame): void
   onLinkRefused(link: PeerLink, error: RingsetError): void
-  /** Called once, in any state of the link. */
+  /** Called once when the link closes, whatever state it was in. */
   onLinkClosed(link: PeerLink): void
 }
 
-/** This side has opened the connection. */
+/** Describes an outgoing connection. */
 export interface DialedOrigin {
   /** The peer's address. */
   readonly address: string
   /** The node that forwards the connection. */
   readonly via?: DialedAddress | undefined
-  /** The connection only probes its path until `greet` is called. */
+  /** If set, the connection only probes its path until `greet` is called. */
   readonly trial?: TrialEvents
 }
 
-/** The listener has accepted the connection. */
+/** Describes an incoming connection. */
 interface AcceptedOrigin {
   readonly peer: Principal
   readonly handshakeMs: number
@@ -84,24 +84,29 @@ interface AcceptedOrigin {
 
 export type LinkOrigin = DialedOrigin | AcceptedOrigin
 
-/** Large enough to fill several IP packets. */
+/** Padding that makes a probe span several IP packets. */
 const probePadding = Buffer.alloc(4_096)
-/** Fits a HELLO of 255 endpoints of 128 bytes, and a WELCOME with 1,000 hints. */
+/**
+ * Frame limits that fit a HELLO with 255 endpoints of 128 bytes, and a WELCOME with 1,000 hints.
+ */
 const helloLimitBytes = 48 * 1024
 const welcomeLimitBytes = 256 * 1024
-/** Fits the largest result of a handler. */
+/** The frame limit for instances, which fits the largest handler result. */
 const instanceFrameBytes = 512 * 1024
 /** The kernel probes an idle link after this time, so that firewalls keep it open. */
 const keepAliveMs = 30_000
-/** Time for a failed link to send its ERROR. */
+/** How long a failed link has to send its ERROR. */
 const closingMs = 1_000
 /**
- * A TLS socket completes a write in the next event loop turn at the earliest. Without slack, a link
- * would send only 64 KiB per turn.
+ * How many unwritten bytes a socket may buffer. A TLS socket completes a write in the next event
+ * loop turn at the earliest. Without slack, a link would send only 64 KiB per turn.
  */
 const slackBytes = 256 * 1024
 
-/** One TLS connection to another process: any probes, HELLO and WELCOME, then other frames. */
+/**
+ * A TLS connection to another process. It carries optional probes, then HELLO and WELCOME, then
+ * regular frames.
+ */
 export class PeerLink implements StreamOwner, ProcessLink {
   readonly dialed: boolean
   readonly socket: TLSSocket
@@ -115,26 +120,26 @@ export class PeerLink implements StreamOwner, ProcessLink {
   nodeId = ''
   bootId = 0
   purpose: LinkPurpose = 'node'
-  /** Known after the TLS handshake. */
+  /** The peer's identity, set after the TLS handshake. */
   peer: Principal | undefined
   /** The peer's certificate, if this side opened the connection. */
   certificate: X509Certificate | undefined
   /** The secret fingerprints that the peer reported in the handshake. */
   secretIds: readonly string[] = []
-  /** Table epoch of the peer in the handshake. */
+  /** The table epoch that the peer reported in the handshake. */
   shownEpoch = 0
   openedAtMs = 0
   via = ''
-  /** The connection began as a trial of a `PathSelector`, at either end. */
+  /** Whether the connection began as a `PathSelector` trial, started by either end. */
   isProbed = false
   isStalled = false
-  /** This side has closed the link because it received nothing. */
+  /** Whether this side closed the link because it received nothing. */
   hasTimedOut = false
-  /** The reason why this side closed the link, or the ERROR of the peer. */
+  /** Why this side closed the link, or the code of the ERROR that the peer sent. */
   failure: ErrorCode | undefined
   failureText = ''
   isUsed = false
-  /** The peer has offered handlers. */
+  /** Whether the peer has offered handlers. */
   isInstance = false
   /** Undefined unless both ends are nodes. */
   #use: LinkUse | undefined
@@ -180,9 +185,7 @@ export class PeerLink implements StreamOwner, ProcessLink {
     return this.#state === 'open'
   }
 
-  /**
-   * Whether the peer belongs to the cluster: nodes, and all processes that this side connected to.
-   */
+  /** Whether the peer belongs to the cluster: it is a node, or this side dialed it. */
   get trusted(): boolean {
     return this.dialed || this.purpose === 'node'
   }
@@ -217,7 +220,7 @@ export class PeerLink implements StreamOwner, ProcessLink {
     this.stream.destroy()
   }
 
-  /** Sends a LINK_PROBE on a trial. */
+  /** Sends a LINK_PROBE on a trial connection. */
   probe(): void {
     if (this.#state !== 'probing') return
     this.#sinceMs = this.#host.nowMs()
@@ -244,7 +247,10 @@ export class PeerLink implements StreamOwner, ProcessLink {
     }
   }
 
-  /** The same process has opened another link. This one must receive data within half a second. */
+  /**
+   * Marks this link as suspect because its peer has opened another. It must now receive data within
+   * half a second to stay open.
+   */
   suspect(): void {
     this.#suspectedAtMs = this.#host.nowMs() + this.#progress.roundTripMs
     // Only data from now on shows that the link works.
@@ -253,7 +259,7 @@ export class PeerLink implements StreamOwner, ProcessLink {
     this.sendBare(packet('LINK_PING', {}))
   }
 
-  /** Handles timeouts and pings. `graceMs`: delay of this process itself. */
+  /** Handles timeouts and pings. `graceMs` is how long this process itself was delayed. */
   sweep(nowMs: number, graceMs: number): void {
     if (this.open && this.#failIfClosed()) return
     const { limits } = this.#host
@@ -303,8 +309,8 @@ export class PeerLink implements StreamOwner, ProcessLink {
   }
 
   /**
-   * Tells the peer that this process is alive, and reports its lag. All links are due at the same
-   * times, so that a process receives many packets in one turn.
+   * Tells the peer that this process is alive, and reports its lag. Keepalives are aligned across
+   * links, so that a process receives many in one event loop turn.
    */
   #keepAlive(nowMs: number, limits: PeerLimits): void {
     const { bytesWritten } = this.socket
@@ -323,7 +329,7 @@ export class PeerLink implements StreamOwner, ProcessLink {
     this.#sentAtMs = nowMs
     this.#statedDelaysMs = delaysMs
     this.#use?.shown(this.#host.view())
-    // The peer does the same, so no response is needed.
+    // The peer sends its own keepalives, so no response is needed.
     this.process?.sendPong(this)
   }
 
@@ -432,7 +438,7 @@ export class PeerLink implements StreamOwner, ProcessLink {
     this.#opened(welcome, welcome.hints)
   }
 
-  /** Fails the link unless the certificate of the peer is that of this node. */
+  /** Fails the link unless the peer's certificate belongs to node `nodeId`. */
   #verifyNode(nodeId: string): boolean {
     const { role, name } = this.peer ?? {}
     if (role === 'node' && name === nodeId) return true

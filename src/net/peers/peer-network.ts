@@ -42,12 +42,12 @@ import { PeerReceiver } from './peer-receiver.ts'
 
 export interface PeerNetworkOptions extends Instruments {
   readonly nodeId: string
-  /** Random for each start of the process. */
+  /** A random number, generated at each process start. */
   readonly bootId: number
   /** A process that listens needs a certificate. */
   readonly credential: Current<Credential | KeyCredential>
   readonly purpose: LinkPurpose
-  /** Port 0 selects a free one. Without `listen`, the process only opens connections. */
+  /** Where to listen; port 0 selects a free port. If omitted, the process only dials out. */
   readonly listen?: { readonly host: string; readonly port: number } | undefined
   readonly carry: CarryMode
   readonly limits?: Partial<PeerLimits> | undefined
@@ -61,12 +61,12 @@ export interface PeerNetworkOptions extends Instruments {
   lagMs?(): number
   /** Leaders to report to a connecting process. At most 1,000 are sent. */
   hints?(): readonly LeaderHint[]
-  /** See `LinkHost.secretIds`. Nodes compare them, and log a difference. */
+  /** See `LinkHost.secretIds`. Nodes compare them, and log any mismatch. */
   secretIds?(): string[]
-  /** An attempt to connect to an address has ended. */
+  /** Called when a connection attempt succeeds or fails. */
   onDial?(address: string, failure: DialFailure | undefined): void
   onHints?(hints: readonly LeaderHint[]): void
-  /** Never called during `send`. */
+  /** Receives a packet. It is never called synchronously from `send`. */
   onPacket(to: EndpointId, from: EndpointId, packet: Packet): void
   /** See `Role.onPeer`. Called once per change, and again if `refused` becomes known later. */
   onPeer(endpoint: EndpointId, up: boolean, refused: boolean): void
@@ -83,11 +83,11 @@ const untrustedKey = 'untrusted '
  * a queue, without encoding.
  */
 export class PeerNetwork implements LinkHost {
-  /** Takes the connection of a client that another node forwards. */
+  /** Handles a client connection that another node has forwarded. */
   onForwarded = (socket: Duplex): void => void socket.destroy()
   /** Called after a table from a link was adopted. */
   onTable = (_arrival: TableArrival): void => {}
-  /** Undefined while there is none, so that a packet costs one comparison. */
+  /** The active traces. Undefined if there are none, so the per-packet cost is one comparison. */
   traces: readonly HopTrace[] | undefined
   readonly nodeId: string
   readonly bootId: number
@@ -147,7 +147,7 @@ export class PeerNetwork implements LinkHost {
       processes: this.#processes,
       nowMs: () => this.nowMs(),
       lagMs: () => this.lagMs(),
-      // A node forwards only for clients with a certificate.
+      // Disable detours with an API key: nodes forward only for clients with a certificate.
       table: () => ('apiKey' in options.credential.value ? undefined : this.view().table),
       dial: request => this.#dial(request),
       link: (socket, origin) => this.#link(socket, origin)
@@ -171,7 +171,10 @@ export class PeerNetwork implements LinkHost {
     this.#sweeper = new Periodic(sweepMs, () => this.#sweep())
   }
 
-  /** Adds an endpoint of this process and announces it on open links. At most 255 endpoints. */
+  /**
+   * Adds an endpoint of this process and announces it on open links. A process can have at most 255
+   * endpoints.
+   */
   addLocal(id: EndpointId): void {
     const endpoint = this.#endpoints.of(id)
     if (endpoint.localIndex >= 0) return
@@ -182,11 +185,11 @@ export class PeerNetwork implements LinkHost {
   }
 
   /**
-   * Sets the address of an endpoint. The newest address is used. Throws CONFIG_INVALID.
+   * Sets an endpoint's address, replacing any earlier one. Throws CONFIG_INVALID.
    *
    * @param at `host:port` or `node@host:port`.
    * @param nodeId expected node id. If it is unknown, the node verifies that the address is its
-   * own.
+   *   own.
    */
   learn(id: EndpointId, at: string, nodeId = ''): void {
     const dialed = parseDialed(at)
@@ -195,7 +198,7 @@ export class PeerNetwork implements LinkHost {
     this.#dialers.assign(endpoint, nodeId === '' ? dialed : { ...dialed, nodeId })
   }
 
-  /** Removes the address and the interest. An open link stays. */
+  /** Forgets an endpoint's address and undoes `interest`. An open link is not closed. */
   forget(id: EndpointId): void {
     const endpoint = this.#endpoints.get(id)
     if (endpoint === undefined || endpoint.localIndex >= 0) return
@@ -205,8 +208,8 @@ export class PeerNetwork implements LinkHost {
   }
 
   /**
-   * Opens and keeps a link to the process of the endpoint as soon as its address is known. Sending
-   * has the same effect.
+   * Opens and keeps a link to the endpoint's process as soon as its address is known. Sending has
+   * the same effect.
    */
   interest(id: EndpointId): void {
     const endpoint = this.#endpoints.of(id)
@@ -323,7 +326,7 @@ export class PeerNetwork implements LinkHost {
     return this.#endpoints.get(id)?.process?.queueMs ?? 0
   }
 
-  /** The longer recurring lag of this process and that of an endpoint. */
+  /** Returns the recurring lag of this process or the endpoint's process, whichever is larger. */
   lagWithMs(id: EndpointId): number {
     return Math.max(this.lagMs(), this.peerLagMs(id))
   }
@@ -333,7 +336,7 @@ export class PeerNetwork implements LinkHost {
     return this.#endpoints.get(id)?.process?.lagMs ?? 0
   }
 
-  /** The links to other nodes on which data has waited recently, by node id. */
+  /** Returns the recently congested links to other nodes, keyed by node id. */
   congestions(): Map<string, Congestion> {
     const found = new Map<string, Congestion>()
     for (const [nodeId, process] of this.#processes) {
@@ -343,7 +346,7 @@ export class PeerNetwork implements LinkHost {
     return found
   }
 
-  /** The nodes whose links take a detour: node id → the id of the forwarding node. */
+  /** Maps the id of each node that is reached by a detour to the id of its forwarding node. */
   detours(): Map<string, string> {
     const found = new Map<string, string>()
     for (const [key, { sending }] of this.#processes) {
@@ -358,7 +361,7 @@ export class PeerNetwork implements LinkHost {
     return { backendCertificates, backendDetours: this.#forwarder.ofBackends() }
   }
 
-  /** Checks the timeouts of the links. If nobody calls this, a timer does. */
+  /** Checks for link timeouts. A fallback timer does this if `tick` is not called. */
   tick(): void {
     this.#sweeper.tick()
   }
@@ -410,7 +413,7 @@ export class PeerNetwork implements LinkHost {
     if (nodeId !== this.nodeId) {
       const known = this.#processes.get(nodeId)
       if (known === undefined || known.bootId === bootId) return undefined
-      // The other process connects again. By then the links of an exited process are closed.
+      // The new process will retry. If the old one has exited, its links will be closed by then.
       if (!known.outlives(bootId, this.nowMs())) return 'UNREACHABLE'
     }
     this.metrics.count('link_duplicate_nodes_total')
@@ -436,7 +439,7 @@ export class PeerNetwork implements LinkHost {
     if (link.dialed) this.#options.onDial?.(link.remote, undefined)
     link.process = this.#join(link)
     link.process.carrier.onEpoch(link.shownEpoch)
-    // With a table, the first response carries a delta, which is shorter than a requested table.
+    // Pull the table only if we have none. Otherwise the first response carries a smaller delta.
     if (this.purpose === 'logic-client' && this.keeper.view().epoch === 0) {
       this.#receiver.catchUp(link.process, link)
     }
@@ -445,7 +448,10 @@ export class PeerNetwork implements LinkHost {
     this.#bind(link, endpoints)
   }
 
-  /** The link stays: the nodes can work together, but not all accept the same tokens. */
+  /**
+   * Logs a mismatch of cluster secrets. The link stays open, because the nodes can still work
+   * together, although they accept different tokens.
+   */
   #compareSecrets({ nodeId, secretIds: theirs, trusted }: PeerLink): void {
     const own = this.secretIds()
     if (!trusted || own.length === 0 || theirs.length === 0) return
@@ -512,7 +518,7 @@ export class PeerNetwork implements LinkHost {
     this.#links.delete(link)
     this.#keyLinks?.closed(link)
     if (this.#closing !== undefined) return
-    // The cause may have broken the idle links too.
+    // Whatever caused the timeout may have broken the idle links too.
     if (link.hasTimedOut && link.trusted) for (const other of this.#links.keys()) other.wake()
     if (link.isProbed && link.openedAtMs === 0) return
     if (link.failure !== undefined) {
@@ -561,7 +567,7 @@ export class PeerNetwork implements LinkHost {
     }
   }
 
-  /** The process has no links left, or its links are closed because it was `replaced`. */
+  /** Removes a process that has no links left or was `replaced`, and closes any remaining links. */
   #drop(process: PeerProcess, replaced: boolean): void {
     for (const link of process.links) {
       link.process = undefined
@@ -587,7 +593,7 @@ export class PeerNetwork implements LinkHost {
     const credential = this.#options.credential.value
     const timeoutMs = this.limits.handshakeTimeoutMs
     const socket = await dialPeer({ ...request, credential, timeoutMs })
-    // The key is sent when the certificate of the node has been verified, and before HELLO.
+    // Send the key after the node's certificate has been verified, and before HELLO.
     if ('apiKey' in credential) {
       socket.once('secureConnect', () => socket.write(`${credential.apiKey}\n`))
     }
@@ -600,7 +606,7 @@ export class PeerNetwork implements LinkHost {
     return link
   }
 
-  /** Closes outgoing links to nodes of a removed authority. The listener closes accepted ones. */
+  /** Closes outgoing links to nodes whose CA was removed. The listener closes incoming links. */
   #closeDistrusted(): void {
     const { authorities } = this.#options.credential.value
     for (const link of this.#links.keys()) {
@@ -629,8 +635,8 @@ export class PeerNetwork implements LinkHost {
 function replaces(link: PeerLink, older: ProcessLink): boolean {
   // Only a `PathSelector` switches between the direct path and a detour.
   if ((link.via === '') !== (older.via === '')) return link.isProbed
-  // The peer connects again only when its old link is dead. This process may have connected to two
-  // addresses of one node.
+  // The peer redials only if its old link is dead. Two outgoing links can both be alive, because
+  // this process may have dialed two addresses of the same node.
   return !link.dialed && !older.dialed
 }
 

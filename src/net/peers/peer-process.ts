@@ -34,19 +34,19 @@ const windowProbe = 2 ** 31
 /** The largest value of the header's `deadlineMs`, in which LINK_PONG reports the lag. */
 const lagMaxMs = 0xffff
 
-/** A connection, as its process uses it. */
+/** The part of a link that `PeerProcess` uses. */
 export interface ProcessLink {
   /** Whether this side opened the connection. */
   readonly dialed: boolean
   readonly open: boolean
   /** The node that forwards the connection; empty for a direct one. */
   readonly via: string
-  /** Packets that were sent have not arrived in time: see `LinkProgress`. */
+  /** Whether sent packets have failed to arrive in time: see `LinkProgress`. */
   readonly isStalled: boolean
   readonly stream: PacketStream
-  /** Number of endpoints of this process that were announced on the connection. */
+  /** How many local endpoints have been announced on this connection. */
   announced: number
-  /** It has carried a packet since its last check: see `isUse`. */
+  /** Whether the link has carried a packet since its last check: see `isUse`. */
   isUsed: boolean
   process: PeerProcess | undefined
   wake(): void
@@ -59,7 +59,7 @@ interface Rival {
   readonly bootId: number
   readonly firstAtMs: number
   readonly lastAtMs: number
-  /** Bytes from the connected node until `lastAtMs`. */
+  /** The bytes received from the connected node as of `lastAtMs`. */
   readonly bytesRead: number
 }
 
@@ -109,9 +109,9 @@ export class PeerProcess {
   }
 
   /**
-   * Another process has connected under the same node id. Returns true if this one has certainly
-   * been running since: its data arrived too late to have been in transit already. Otherwise its
-   * links are closed unless it responds.
+   * Called when another process connects with the same node id. Returns true if the existing
+   * process is certainly still running, because its data arrived too late to have been in transit
+   * already. Otherwise, its links will be closed unless it responds.
    */
   outlives(bootId: number, nowMs: number): boolean {
     const before = this.#rival?.bootId === bootId ? this.#rival : undefined
@@ -125,7 +125,7 @@ export class PeerProcess {
     return isLate && bytesRead > before.bytesRead
   }
 
-  /** The size of the `LinkWindow`. The link is measured from the first call on. */
+  /** Returns the size of the `LinkWindow`. The first call starts measuring the link. */
   windowBytes(): number {
     if (this.#window?.link !== this.sending) {
       this.#window = { link: this.sending, window: new LinkWindow() }
@@ -143,7 +143,7 @@ export class PeerProcess {
     return found && found.delayMs > this.lagMs + this.#context.lagMs() ? found : undefined
   }
 
-  /** The queueing delay in the direction from this process: see `LinkWindow.queueMs`. */
+  /** The outbound queueing delay: see `LinkWindow.queueMs`. */
   get ownQueueMs(): number {
     return this.#window?.window.queueMs(this.#nowMs()) ?? 0
   }
@@ -153,7 +153,7 @@ export class PeerProcess {
     return Math.max(this.ownQueueMs, this.#statedQueueMs)
   }
 
-  /** Sends a keepalive, or with a `sequence` the response to a LINK_PING. */
+  /** Sends a keepalive or, if `sequence` is given, the response to a LINK_PING. */
   sendPong(link: ProcessLink, sequence = 0): void {
     const deadlineMs = Math.min(this.#context.lagMs(), lagMaxMs)
     this.sendOwn(packet('LINK_PONG', {}, { sequence, deadlineMs, term: this.ownQueueMs }), link)

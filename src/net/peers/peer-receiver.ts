@@ -23,14 +23,17 @@ const instanceKinds: ReadonlySet<KindName> = new Set<KindName>([
 /** The packets that a logic client may send. All others are rejected with FORBIDDEN. */
 const clientKinds: ReadonlySet<KindName> = new Set([...requestsWith('clients'), ...instanceKinds])
 
-/** Whether a logic client may send a packet. @param role the role of its `Principal`. */
+/**
+ * Whether a logic client may send a packet.
+ * @param role the role from the client's `Principal`.
+ */
 function maySend(role: string, { kind, payload }: Packet): boolean {
   // The gateway checks the key. Operators need no key, because they could create any key.
   if (kind === 'OFFER') return payload.key !== '' || role === 'admin' || role === 'node'
   if (role === 'instance') return instanceKinds.has(kind)
   if (kind === 'RECORDS_READ') return mayUseRecord(role, 'read', payload.key)
   if (kind !== 'RECORDS_WRITE') return clientKinds.has(kind)
-  // An empty write would evict the ids by which retries of other writes are recognised.
+  // Refuse empty writes, which would evict the ids used to deduplicate other writes.
   const { changes } = payload
   return changes.length > 0 && changes.every(({ key }) => mayUseRecord(role, 'write', key))
 }
@@ -95,8 +98,8 @@ export class PeerReceiver {
   }
 
   /**
-   * The table is adopted before the packet is delivered. A role never handles a packet with an
-   * older table than that of the packet (E-8).
+   * The table is adopted before the packet is delivered. A role never handles a packet using a
+   * table older than the packet's stamp (E-8).
    */
   #readStamp(process: PeerProcess, link: PeerLink, frame: Frame): void {
     const { keeper, metrics, log } = this.#context
@@ -121,8 +124,8 @@ export class PeerReceiver {
   }
 
   /**
-   * Requests the table of the peer if it is newer and was not sent automatically. A logic client
-   * without a table does so after connecting, because no packets with a table are sent to it.
+   * Requests the peer's table if it is newer and was not sent automatically. A logic client without
+   * a table calls this after connecting, because it would not otherwise receive one.
    */
   catchUp(process: PeerProcess, link: PeerLink): void {
     const { epoch } = this.#context.keeper.view()

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { RoundTrips } from './round-trips.ts'
 
-/** The estimates after each second, with one round trip for each. */
+/** Simulates one round trip per second, and returns the estimate after each. */
 function estimates(roundTripsMs: readonly (number | undefined)[]) {
   const trips = new RoundTrips()
   let probes = 0

@@ -9,14 +9,14 @@ const nearMs = 25
 
 /** Measures the round trip to one process with numbered pings. */
 export class RoundTrips {
-  /** 0 while it is unknown. */
+  /** The estimated round-trip time, or 0 if it is not known yet. */
   estimateMs = 0
   readonly #samplesMs: number[] = []
   #probe = 0
   #isAnswered = true
   #sentAtMs = Number.NEGATIVE_INFINITY
 
-  /** The number of a probe to send now; undefined if none is due. */
+  /** Returns the sequence number of the probe to send now, or undefined if none is due. */
   nextProbe(nowMs: number): number | undefined {
     const samples = this.#samplesMs
     const isSettled = samples.length >= samplesMin && samples.at(-1)! <= nearMs

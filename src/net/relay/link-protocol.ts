@@ -15,18 +15,20 @@ import type { Transport, TransportOwner } from '../transports/transport.ts'
 
 export const paths = { client: '/client', directory: '/directory' } as const
 export const headers = {
-  /** A `RelayedClient`. */
+  /** An encoded `RelayedClient`. */
   client: 'ringset-client',
-  /** In a heartbeat: the relays that have a link to its sender, separated by commas. */
+  /** In a heartbeat: a comma-separated list of the relays that are linked to the sender. */
   behind: 'ringset-behind',
-  /** In its response: ids of the streams that the relay must end, separated by commas. */
+  /** In a heartbeat response: a comma-separated list of stream ids that the relay must end. */
   destroyed: 'ringset-destroyed',
   epoch: 'ringset-epoch'
 } as const
 
-/** Per-client flow control window in each direction. When full, only that sender blocks. */
+/** Per-client flow control window in each direction. A full window blocks only its own stream. */
 const streamWindowBytes = 256 * 1024
-/** The limit on in-flight bytes across all clients. Node frees this window on arrival. */
+/**
+ * The limit on in-flight bytes across all clients. Node frees this window as soon as data arrives.
+ */
 export const linkWindowBytes = 16 * 1024 * 1024
 const streamsPerLink = 100_000
 
@@ -42,11 +44,11 @@ export const sessionOptions = {
 
 /** What a relay reports about a client. */
 export interface RelayedClient {
-  /** Id of the relay that has accepted the client. */
+  /** The id of the relay that accepted the client. */
   readonly relay: string
   /** IP address of the client. */
   readonly address: string
-  /** Origin of its web page. */
+  /** The origin of the client's web page. */
   readonly origin?: string | undefined
   /** Id of the gateway, and the address by which the client knows it. */
   readonly gateway: string
@@ -57,7 +59,7 @@ export function encodeClient(client: RelayedClient): string {
   return Buffer.from(JSON.stringify(client)).toString('base64url')
 }
 
-/** Undefined if the header is invalid. */
+/** Decodes the client header. Returns undefined if it is invalid. */
 export function decodeClient(header: unknown): RelayedClient | undefined {
   const fields = parseObject(Buffer.from(String(header), 'base64url'))
   const { relay, address, origin, gateway, gatewayAddress } = fields
@@ -69,7 +71,7 @@ export function decodeClient(header: unknown): RelayedClient | undefined {
 
 /** Everything that a relay knows about its cluster. It connects clients to these gateways only. */
 export interface Directory {
-  /** The epoch of the routing table that it was built from. */
+  /** The epoch of the routing table that the directory was built from. */
   readonly epoch: number
   /** Ids of the relays that the cluster accepts. */
   readonly relays: readonly string[]
@@ -78,9 +80,9 @@ export interface Directory {
 
 export interface ListedGateway {
   readonly id: string
-  /** `node@host:port` of its port for relays. */
+  /** The gateway's relay port, as `node@host:port`. */
   readonly link: string
-  /** Its addresses for clients. */
+  /** The gateway's client-facing addresses. */
   readonly addresses: readonly string[]
   /** Among the gateways that share an address, those without this flag are preferred. */
   readonly isSpare: boolean
@@ -98,7 +100,7 @@ export function encodeDirectory(directory: Directory): EncodedDirectory {
   return { epoch: directory.epoch, etag, body }
 }
 
-/** Undefined if the body is invalid. */
+/** Decodes a directory. Returns undefined if the body is invalid. */
 export function decodeDirectory(body: Buffer): Directory | undefined {
   const { epoch, relays, gateways } = parseObject(body)
   const isTexts = (list: unknown): list is string[] => Array.isArray(list) && list.every(isText)
@@ -170,9 +172,9 @@ export class StreamTransport implements Transport {
   }
 
   /**
-   * Only for the accepting side. nghttp2 closes a link on which many streams are reset by the
-   * dialing side, or get data after a reset, and clients could cause both. The reset therefore
-   * waits until the dialing side has ended, which `onDestroyed` must ask for.
+   * Only the accepting side may call this. nghttp2 closes a link if the dialing side resets many
+   * streams or sends data on reset streams, and clients could trigger both. The reset is therefore
+   * deferred until the dialing side ends the stream, which `onDestroyed` must request.
    */
   destroy(): void {
     if (this.#isDestroyed || this.#stream.destroyed) return
@@ -190,7 +192,7 @@ export class StreamTransport implements Transport {
     this.destroy()
   }
 
-  /** Without an error, the other side would keep the stream until its data is read. */
+  /** Resets the stream with an error. Otherwise the peer would keep it until its data is read. */
   #cut(): void {
     this.#stream.destroy(streamCut)
   }

@@ -18,30 +18,30 @@ import {
 } from './link-protocol.ts'
 
 export interface RelayLinkOptions {
-  /** `name@host:port`. The certificate of the other side must have this name and `role`. */
+  /** The peer, as `name@host:port`. Its certificate must match this name and `role`. */
   readonly target: string
   readonly role: 'node' | 'relay'
   readonly credential: Credential
   /** Ids of the relays that are linked to this one. */
   behind(): readonly string[]
-  /** A heartbeat was answered, with the version of the directory of the other side. */
+  /** Called for each heartbeat response, with the version of the peer's directory. */
   onHeartbeat(epoch: number, etag: string): void
-  /** Called once, unless `close` was called first. */
+  /** Called once when the link fails, unless `close` was called first. */
   onFailed(reason: string): void
 }
 
 const heartbeatMs = 1_000
-/** A link is closed when its handshake or a heartbeat takes longer. */
+/** The timeout for the handshake and for each heartbeat. The link is closed when it expires. */
 const answerMs = 5_000
 const directoryBytesMax = 8 * 1024 * 1024
 
-/** One link of a relay towards the gateways. It carries many clients. */
+/** A relay's upstream link towards the gateways, which multiplexes many clients. */
 export class RelayLink {
   /** Round-trip time of the last heartbeat; 0 before the first. */
   roundTripMs = 0
   readonly #options: RelayLinkOptions
   readonly #socket: TLSSocket
-  /** Keyed by the id of their stream. */
+  /** The client transports, keyed by stream id. */
   readonly #clients = new Map<number, Transport>()
   #session: ClientHttp2Session | undefined
   #timer: NodeJS.Timeout | undefined
@@ -59,7 +59,7 @@ export class RelayLink {
     this.#awaitAnswer()
   }
 
-  /** Open client connections. */
+  /** The number of open client connections. */
   get connections(): number {
     return this.#clients.size
   }
@@ -69,7 +69,7 @@ export class RelayLink {
     return this.roundTripMs > 0 && session !== undefined && !session.closed && !session.destroyed
   }
 
-  /** Opens the stream of a client, without a round trip. The link must be ready. */
+  /** Opens a stream for a client, without a round trip. The link must be ready. */
   open(client: RelayedClient): Transport {
     const request = { ':method': 'POST', ':path': paths.client }
     const stream = this.#session!.request({ ...request, [headers.client]: encodeClient(client) })
@@ -80,7 +80,7 @@ export class RelayLink {
     return transport
   }
 
-  /** Resolves with undefined if it fails. The link must be ready. */
+  /** Fetches the directory, or resolves with undefined on failure. The link must be ready. */
   fetchDirectory(): Promise<{ directory: Directory; etag: string } | undefined> {
     const stream = this.#session!.request({ ':path': paths.directory }).on('error', ignoreError)
     const chunks: Buffer[] = []

@@ -28,21 +28,22 @@ export interface RelayPortOptions {
   readonly credential: Current<Credential>
   readonly log: Log
   readonly clock: Clock
-  /** Replaces the timeouts of handshake and heartbeats. */
+  /** Overrides the handshake and heartbeat timeouts. */
   readonly timeoutMs?: number | undefined
   /** Whether the cluster has a relay with this id now. */
   isListed(relay: string): boolean
   directory(): EncodedDirectory
   /**
-   * Must set the owner of the transport and return true, or else return false.
-   * @param linked the relay of the link. Unlike `client.relay`, it is authenticated.
+   * Handles a new client. Must either set the transport's owner and return true, or return false to
+   * refuse the client.
+   * @param linked the id of the directly linked relay. Unlike `client.relay`, it is authenticated.
    */
   onClient(client: RelayedClient, transport: Transport, linked: string): boolean
 }
 
 /** One relay's usage of a port. */
 export interface RelayUse {
-  /** Its own links, and those of a second relay that it is linked to. */
+  /** The number of links, including those of a second relay that this relay connects through. */
   readonly links: number
   readonly connections: number
 }
@@ -54,7 +55,7 @@ const handshakeMs = 5_000
 const silenceMs = 10_000
 const sweepMs = 500
 const closingMs = 1_000
-/** Keeps the header below the 64 KiB that Node accepts. */
+/** The maximum stream ids per heartbeat, which keeps the header below Node's 64 KiB limit. */
 const destroyedPerHeartbeat = 2_000
 
 interface Link {
@@ -68,14 +69,14 @@ interface Link {
   readonly destroyed: Set<number>
 }
 
-/** Accepts the links of relays: at a gateway, or at a relay that other relays connect through. */
+/** Accepts links from relays. It runs in gateways, and in relays that others connect through. */
 export class RelayPort {
   readonly #options: RelayPortOptions
   readonly #listener: TlsListener
-  /** Opens no port. */
+  /** This server never listens; it is handed accepted sockets. */
   readonly #http = createServer(sessionOptions)
   readonly #links = new Set<Link>()
-  /** Open client connections, by the relay that has accepted them. */
+  /** The number of open client connections, keyed by the relay that accepted them. */
   readonly #connections = new Map<string, number>()
   /** Runs only while there are links. */
   #sweeper: NodeJS.Timeout | undefined
@@ -100,7 +101,7 @@ export class RelayPort {
     return this.#listener.listen(at)
   }
 
-  /** Ids of the relays that have a link of their own. */
+  /** The ids of the directly linked relays. */
   get linkedRelays(): string[] {
     return [...new Set([...this.#links].map(({ relay }) => relay))]
   }
@@ -150,9 +151,9 @@ export class RelayPort {
       log.info('relay_unlinked', { relay, reason })
       this.#links.delete(link)
       session.destroy()
-      // The listener refers to the socket, so a failed session would never be collected.
+      // The listener references the socket, which would keep a failed session from being freed.
       session.removeAllListeners('stream')
-      // The session would wait for the other side.
+      // Destroy the socket too, because the session would wait for the peer to close it.
       socket.destroy()
     }
     if (this.#links.size > 0) return
@@ -200,7 +201,10 @@ export class RelayPort {
   }
 }
 
-/** An empty SETTINGS frame, and GOAWAY with the reason as debug data (RFC 9113, section 6.8). */
+/**
+ * Encodes an empty SETTINGS frame, and GOAWAY with the reason as debug data (RFC 9113, section
+ * 6.8).
+ */
 function goAwayFrames({ message }: RingsetError): Buffer {
   const reason = Buffer.from(message)
   const frames = Buffer.alloc(9 + 9 + 8)

@@ -17,7 +17,7 @@ export type ApiCalls = {
 
 /** A caller of the server API without a key. It has all permissions. */
 export interface ApiOperator {
-  /** For the audit log. */
+  /** The caller's name in the audit log. */
   readonly name: string
   /** Set if the caller is a user with a role. */
   readonly uid?: string | undefined
@@ -27,9 +27,9 @@ export interface ApiOperator {
    */
   readonly isOnChatPage?: boolean
   readonly via: 'control' | 'console'
-  /** False for the certificate of a node. */
+  /** False if the caller authenticated with a node certificate. */
   readonly isPerson: boolean
-  /** The call is a step of an action that has an entry in the audit log already. */
+  /** True if the call is part of an action that is already recorded in the audit log. */
   readonly hasAuditEntry?: boolean
 }
 
@@ -61,7 +61,7 @@ export function apiCalls(
   ) as ApiCalls
 }
 
-/** All pages of a list. */
+/** Yields every page of a paginated list. */
 export async function* pagesOf<Page extends { readonly nextPageToken?: string | undefined }>(
   read: (request: { readonly pageToken: string | undefined }) => Promise<Page>
 ): AsyncGenerator<Page> {

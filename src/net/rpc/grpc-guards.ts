@@ -7,10 +7,10 @@ const pingIntervalMs = 10_000
 const pingTimeoutMs = 20_000
 /** A client that answers the pings is never silent for longer than this. */
 const silenceMs = pingIntervalMs + pingTimeoutMs
-/** Time for the client to read the last frames, which a reset could discard. */
+/** How long the client has to read the last frames, which a reset could discard. */
 const lingerMs = 2_000
 
-/** gRPC `Server` options. Its pings make each live client send data. */
+/** gRPC `Server` options that enable pings, so that every live client sends data regularly. */
 export const keepaliveOptions = {
   'grpc.keepalive_time_ms': pingIntervalMs,
   'grpc.keepalive_timeout_ms': pingTimeoutMs
@@ -28,7 +28,7 @@ export const keepaliveOptions = {
 export function closingWhenDead(socket: Socket): Socket {
   let { bytesRead } = socket
   let silentMs = 0
-  // The intervals are counted, so that a pause of this process is not mistaken for silence.
+  // Count ticks instead of reading the clock, so that a process pause is not mistaken for silence.
   const timer = setInterval(() => {
     silentMs = socket.bytesRead === bytesRead ? silentMs + pingIntervalMs : 0
     bytesRead = socket.bytesRead
@@ -46,7 +46,7 @@ type StreamHandler = (
   headers: IncomingHttpHeaders
 ) => void
 
-/** The methods of `Server` in @grpc/grpc-js 1.14 that get a new stream. */
+/** The methods of `Server` in @grpc/grpc-js 1.14 that handle new streams. */
 const handlerNames = ['_channelzHandler', '_streamHandler']
 
 /**
@@ -55,8 +55,8 @@ const handlerNames = ['_channelzHandler', '_streamHandler']
  * Node reports a stream one tick after its headers, and the client may have reset it by then. The
  * library answers an unknown method or content type without a check, which throws and crashes the
  * process. It has no option or event before that point, so this replaces private methods.
- * @param admits receives the decoded size of the headers of each call, before the library converts
- * them. A few bytes can refer to a large header many times. False drops the call.
+ * @param admits returns false to drop a call. It receives the decoded header size before the
+ *   library converts the headers, because a few bytes can reference a large header many times.
  */
 export function droppingEndedStreams<Server extends object>(
   server: Server,

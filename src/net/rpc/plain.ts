@@ -15,7 +15,10 @@ import {
 import { type Value, ValueSchema } from '@bufbuild/protobuf/wkt'
 import { platformBytes } from '@ringset/core/base/platform-bytes.ts'
 
-/** A protobuf message as a plain object, with numbers instead of bigints. All are below 2^53. */
+/**
+ * A protobuf message as a plain object, with numbers instead of bigints. All integers are below
+ * 2^53.
+ */
 export type Plain<T> = T extends bigint
   ? number
   : T extends Uint8Array
@@ -41,17 +44,20 @@ export type Fields = Readonly<Record<string, unknown>>
 export type InputOf<M extends { input: DescMessage }> = Plain<MessageShape<M['input']>>
 export type OutputOf<M extends { output: DescMessage }> = Plain<MessageShape<M['output']>>
 
-/** A field with any JSON value. Allowed only at the top level of a request or response. */
+/**
+ * Whether a field holds any JSON value. Such fields are allowed only at the top level of a request
+ * or response.
+ */
 export const isValue = (field: DescField): boolean =>
   field.message?.typeName === ValueSchema.typeName
 
-/** The plain form of such a field is JSON without a schema. */
+/** Whether a field's plain form is schemaless JSON. */
 export const isStruct = (field: DescField): boolean =>
   field.message?.typeName === 'google.protobuf.Struct' || isValue(field)
 
 export const grpcPathOf = ({ parent, name }: DescMethod): string => `/${parent.typeName}/${name}`
 
-/** Absent fields get their defaults. */
+/** Encodes a plain object as protobuf. Absent fields get their defaults. */
 export function encodePlain(schema: DescMessage, plain: object): Buffer {
   const fields: Record<string, unknown> = { ...plain }
   for (const { localName } of schema.fields.filter(isValue)) {
@@ -61,7 +67,10 @@ export function encodePlain(schema: DescMessage, plain: object): Buffer {
   return platformBytes.view(toBinary(schema, create(schema, fields)))
 }
 
-/** Ignores unknown fields. Throws for malformed bytes, and for an integer beyond 2^53. */
+/**
+ * Decodes protobuf into a plain object, ignoring unknown fields. Throws on malformed input or an
+ * integer beyond 2^53.
+ */
 export function decodePlain<S extends DescMessage>(
   schema: S,
   bytes: Buffer

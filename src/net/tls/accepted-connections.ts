@@ -1,12 +1,12 @@
-/** An older unauthenticated connection is closed when a new one needs room. */
+/** The age at which an unauthenticated connection may be evicted to make room for a new one. */
 const graceMs = 200
 
-/** Limits the accepted connections of a listener, and the unauthenticated ones among them. */
+/** Limits a listener's total and unauthenticated connections. */
 export class AcceptedConnections<Connection extends { destroy(): unknown }> {
   readonly #limit: number
   readonly #greetingLimit: number
   #count = 0
-  /** Unauthenticated connections with the time of their start, oldest first. */
+  /** Unauthenticated connections with their start times, oldest first. */
   readonly #greeting = new Map<Connection, number>()
 
   constructor(limit: number, greetingLimit: number) {

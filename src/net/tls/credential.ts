@@ -4,9 +4,9 @@ import { RingsetError } from '@ringset/core/base/errors.ts'
 import { keyExchangeGroups } from '../key-exchange.ts'
 
 /**
- * What the holder of a certificate may do. `backend`: send requests to routers. `admin`: also use
- * the control ports. `node`: also be a node. `relay`: none of these, only pass on the connections
- * of clients.
+ * The roles that a certificate can grant. `backend` may send requests to routers, `admin` may also
+ * use the control ports, and `node` may also act as a node. `relay` may only forward client
+ * connections.
  */
 export const credentialRoles = ['node', 'admin', 'backend', 'relay'] as const
 export type CredentialRole = (typeof credentialRoles)[number]
@@ -25,7 +25,7 @@ export interface Identity {
   readonly name: string
 }
 
-/** The other end of a link. `instance`: it has presented an API key, whose hash is the `name`. */
+/** The authenticated peer of a link. An `instance` uses an API key, whose hash is its `name`. */
 export type Principal = Identity | { readonly role: 'instance'; readonly name: string }
 
 /** The credential that a handler instance uses instead of a certificate. */
@@ -37,7 +37,7 @@ export interface KeyCredential {
 
 /**
  * Combines an API key with the certificates of the trusted authorities. Throws BAD_CREDENTIAL.
- * @param source names the text in errors.
+ * @param source describes where `text` came from, for error messages.
  */
 export function keyCredential(apiKey: string, text: string, source = 'the CA'): KeyCredential {
   try {
@@ -52,13 +52,13 @@ export function keyCredential(apiKey: string, text: string, source = 'the CA'): 
   }
 }
 
-/** A certificate with its key, and the authorities that its holder trusts. */
+/** A certificate, its private key, and the CAs that its owner trusts. */
 export interface Credential extends Identity {
   readonly certificate: X509Certificate
-  /** The trusted authority that has issued the certificate. */
+  /** The trusted CA that issued the certificate. */
   readonly issuer: X509Certificate
   readonly authorities: readonly X509Certificate[]
-  /** Expiry of the certificate or of its issuer, whichever is first. Milliseconds since 1970. */
+  /** When the certificate or its issuer expires, whichever is earlier, in Unix milliseconds. */
   readonly expiresAtMs: number
   readonly settings: TlsSettings
   readonly context: SecureContext
@@ -76,7 +76,7 @@ interface TlsSettings {
  * Parses PEM text with a private key, its certificate, and the certificates of the trusted
  * authorities, in any order. Throws BAD_CREDENTIAL.
  *
- * @param source names the text in errors.
+ * @param source describes where `text` came from, for error messages.
  */
 export function parseCredential(text: string, source = 'the credential'): Credential {
   try {
@@ -120,21 +120,21 @@ function parse(text: string): Credential {
   return { ...identity, certificate, issuer, authorities, expiresAtMs, settings, context }
 }
 
-/** The blocks whose label ends with `label`, each with a trailing newline. */
+/** Returns the PEM blocks whose label ends with `label`, each with a trailing newline. */
 export function pemBlocks(text: string, label: 'CERTIFICATE' | 'PRIVATE KEY'): string[] {
   const block = new RegExp(`-----BEGIN [A-Z ]*${label}-----[^-]+-----END [A-Z ]+-----`, 'g')
   return (text.match(block) ?? []).map(found => `${found}\n`)
 }
 
-/** Undefined if the subject is not that of a credential. */
+/** Returns the certificate's role and name, or undefined if it is not a ringset credential. */
 export function identityOf(certificate: X509Certificate): Identity | undefined {
-  // A repeated attribute is a list.
+  // An attribute that occurs more than once is returned as an array.
   const { OU: unit, CN: name } = certificate.toLegacyObject().subject ?? {}
   const role = credentialRoles.find(role => role === unit)
   return role === undefined || typeof name !== 'string' ? undefined : { role, name }
 }
 
-/** The authority that has signed the certificate, if it is in the list. */
+/** Returns the CA in `authorities` that signed the certificate, if any. */
 export function issuerOf(
   certificate: X509Certificate,
   authorities: readonly X509Certificate[]
@@ -144,7 +144,7 @@ export function issuerOf(
   )
 }
 
-/** A short name of an authority for logs and status: the beginning of its SHA-256 fingerprint. */
+/** Returns a CA's short id for logs and status output: a prefix of its SHA-256 fingerprint. */
 export function authorityId({ fingerprint256 }: X509Certificate): string {
   return fingerprint256.replaceAll(':', '').slice(0, 12).toLowerCase()
 }

@@ -1,6 +1,6 @@
 import type { EventEmitter } from 'node:events'
 
-/** Long enough for a back end that connects once a day. */
+/** How long a certificate is remembered: long enough for a back end that connects once a day. */
 const keptMs = 26 * 3_600_000
 const certificatesMax = 256
 
@@ -19,7 +19,10 @@ export class SeenCertificates {
     this.#nowMs = nowMs
   }
 
-  /** Records an authenticated connection. At the limit, those that expire first are kept. */
+  /**
+   * Records an authenticated connection. If the list is full, it keeps the certificates that expire
+   * soonest.
+   */
   add(name: string, expiresAtMs: number, socket: EventEmitter): void {
     const known = this.#all.find(one => one.name === name && one.expiresAtMs === expiresAtMs)
     const entry = known ?? { name, expiresAtMs, connections: 0, closedAtMs: 0 }

@@ -3,14 +3,14 @@ import type { ConnectionOptions } from 'node:tls'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { type Credential, identityOf, type KeyCredential } from './credential.ts'
 
-/** The application protocols (ALPN, RFC 7301) of the ports of a node. */
+/** The application protocols (ALPN, RFC 7301) of a node's ports. */
 export const protocols = { peer: 'ringset', control: 'h2', relay: 'ringset-relay' } as const
 export type PortKind = keyof typeof protocols
-/** With this protocol, a connection to a peer port carries one client that a node forwards. */
+/** The protocol for a peer port connection that carries one client forwarded by another node. */
 export const forwardProtocol = 'ringset-forward'
 /**
- * With this protocol, a peer port forwards the connection to that of another node. The server name
- * (SNI) is the id of that node, followed by `detourSuffix`.
+ * With this protocol, a peer port forwards the connection to another node's peer port. The server
+ * name (SNI) is the id of that node, followed by `detourSuffix`.
  */
 export const detourProtocol = 'ringset-detour'
 export const detourSuffix = '.detour.ringset.internal'
@@ -18,11 +18,11 @@ export const detourSuffix = '.detour.ringset.internal'
 export const keyProtocol = 'ringset-key'
 
 /**
- * Options of `tls.connect` for a port of a node. The server must present the certificate of a node
- * from a trusted authority. Its address is not verified: see ADR 90.
+ * Returns the `tls.connect` options for a node's port. The server must present a node certificate
+ * from a trusted CA. Its address is not verified: see ADR 90.
  *
- * @param nodeId the expected node; empty: any.
- * @param role `relay` if the server is a relay instead.
+ * @param nodeId the expected node id, or empty to accept any node.
+ * @param role the expected role: `relay` if the server is a relay rather than a node.
  */
 export function dialOptions(
   credential: Credential | KeyCredential,
@@ -52,7 +52,7 @@ const otherProtocol = /WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG|NO_APPLICATIO
 const notTrusted = /^(CERT_|UNABLE_TO_|INVALID_(CA|PURPOSE)|PATH_LENGTH)|SELF_SIGNED/
 
 /**
- * Why the handshake of an outgoing connection failed. Undefined for network errors.
+ * Explains why an outgoing TLS handshake failed. Returns undefined for network errors.
  * @param error the socket error.
  */
 export function handshakeError(error: Error | null, port: PortKind): RingsetError | undefined {
@@ -65,7 +65,7 @@ export function handshakeError(error: Error | null, port: PortKind): RingsetErro
   return new RingsetError('UNAUTHENTICATED', `its certificate ${distrustOf(code)}`, {}, error)
 }
 
-/** BAD_FRAME if a connection has ended because its data was modified in transit. */
+/** Returns BAD_FRAME if a connection closed because its data was modified in transit. */
 export function recordError(error: NodeJS.ErrnoException | null): RingsetError | undefined {
   if (!error?.code?.startsWith('ERR_SSL_')) return undefined
   return new RingsetError('BAD_FRAME', `invalid TLS record (${error.code})`, {}, error)

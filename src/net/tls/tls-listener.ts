@@ -32,23 +32,25 @@ export interface TlsListenerOptions {
   readonly log: Log
   nowMs(): number
   /**
-   * A client is authenticated. Throws a RingsetError to refuse it.
+   * Called when a client has authenticated. Throw a RingsetError to refuse it.
    * @param handshakeMs the duration of the handshake, at least one round trip.
    */
   onAuthenticated(socket: TLSSocket, peer: Identity, handshakeMs: number): void
-  /** A client asks for a detour to a node. Throws a RingsetError to refuse it. */
+  /** Called when a client requests a detour to a node. Throw a RingsetError to refuse it. */
   onDetour?(socket: TLSSocket, peer: Identity, nodeId: string): void
-  /** A node has connected with `forwardProtocol`. Throws a RingsetError to refuse it. */
+  /** Called when a node connects with `forwardProtocol`. Throw a RingsetError to refuse it. */
   onForwarded?(socket: TLSSocket): void
-  /** A client has sent an API key with `keyProtocol`. Throws a RingsetError to refuse it. */
+  /**
+   * Called when a client sends an API key with `keyProtocol`. Throw a RingsetError to refuse it.
+   */
   onKey?(socket: TLSSocket, key: string, handshakeMs: number): void
   /** Encodes a rejection in the port's protocol. */
   refusal(error: RingsetError): Buffer
-  /** A connection was closed at once because of a limit. */
+  /** Called when a connection is closed immediately because of a limit. */
   onFull?(): void
 }
 
-/** The first byte of a TLS client (RFC 8446, section 5.1). */
+/** The first byte that a TLS client sends (RFC 8446, section 5.1). */
 const handshakeRecord = 22
 const keyLineBytes = 1_025
 const lineFeed = 10
@@ -65,21 +67,21 @@ interface Connection {
   /** Set when the client is authenticated. */
   certificate?: X509Certificate
   isForwarded?: boolean
-  /** The client has presented a valid API key. */
+  /** Whether the client has presented a valid API key. */
   hasKey?: boolean
 }
 
 /**
  * A port that requires TLS 1.3, and a client certificate or an API key. It accepts connections with
- * a plain TCP server, so that the limits apply before the handshake. No byte of an unauthenticated
- * client reaches the protocol of the port.
+ * a plain TCP server, so that the limits apply before the handshake. No data from an
+ * unauthenticated client reaches the application protocol.
  */
 export class TlsListener {
   /** The certificates of the clients that are not nodes. */
   readonly certificates = new SeenCertificates(() => this.#options.nowMs())
   readonly #options: TlsListenerOptions
   readonly #server: Server
-  /** Opens no port. */
+  /** This server never listens; it is handed accepted sockets. */
   readonly #tls: TlsServer
   readonly #accepted: AcceptedConnections<Socket>
   readonly #failures: FailureLog
@@ -127,7 +129,7 @@ export class TlsListener {
     for (const { tcp } of this.#connections.values()) tcp.destroy()
   }
 
-  /** Sessions are not resumed: each connection presents a certificate that is valid now. */
+  /** Disables session resumption, so each connection must present a currently valid certificate. */
   #settings() {
     return { ...this.#options.credential.value.settings, secureOptions: constants.SSL_OP_NO_TICKET }
   }
@@ -169,7 +171,10 @@ export class TlsListener {
     tcp.once('data', (first: Buffer) => this.#begin(tcp, first))
   }
 
-  /** A client without TLS is told in its own protocol that it has the wrong port. */
+  /**
+   * Starts the TLS handshake, or tells a plaintext client, in its own protocol, that it has the
+   * wrong port.
+   */
   #begin(tcp: Socket, first: Buffer): void {
     if (first[0] === handshakeRecord) {
       tcp.pause().unshift(first)
@@ -210,7 +215,7 @@ export class TlsListener {
       connection.certificate = certificate
       connection.isForwarded = isForwarded
       clearTimeout(connection.timer)
-      // The limits of a gateway apply to a forwarded client, which must not displace a link.
+      // A forwarded client counts against the gateway's limits, and must not displace a link.
       if (isForwarded) this.#accepted.closed(connection.tcp)
       else this.#accepted.authenticated(connection.tcp)
     } catch (error) {
@@ -247,7 +252,7 @@ export class TlsListener {
     socket.on('data', onData)
   }
 
-  /** Throws UNAUTHENTICATED and WRONG_PORT. */
+  /** Verifies the client's certificate. Throws UNAUTHENTICATED or WRONG_PORT. */
   #identify(socket: TLSSocket): { certificate: X509Certificate; peer: Identity } {
     const { port } = this.#options
     const refused = (reason: string) =>
@@ -257,7 +262,7 @@ export class TlsListener {
     if (!socket.authorized) throw refused(distrustOf(String(socket.authorizationError)))
     const peer = identityOf(certificate)
     if (peer === undefined) throw refused('has no role')
-    // A relay runs on a less trusted machine.
+    // Relays run on less trusted machines, so they are confined to the relay port.
     if ((peer.role === 'relay') !== (port === 'relay')) {
       throw refused(`has the role ${peer.role}, which may not use a ${port} port`)
     }
@@ -276,7 +281,7 @@ export class TlsListener {
   }
 }
 
-/** The node id in the server name; empty if there is none. */
+/** Extracts the target node id from the SNI server name. Returns '' if there is none. */
 function detourTarget({ servername }: TLSSocket): string {
   const name = servername || ''
   return name.endsWith(detourSuffix) ? name.slice(0, -detourSuffix.length) : ''

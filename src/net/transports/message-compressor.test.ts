@@ -5,7 +5,7 @@ import { expect, it } from 'vitest'
 import { MessageCompressor } from './message-compressor.ts'
 
 const text = Buffer.alloc(20_000, 'hello, ')
-/** For tests whose results do not depend on the speed of the machine. */
+/** A generous timeout, so that results do not depend on the machine's speed. */
 const patientMs = 60_000
 
 function compressed(compressor: MessageCompressor, message: Buffer): Promise<Buffer> {

@@ -15,16 +15,17 @@ export class MessageCompressor {
   readonly #waitMs: number
   #busy = false
 
-  /** @param longestMs time after which a message is sent uncompressed. */
+  /** @param longestMs how long to wait for compression before sending a message uncompressed. */
   constructor(longestMs = waitMs) {
     this.#waitMs = longestMs
   }
 
   /**
-   * Returns undefined if the message is sent as it is: it is small, or another one is being
-   * compressed. Otherwise `done` receives it exactly once, asynchronously: in the zlib format, or
-   * as a copy if that is not larger, if it takes too long, or after a call of the returned
-   * function.
+   * Starts compressing a message, and returns a function that skips the compression. Returns
+   * undefined if the message is small or the compressor is busy; the caller then sends it as is.
+   *
+   * Otherwise `done` is called exactly once, asynchronously, with the zlib data. It gets a plain
+   * copy instead if compression saves nothing, takes too long, or is skipped.
    */
   start(message: Buffer, done: (result: Buffer) => void): (() => void) | undefined {
     if (this.#busy || message.length < compressedMinBytes) return undefined

@@ -9,7 +9,7 @@ export const pollingContentType = 'application/octet-stream'
  * connection only for requests without a body, and they log URLs.
  */
 export const pollingHeader = 'ringset-polling'
-/** The URL of a GET has this parameter, which distinguishes it from the upgrade to WebSocket. */
+/** The query parameter that distinguishes a polling GET from a WebSocket upgrade. */
 export const pollingParameter = 'poll'
 
 /** The first byte of a request. */
@@ -20,9 +20,12 @@ export const pollingStatuses = { invalid: 400, unknown: 404, ended: 410, unreach
 
 export const secretBytes = 16
 export const offsetBytes = 8
-/** The operation, the secret of the connection, and an offset. */
+/** The size of a request head: the operation, the connection's secret, and an offset. */
 export const pollingHeadBytes = 1 + secretBytes + offsetBytes
-/** After its head, `exchange` has the offset of its data, and 1 if it must wait only briefly. */
+/**
+ * The size of the fields after an `exchange` head: the data offset, and a flag byte that requests a
+ * brief wait.
+ */
 export const exchangeFieldsBytes = offsetBytes + 1
 /** Limit on the data in a GET. Most proxies accept headers of 8 KiB. */
 export const pollingHeaderDataBytes = 1_024
@@ -31,19 +34,19 @@ export const pollingHeaderDataBytes = 1_024
  * link that must not take so long that the connection appears lost.
  */
 export const pollingDataBytes = 65_536
-/** The gateway answers `receive` after this time at the latest. Many proxies wait for 30 s. */
+/** The longest time that the gateway holds a `receive`. Many proxies time out after 30 s. */
 export const pollingWaitMs = 20_000
-/** The gateway answers after this time if the browser of the client is short of connections. */
+/** The shorter wait that is used when the client's browser is low on connections. */
 export const briefWaitMs = 250
 
 export interface PollingHead {
   readonly operation: number
   readonly secret: Uint8Array
-  /** The bytes that the client has received; for `send` and `close`, those it has sent before. */
+  /** How many bytes the client has received or, for `send` and `close`, has already sent. */
   readonly offset: number
 }
 
-/** A request's body. */
+/** Encodes a request body. */
 export function encodePollingRequest(
   { operation, secret, offset }: PollingHead,
   data: readonly Uint8Array[] = []
@@ -60,13 +63,16 @@ export function encodePollingRequest(
   return body
 }
 
-/** Decodes the head of a request. @param bytes must have at least `pollingHeadBytes`. */
+/**
+ * Decodes the head of a request.
+ * @param bytes the request, which must be at least `pollingHeadBytes` long.
+ */
 export function decodePollingHead(bytes: Uint8Array): PollingHead {
   const offset = readOffset(bytes, 1 + secretBytes)
   return { operation: bytes[0]!, secret: bytes.subarray(1, 1 + secretBytes), offset }
 }
 
-/** The part of `exchange` between its head and its data. */
+/** Encodes the fields between an `exchange` request's head and its data. */
 export function exchangeFields(sentBytes: number, isBrief: boolean): Uint8Array {
   const fields = new Uint8Array(exchangeFieldsBytes)
   writeOffset(fields, 0, sentBytes)
@@ -83,14 +89,14 @@ export function writeOffset(bytes: Uint8Array, at: number, offset: number): void
   }
 }
 
-/** Reads an offset. The caller must have checked that `bytes` has the 64 bits. */
+/** Reads an offset. The caller must have checked that `bytes` contains all 64 bits. */
 export function readOffset(bytes: Uint8Array, at: number): number {
   let offset = 0
   for (let i = 0; i < offsetBytes; i++) offset = offset * 256 + bytes[at + i]!
   return offset
 }
 
-/** The first bytes of a list of buffers, without a copy. */
+/** Returns up to `limitBytes` from the start of a list of buffers, without copying. */
 export function firstBytes<T extends Uint8Array>(parts: readonly T[], limitBytes: number): T[] {
   const first: T[] = []
   let leftBytes = limitBytes

@@ -25,7 +25,7 @@ export class HttpReply implements PollingReply {
   }
 
   /**
-   * Any page may read the response, because the secret of a connection is not a cookie. A refusal
+   * Any page may read the response, because the connection's secret is not a cookie. A refusal
    * closes the socket if the request body has not fully arrived. Otherwise the socket stays open,
    * because a proxy would replace it, and a TLS handshake costs much more than a refusal.
    */

@@ -14,29 +14,29 @@ import {
 import type { PollingReply } from './polling-reply.ts'
 import type { Transport, TransportOwner } from './transport.ts'
 
-/** Timeout for the next `receive` after a response, which may still be on a slow link. */
+/** How long to wait for the next `receive` after a response, which a slow link may delay. */
 const nextPollMs = 20_000
 /**
  * Timeout for the next `receive` after the client or a proxy has aborted a `receive`, as when a
  * page is closed.
  */
 const abortedPollMs = 3_000
-/** Cost of a request in the user's budget, in addition to its frames. */
+/** The fixed cost of a request, charged to the user's budget in addition to its frames. */
 const requestCostBytes = 1_024
 /**
- * After an initial burst, a client that only listens gets one response per this interval. A
- * response costs much more than the messages in it, and a WebSocket acknowledges a busy group as
- * often.
+ * The minimum interval between responses to a client that only listens, after an initial burst. A
+ * response costs much more than the messages in it. A WebSocket client acknowledges a busy group at
+ * the same interval.
  */
 const pushIntervalMs = 500
 const pushBurst = 4
-/** This much data is always sent immediately. */
+/** Once this much data is pending, it is sent without delay. */
 const promptBytes = 16 * 1024
 
 export interface PollingPorts {
-  /** Charges data that does not become a frame to the user's budget. */
+  /** Charges the user's budget for received data that produces no frame. */
   charge(sizeBytes: number): void
-  /** Reports that the connection has closed once, before the owner learns of it. */
+  /** Called once when the connection closes, before the owner is notified. */
   onClosed(): void
 }
 
@@ -52,7 +52,7 @@ interface Upload {
 interface Poll {
   readonly reply: PollingReply
   readonly isExchange: boolean
-  /** The data of an `exchange`, until the owner has read it. */
+  /** The data that an `exchange` carried, kept until the owner has read it. */
   carried?: { readonly offset: number; readonly data: Buffer } | undefined
 }
 
@@ -64,20 +64,20 @@ export class PollingTransport implements Transport {
   owner!: TransportOwner
   readonly error = null
   bytesRead = 0
-  /** Written bytes that the client has not confirmed. */
+  /** Written bytes that the client has not acknowledged. */
   pendingBytes = 0
   isAuthenticated = false
   readonly #ports: PollingPorts
   readonly #unconfirmed: Buffer[] = []
   #confirmedBytes = 0
-  /** Offset of the end of the last response with data. */
+  /** The stream offset just past the last byte that was sent in a response. */
   #answeredBytes = 0
   #state: 'open' | 'ending' | 'closed' = 'open'
   #reading = true
   #poll: Poll | undefined
-  /** The time at which the whole burst of responses is available again. */
+  /** When the full `pushBurst` allowance will be available again. */
   #restedAtMs = 0
-  /** Whether `#timer` ends the waiting request as soon as the rate of responses allows it. */
+  /** Whether `#timer` is set to answer the pending poll as soon as the rate limit allows. */
   #isDelaying = false
   #upload: Upload | undefined
   /** Completes the pending `receive` or, if there is none, closes the connection. */
@@ -87,7 +87,7 @@ export class PollingTransport implements Transport {
     this.#ports = ports
   }
 
-  /** Answers `open`. A refusal of the connection has been written by now. */
+  /** Responds to `open`. If the connection was refused, the error has already been written. */
   open(reply: PollingReply, secret: Buffer): void {
     this.#answer(reply, secret)
   }
@@ -98,8 +98,8 @@ export class PollingTransport implements Transport {
   }
 
   /**
-   * Like `receive`, and delivers the data of the client first.
-   * @param rest the request after its head.
+   * Like `receive`, but first delivers the client's data.
+   * @param rest the part of the request that follows its head.
    */
   exchange(reply: PollingReply, offset: number, rest: Buffer): void {
     const sentBytes = rest.length < exchangeFieldsBytes ? Infinity : readOffset(rest, 0)
@@ -134,9 +134,7 @@ export class PollingTransport implements Transport {
     this.#read()
   }
 
-  /**
-   * The next written bytes are a response that the client is waiting for, so they are not delayed.
-   */
+  /** Sends the next write without delay, because it is a response that the client is awaiting. */
   hurry(): void {
     this.#restedAtMs = 0
   }
@@ -163,8 +161,8 @@ export class PollingTransport implements Transport {
   }
 
   /**
-   * `bytes` are copied: they may be a small part of a large buffer, and may be queued for a long
-   * time.
+   * Copies `bytes`, because they may be a small part of a large buffer, and may be queued for a
+   * long time.
    */
   write(bytes: Buffer): void {
     this.#unconfirmed.push(Buffer.from(bytes))
@@ -222,7 +220,10 @@ export class PollingTransport implements Transport {
     if (fresh.length > 0) this.owner.received(fresh)
   }
 
-  /** Without a response, a load balancer would count the request as a failure of this gateway. */
+  /**
+   * Aborts the upload with a response. A load balancer would count a missing response as a gateway
+   * failure.
+   */
   #abortUpload(status: number): void {
     this.#upload?.reply.send(status)
     this.#upload?.body.off('readable', this.#read).resume()
@@ -291,7 +292,7 @@ export class PollingTransport implements Transport {
     if (this.#state !== 'closed') this.#after(nextPollMs, this.#expire)
   }
 
-  /** The bytes that the gateway has read, and the offset of the data that it sends next. */
+  /** Encodes the number of bytes that the gateway has read, and the offset of its next data. */
   #offsets(): Buffer {
     const offsets = Buffer.allocUnsafe(2 * offsetBytes)
     writeOffset(offsets, 0, this.bytesRead)

@@ -13,7 +13,7 @@ export class SocketTransport implements Transport {
    */
   #mayHavePending = true
 
-  /** @param slackBytes the socket is not `full` with this many unwritten bytes. */
+  /** @param slackBytes how many unwritten bytes the socket may buffer before it is `full`. */
   constructor(socket: Socket, slackBytes = 0) {
     this.#slackBytes = slackBytes
     this.#socket = socket
@@ -81,7 +81,7 @@ export class SocketTransport implements Transport {
 export class StreamTransport extends SocketTransport {
   constructor(stream: Duplex) {
     super(stream as Socket)
-    // The forwarder has paused it, and a listener for `data` does not undo that.
+    // The forwarder paused the stream, and adding a `data` listener does not resume it.
     stream.resume()
   }
 
@@ -113,10 +113,10 @@ function onDrain(this: Socket): void {
   ;(this as OwnedSocket)[transportOf].owner.drained()
 }
 
-/** An `error` event without a listener crashes the process. The `close` event follows it. */
+/** A no-op `error` listener. An unhandled error would crash the process; `close` follows anyway. */
 export function ignoreError(): void {}
 
-/** Node does not close a TLS socket that has received an invalid record. */
+/** Closes a socket on error. Node leaves a TLS socket open after an invalid record. */
 export function closeOnError(this: Socket, error: Error): void {
   this.destroy(error)
 }

@@ -3,15 +3,15 @@ import type { RingsetError } from '@ringset/core/base/errors.ts'
 /** Handles the events of a transport. Fault injection inserts itself between the two. */
 export interface TransportOwner {
   transport: Transport
-  /** An empty chunk is a control frame of the transport. */
+  /** Called with incoming data. An empty chunk stands for a transport control frame. */
   received(chunk: Buffer): void
-  /** Like `received`, for the start of a buffer that is overwritten after the call. */
+  /** Like `received`, for the first `sizeBytes` of a buffer that is reused after the call. */
   receivedLent?(buffer: Buffer, sizeBytes: number): void
-  /** The transport accepts data again after it was `full`. */
+  /** Called when a `full` transport accepts data again. */
   drained(): void
-  /** The peer violates the protocol of the transport. The owner must close. */
+  /** Called when the peer violates the transport protocol. The owner must close the transport. */
   failed(error: RingsetError): void
-  /** The connection is closed. Called once. */
+  /** Called once, when the connection has closed. */
   closed(): void
 }
 
@@ -21,7 +21,7 @@ export interface TransportOwner {
  */
 export interface Transport {
   owner: TransportOwner
-  /** False stops reading: backpressure to the peer. */
+  /** Set to false to pause reading, which applies backpressure to the peer. */
   reading: boolean
   /** False when the connection is closed or closing. */
   readonly writable: boolean
@@ -34,19 +34,20 @@ export interface Transport {
   /** The error that closed the connection, if any. */
   readonly error: Error | null
   /**
-   * The owner is ready for events. Client transports can receive data along with the handshake,
-   * before they have an owner. They hold all events until this call.
+   * Signals that the owner is ready for events. Client transports can receive data along with the
+   * handshake, before they have an owner. They hold all events until this call.
    */
   start?(): void
   /**
-   * The peer may send large amounts of data from now on. For transports that collect data before
-   * they deliver it.
+   * Allows the peer to send large amounts of data from now on. Only transports that buffer data
+   * before delivering it need this.
    */
   authenticated?(): void
-  /** `bytes` must not change before `pendingBytes` is 0. */
+  /** Writes data. The caller must not modify `bytes` until `pendingBytes` is 0. */
   write(bytes: Buffer): void
   /**
-   * Closes after all written bytes. The owner destroys the transport if the peer does not close.
+   * Closes once all written bytes are sent. The owner destroys the transport if the peer does not
+   * close.
    */
   end(): void
   /** Closes immediately. */

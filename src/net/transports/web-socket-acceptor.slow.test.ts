@@ -164,7 +164,7 @@ describe('WebSocket messages', () => {
     const under = await start({ limits: { greetingBytes: 2_000 } })
     const peer = dial(under)
     await new Promise(resolve => peer.webSocket!.once('open', resolve))
-    // The beginning of a message of 1 MiB.
+    // Send only the start of a 1 MiB message.
     peer.socket.write(Buffer.from('82ff000000000010000000000000', 'hex'))
     peer.socket.write(Buffer.alloc(3_000))
     await until('refused', () => peer.errors.length === 1)
@@ -199,7 +199,7 @@ describe('a large message', () => {
       }
     }
     let count = 0
-    // A slow machine sends some of them uncompressed.
+    // Repeat as needed, because a slow machine sends some messages uncompressed.
     while (peer.compressed < 3) {
       sendAll(large(count++), small(count++), small(count++))
       await until('these', () => peer.frames.length === count)
@@ -307,7 +307,7 @@ describe('the port for WebSocket', () => {
     const answered = new Promise(resolve => peer.webSocket!.once('pong', resolve))
     peer.webSocket!.ping('a')
     expect(String(await answered)).toBe('a')
-    // They cost more than the user's token bucket holds, which is refilled by the clock.
+    // These frames drain the user's token bucket, which refills only as the clock advances.
     for (let i = 0; i < 100; i++) sendOne(peer.webSocket!)
     peer.write(send(1))
     // Client and gateway share the event loop: this many turns are enough for the gateway to read

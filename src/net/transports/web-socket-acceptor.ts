@@ -15,18 +15,16 @@ import { WebSocketTransport } from './web-socket-transport.ts'
 /** The fragment limit per message is `messageBytes` divided by this size, plus `fragmentsMin`. */
 const fragmentBytes = 16 * 1024
 const fragmentsMin = 16
-/** Matches the start of POST, of OPTIONS, and of a GET that is not an upgrade. */
+/** Matches the start of a POST, an OPTIONS, or a GET that is not an upgrade. */
 const pollingStart = new RegExp(`^(?:[PO]|GET \\S*[?&]${pollingParameter}=)`)
 const requestLineBytes = 1_024
-/**
- * The timeout of an upgrade. It exceeds the largest timeout that the owner of a transport can have.
- */
+/** The upgrade timeout. It is longer than any timeout that a transport's owner can set. */
 const upgradeMs = 120_000
 
 export interface WebSocketOptions {
   /** Largest message from a client. */
   readonly messageBytes: number
-  /** Limit on all messages of an unauthenticated client. */
+  /** The limit on the total size of an unauthenticated client's messages. */
   readonly unauthenticatedBytes: number
   /** Undefined if the origin is not checked. */
   readonly pages: AllowedPages | undefined
@@ -34,15 +32,15 @@ export interface WebSocketOptions {
   readonly metrics: Metrics
 }
 
-/** What the owner of a connection decides when its first request arrives. */
+/** The callbacks that a connection's owner provides for its first request. */
 export interface FirstRequestHandlers {
-  /** Takes a socket for long polling. Its transport has then reported that it is closed. */
+  /** Takes over a socket for long polling. Its transport has already reported itself closed. */
   onPolling(): void
   /** Whether the client of this request may open a WebSocket. Otherwise it gets status 429. */
   mayUpgrade(request: IncomingMessage): boolean
 }
 
-/** Answers the HTTP requests by which clients open a WebSocket. Has no port of its own. */
+/** Handles WebSocket upgrade requests. It has no port of its own. */
 export class WebSocketAcceptor {
   readonly #options: WebSocketOptions
   readonly #http: HttpProtocol
@@ -109,7 +107,7 @@ export class WebSocketAcceptor {
     return transport
   }
 
-  /** Creates the transport of a socket whose requests the caller reads. `upgrade` must follow. */
+  /** Creates a transport for a socket whose requests the caller parses. Call `upgrade` next. */
   transportOf(socket: Socket): WebSocketTransport {
     return new WebSocketTransport(socket, this.#options.unauthenticatedBytes)
   }
@@ -125,7 +123,7 @@ export class WebSocketAcceptor {
     return error
   }
 
-  /** Answers the request for a WebSocket. The transport of the socket must have its owner. */
+  /** Responds to a WebSocket upgrade request. The socket's transport must already have an owner. */
   upgrade(request: IncomingMessage, socket: Socket, head: Buffer): void {
     const query = new URLSearchParams(request.url!.split('?')[1])
     const transport = WebSocketTransport.of(socket)
@@ -136,7 +134,7 @@ export class WebSocketAcceptor {
         refuseUpgrade(socket, 403)
         return
       }
-      // Browsers hide the status from a page. The WebSocket opens only to carry the error.
+      // Browsers hide the HTTP status from the page, so open the WebSocket just to send the error.
       transport.owner.failed(error)
     }
     const compressor = query.get('compress') === 'zlib' ? this.#compressor : undefined
@@ -149,7 +147,7 @@ export class WebSocketAcceptor {
   }
 }
 
-/** Answers a request for a WebSocket with an HTTP status, and closes the socket. */
+/** Rejects a WebSocket upgrade with an HTTP status, and closes the socket. */
 export function refuseUpgrade(socket: Socket, status: number): void {
   const statusLine = `HTTP/1.1 ${status} ${STATUS_CODES[status]}`
   socket.on('error', ignoreError)

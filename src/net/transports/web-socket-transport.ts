@@ -7,8 +7,8 @@ import type { Transport, TransportOwner } from './transport.ts'
 
 const noBytes = Buffer.alloc(0)
 /**
- * If more than this is queued behind a message that is being compressed, it is sent uncompressed.
- * Otherwise the client would seem to read slowly.
+ * If more than this is queued behind a message that is being compressed, that message is sent
+ * uncompressed. Otherwise the client would seem to read slowly.
  */
 const queueBytes = 32 * 1024
 /**
@@ -16,7 +16,7 @@ const queueBytes = 32 * 1024
  * takes an event loop turn, and there is no user yet to charge it to.
  */
 const earlyEventsMax = 32
-/** Limit on the fragments of each of these messages. The library reports no event for them. */
+/** The fragment limit per message before sign-in. The library emits no event for fragments. */
 const earlyFragmentsMax = 3
 
 /** The private frame parser of `ws`. A test fails if a new version changes these members. */
@@ -25,11 +25,11 @@ interface Receiver {
   startLoop(): void
 }
 
-/** Exists while a message is being compressed. */
+/** The state that is kept while a message is being compressed. */
 interface CompressionQueue {
   /** Sends the message uncompressed now. */
   skip(): void
-  /** Later messages. */
+  /** The messages queued behind the one being compressed. */
   readonly messages: Buffer[]
   bytes: number
 }
@@ -41,7 +41,7 @@ interface CompressionQueue {
  */
 export class WebSocketTransport implements Transport {
   owner!: TransportOwner
-  /** Origin of the web page of the client, if it is not checked yet. */
+  /** The origin of the client's web page, if it has not been checked yet. */
   origin: string | undefined
   readonly #socket: Socket
   #webSocket: WebSocket | undefined
@@ -59,8 +59,8 @@ export class WebSocketTransport implements Transport {
   readonly #unauthenticatedBytes: number
 
   /**
-   * @param unauthenticatedBytes limit of all messages before `authenticated`. The library collects
-   * a message before it delivers it, up to the largest size that any client may send.
+   * @param unauthenticatedBytes the limit on total message bytes before `authenticated` is called.
+   *   Without it, the library would buffer a message up to the largest size allowed for any client.
    */
   constructor(socket: Socket, unauthenticatedBytes: number) {
     this.#socket = socket
@@ -77,8 +77,8 @@ export class WebSocketTransport implements Transport {
   }
 
   /**
-   * @param headBytes received after the HTTP request.
-   * @param compressor for large messages, if the client accepts compressed ones.
+   * @param headBytes the number of bytes already received after the HTTP request.
+   * @param compressor compresses large messages; undefined if the client does not accept that.
    */
   open(webSocket: WebSocket, headBytes: number, compressor: MessageCompressor | undefined): void {
     this.#webSocket = webSocket
@@ -98,7 +98,7 @@ export class WebSocketTransport implements Transport {
     if (this.#ending) webSocket.close(1000)
   }
 
-  /** Closes the transport, but not its socket, which has not become a WebSocket. */
+  /** Closes the transport but leaves its socket open. Used if the socket was not upgraded. */
   release(): void {
     this.#socket.off('close', onClose)
     this.owner.closed()
@@ -148,7 +148,7 @@ export class WebSocketTransport implements Transport {
     return (this.#webSocket as { _receiver?: Receiver } | undefined)?._receiver
   }
 
-  /** Counts a frame or a read of an unauthenticated client, and fails the connection at a limit. */
+  /** Counts a frame or read from an unauthenticated client. Fails the connection above a limit. */
   limitEarlyData(): void {
     if (this.#earlyEventsLeft === undefined) return
     const hasEventsLeft = --this.#earlyEventsLeft >= 0
@@ -224,7 +224,7 @@ function onMessage(this: WebSocket, message: RawData, isBinary: boolean): void {
 
 function onPing(this: WebSocket, data: Buffer): void {
   const transport = (this as OwnedWebSocket)[transportOf]
-  // A client that does not read gets no more answers: only the latest ping needs one.
+  // Skip the pong if the client is not reading. Only the latest ping requires a response.
   if (transport.writable && transport.pendingBytes === 0) this.pong(data)
   transport.deliver(noBytes)
 }
@@ -233,7 +233,7 @@ function onControl(this: WebSocket): void {
   ;(this as OwnedWebSocket)[transportOf].deliver(noBytes)
 }
 
-/** The library has sent the reason as a close code. */
+/** Handles a WebSocket error. The library has already sent the reason as a close code. */
 function onError(this: WebSocket, error: Error): void {
   const { code } = error as NodeJS.ErrnoException
   const tooLarge = code === 'WS_ERR_UNSUPPORTED_MESSAGE_LENGTH'
