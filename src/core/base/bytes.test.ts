@@ -10,7 +10,7 @@ function written(text: string): Buffer {
   return writer.copy()
 }
 
-/** Reads the text after its length, which takes one byte. */
+/** Decodes the bytes as a string with a one-byte length prefix. */
 function read(bytes: Uint8Array): string {
   return new ByteReader(Buffer.from([bytes.length, ...bytes])).string(limitBytes)
 }

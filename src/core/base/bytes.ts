@@ -2,7 +2,7 @@ import { shortTextIn } from './collections/recent-texts.ts'
 import { RingsetError } from './errors.ts'
 import { platformBytes } from './platform-bytes.ts'
 
-// The limits are checked once per field or frame, not once per number as Buffer's own methods do.
+// Bounds are checked once per field or frame. Buffer's own methods would check every number.
 
 export function putU16(buffer: Uint8Array, at: number, value: number): void {
   buffer[at] = value >>> 8
@@ -45,12 +45,12 @@ export function getU48(buffer: Uint8Array, at: number): number {
 /** Maximum length of a varint: 53 bits, 7 per byte. */
 export const varintBytesMax = 8
 
-/** Strings of up to this many characters are written by a loop; their length takes one byte. */
+/** Strings up to this length are written with a loop, and need only a one-byte length prefix. */
 const shortText = 48
 
 /**
- * Growing big-endian writer. `finish()` returns a view of the inner buffer. Use a writer once, or
- * call `reset()` after the bytes have been copied or sent.
+ * A growable big-endian writer. `finish()` returns a view of the inner buffer. Use a writer once,
+ * or call `reset()` after the bytes have been copied or sent.
  */
 export class ByteWriter {
   #target: Buffer
@@ -138,7 +138,7 @@ export class ByteWriter {
     this.#length += bytes.length
   }
 
-  /** varint length, then the bytes. */
+  /** Writes a varint length, followed by the bytes. */
   bytes(bytes: Uint8Array): void {
     this.varint(bytes.length)
     this.raw(bytes)
@@ -162,7 +162,7 @@ export class ByteWriter {
     this.#target[start + extraBytes] = length >> (7 * extraBytes)
   }
 
-  /** varint byte length, then UTF-8. */
+  /** Writes the byte length as a varint, followed by the UTF-8 bytes. */
   string(text: string): void {
     // For short texts a loop is faster than a call into native code.
     if (text.length <= shortText) {
@@ -185,7 +185,7 @@ export class ByteWriter {
     platformBytes.write(this.#target, text, at, length)
   }
 
-  /** One byte for each character, without a length. The codes must be below 256. */
+  /** Writes one byte per character, without a length prefix. Character codes must be below 256. */
   latin1(text: string): void {
     const at = this.claim(text.length)
     const { target } = this
@@ -197,20 +197,20 @@ export class ByteWriter {
     return platformBytes.slice(this.#target, 0, this.#length)
   }
 
-  /** The written bytes, copied out. */
+  /** Returns a copy of the written bytes. */
   copy(): Buffer {
     return platformBytes.copyOf(this.#target, 0, this.#length)
   }
 }
 
-/** Bounds-checked big-endian reader; anything short or out of range throws BAD_PACKET. */
+/** A bounds-checked big-endian reader. Truncated or out-of-range input throws BAD_PACKET. */
 export class ByteReader {
   #position: number
   #buffer: Buffer
   #end: number
   #copyBelowBytes: number
 
-  /** @param copyBelowBytes shorter byte fields are read as copies instead of views. */
+  /** @param copyBelowBytes byte fields shorter than this are returned as copies, not views. */
   constructor(buffer: Buffer, start = 0, end = buffer.length, copyBelowBytes = 0) {
     this.#buffer = buffer
     this.#position = start
@@ -223,9 +223,7 @@ export class ByteReader {
     return this.#position
   }
 
-  /**
-   * Resets the reader to a new buffer. For code that runs for each message and keeps one reader.
-   */
+  /** Points the reader at a new buffer, so that hot paths can reuse one reader. */
   over(buffer: Buffer, start: number, end: number, copyBelowBytes = 0): this {
     this.#buffer = buffer
     this.#position = start
@@ -264,7 +262,7 @@ export class ByteReader {
   }
 
   varint(): number {
-    // Two halves of 28 bits: V8 allocates each larger intermediate result.
+    // Accumulate in two 28-bit halves, because V8 heap-allocates larger intermediate values.
     let low = 0
     let high = 0
     for (let shift = 0; shift < 7 * varintBytesMax; shift += 7) {
@@ -317,7 +315,10 @@ export class ByteReader {
     return this.raw(length)
   }
 
-  /** varint length and a view of the bytes. @param limitBytes a longer value throws BAD_PACKET. */
+  /**
+   * Reads a varint length, and returns a view of that many bytes.
+   * @param limitBytes the maximum length. A longer value throws BAD_PACKET.
+   */
   bytes(limitBytes: number): Buffer {
     const length = this.varint()
     if (length > limitBytes) {
@@ -330,9 +331,9 @@ export class ByteReader {
   }
 
   /**
-   * varint length and UTF-8. Invalid UTF-8 is refused: it would change when it is written again,
-   * could exceed its limit, and would then be unreadable.
-   * @param limitBytes a longer value throws BAD_PACKET.
+   * Reads a length-prefixed UTF-8 string. Invalid UTF-8 is refused, because re-encoding it could
+   * push it over its limit and make it unreadable.
+   * @param limitBytes the maximum length. A longer value throws BAD_PACKET.
    */
   string(limitBytes: number): string {
     const length = this.varint()
@@ -348,7 +349,7 @@ export class ByteReader {
     const short = shortTextIn(this.#buffer, at, at + length)
     if (short !== undefined) return short
     const text = platformBytes.decode(this.#buffer, at, at + length)
-    // The decoder replaces invalid bytes by this character, which may also be part of a valid text.
+    // The decoder replaces invalid bytes with U+FFFD, but valid text may contain it too.
     if (text.includes('\ufffd') && !platformBytes.isUtf8(this.#buffer.subarray(at, at + length))) {
       throw new RingsetError('BAD_PACKET', 'a string is not valid UTF-8')
     }

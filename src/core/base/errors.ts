@@ -3,12 +3,12 @@ import { type ErrorCode, errorCodes } from './error-codes/error-codes.ts'
 /** Machine-readable error details. Never parse them out of the message. */
 export type ErrorFacts = Readonly<Record<string, string | number | boolean | undefined>>
 
-/** The one error class of ringset. Compare `code`, never the text. */
+/** The only error class in ringset. Match on `code`, never on the message. */
 export class RingsetError extends Error {
   readonly code: ErrorCode
   readonly facts: ErrorFacts
 
-  /** @param text defaults to the code's summary, as does an empty message from a peer. */
+  /** @param text the message. If it is missing or empty, the code's summary is used. */
   constructor(code: ErrorCode, text?: string, facts: ErrorFacts = {}, cause?: unknown) {
     super(text || errorCodes[code].summary, cause === undefined ? undefined : { cause })
     this.name = 'RingsetError'
@@ -22,13 +22,13 @@ export class RingsetError extends Error {
     return this.facts.hasEffect === true ? 'unknown' : errorCodes[this.code].outcome
   }
 
-  /** What the reader can do about it. */
+  /** Advice on how to resolve the error. */
   get remedy(): string {
     return errorCodes[this.code].remedy
   }
 }
 
-/** These depend on the state of the caller's own client, not on the request. */
+/** Errors that depend on the state of the caller's own client, not on the request. */
 const endedClient: readonly ErrorCode[] = ['CANCELLED', 'CLIENT_CLOSED', 'NOT_CONNECTED']
 
 /** Whether a request certainly had no effect, and a retry would be refused too. */
@@ -50,12 +50,15 @@ export function lacksDescriptors(error: unknown): boolean {
   return code === 'EMFILE' || code === 'ENFILE'
 }
 
-/** Throws INTERNAL if an invariant is broken. Stays on in production: a crash beats wrong data. */
+/**
+ * Throws INTERNAL if an invariant is broken. Enabled in production too, because a crash is better
+ * than wrong data.
+ */
 export function assert(condition: unknown, text: string, facts?: ErrorFacts): asserts condition {
   if (!condition) throw new RingsetError('INTERNAL', `invariant broken: ${text}`, facts)
 }
 
-/** For `catch`: rethrows the error unless it has one of these codes. */
+/** Returns a `catch` handler that ignores these codes and rethrows all other errors. */
 export const ignoring =
   (...codes: ErrorCode[]) =>
   (error: RingsetError): undefined => {

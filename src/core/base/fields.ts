@@ -16,17 +16,15 @@ export interface Field<T> extends Codec<T> {
   /** Minimum size of a value in bytes. */
   readonly minBytes: number
   /**
-   * Its name in docs/reference/protocol.md: `text ≤ 64`; for a struct its name, or its fields in
-   * braces.
+   * The type's name in docs/reference/protocol.md, such as `text ≤ 64`. A struct uses its name, or
+   * its fields in braces.
    */
   readonly type: string
-  /**
-   * The fields of a struct in their order on the wire, `deviceId: text ≤ 64`; none for other types.
-   */
+  /** A struct's fields in wire order, such as `deviceId: text ≤ 64`. Empty for other types. */
   readonly parts: readonly string[]
-  /** The value is, or ends with, a field that may be missing: see `added`. */
+  /** Whether the value is, or ends with, a field that may be missing: see `added`. */
   readonly openEnded?: boolean
-  /** For a struct with a handwritten codec: the derived one, which a test compares with it. */
+  /** The derived codec of a struct that has a handwritten one. A test compares the two. */
   readonly derived?: Codec<unknown> | undefined
 }
 
@@ -146,7 +144,8 @@ export function blob(limitBytes: number): Field<Buffer> {
  * A string enum, encoded as its index in one byte. The order of the list is part of the protocol;
  * append new values.
  *
- * @param fallback is read for a value from a later version. Without it, such a value is BAD_PACKET.
+ * @param fallback returned for an unknown value from a newer version. If omitted, such a value
+ *   throws BAD_PACKET.
  */
 export function oneOf<const T extends readonly string[]>(
   words: T,
@@ -166,8 +165,8 @@ export function oneOf<const T extends readonly string[]>(
 }
 
 /**
- * varint count, then the items; at most `limit`. Only lists that this process has written itself
- * may omit the limit.
+ * A list of at most `limit` items, prefixed with a varint count. Only lists that this process has
+ * written itself may omit the limit.
  */
 export function list<T>(item: Field<T>, limit = Number.MAX_SAFE_INTEGER): Field<T[]> {
   assert(!item.openEnded, 'an item with added fields is a record')
@@ -185,7 +184,7 @@ export function list<T>(item: Field<T>, limit = Number.MAX_SAFE_INTEGER): Field<
         throw new RingsetError('BAD_PACKET', 'a list exceeds its length limit', { count, limit })
       }
       if (count === 0) return []
-      // Most lists have few items. An empty array would grow to 17 elements for them.
+      // Allocate the exact size: most lists are short, and `push` would reserve 17 elements.
       if (count === 1) return [item.read(r)]
       const values = new Array<T>(count)
       for (let i = 0; i < count; i++) values[i] = item.read(r)
@@ -211,8 +210,8 @@ export function optional<T>(item: Field<T>): Field<T | undefined> {
 
 /**
  * A field that was added to a released payload or record, after all its other fields. Older senders
- * omit it; the reader then gets `fallback`. Older readers ignore it. Not for the layout of a
- * command: it has no length, so the reader would take the next command for the field.
+ * omit it; the reader then gets `fallback`. Older readers ignore it. Do not use it in a command:
+ * commands have no length prefix, so the reader would mistake the next command for the field.
  */
 export function added<T>(field: Field<T>, fallback: T): Field<T> {
   return {
@@ -234,8 +233,8 @@ type StructOf<S> = { [K in Exclude<keyof S, OptionalIn<S>>]: ValueOf<S[K]> } & {
 /**
  * Named fields, in the order written here; the names are not transmitted.
  *
- * @param name for layouts that several kinds share
- * @param codec a faster codec to use instead of the derived one
+ * @param name names a layout that several packet kinds share.
+ * @param codec a faster codec to use instead of the derived one.
  */
 export function struct<const S extends Record<string, Field<never> | Field<unknown>>>(
   shape: S,
@@ -285,7 +284,7 @@ export function struct<const S extends Record<string, Field<never> | Field<unkno
 
 /** A structure that can gain fields even when nested. */
 export interface RecordField<T> extends Field<T> {
-  /** The fields without the length, for a value that is the whole payload of a packet. */
+  /** The same fields without the length prefix, for use as a packet's entire payload. */
   readonly body: Field<T>
 }
 
@@ -340,7 +339,7 @@ export function variant<const S extends Record<string, Field<never> | Field<unkn
   shapes: S,
   numbers: { readonly [Type in keyof S]?: number } = {}
 ): Field<VariantOf<S>> {
-  // The other types are numbered by their position.
+  // Types without an explicit number are numbered by position.
   const words = Object.keys(shapes).filter(type => numbers[type] === undefined)
   for (const [type, number] of Object.entries(numbers)) words[number!] = type
   const types = oneOf(words)

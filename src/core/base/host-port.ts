@@ -10,20 +10,20 @@ export function isLoopback(host: string): boolean {
 /** The schemes that carry the frames of the client protocol. */
 export const frameSchemes = ['tcp', 'tls', 'ws', 'wss'] as const
 export const clientSchemes = [...frameSchemes, 'mqtt', 'mqtts'] as const
-/** The first part of a gateway's address: how clients connect. */
+/** The scheme of a gateway address, which determines how clients connect. */
 export type ClientScheme = (typeof clientSchemes)[number]
 
-/** Whether the scheme is that of a foreign protocol, which a feature translates for the gateway. */
+/** Whether the scheme is a third-party protocol that a feature translates for the gateway. */
 export function isTranslated(scheme: ClientScheme): boolean {
   return scheme === 'mqtt' || scheme === 'mqtts'
 }
 
-/** The addresses of gateways that the SDK can use. */
+/** Returns the gateway addresses that the SDK can use. */
 export function sdkAddresses(addresses: readonly string[]): string[] {
   return addresses.filter(address => frameSchemes.some(scheme => hasScheme(address, scheme)))
 }
 
-/** Whether clients connect to the address of a gateway over WebSocket. */
+/** Whether a gateway address uses WebSocket. */
 export function isWebSocket(address: string): boolean {
   return hasScheme(address, 'ws') || hasScheme(address, 'wss')
 }
@@ -40,13 +40,13 @@ export function schemeOf(address: string): ClientScheme {
   return address.slice(0, address.indexOf(':')) as ClientScheme
 }
 
-/** Whether the address of a gateway, such as `tcp://host:port`, has this scheme. */
+/** Whether a gateway address, such as `tcp://host:port`, has this scheme. */
 export function hasScheme(address: string, scheme: ClientScheme): boolean {
   return address.startsWith(`${scheme}://`)
 }
 
 /**
- * An e-mail address with its domain as DNS spells it (IDNA, UTS 46): `info@müller.example` becomes
+ * Converts an e-mail address's domain to ASCII (IDNA, UTS 46): `info@müller.example` becomes
  * `info@xn--mller-kva.example`. Any other text is returned as it is.
  */
 export function withAsciiDomain(address: string): string {

@@ -7,7 +7,7 @@ export function present(value: Live<number>): number {
 
 /**
  * Merges `given` with defaults. The result reflects later changes to `given`, such as cluster-wide
- * setting updates. It inherits them, so it cannot be spread.
+ * setting updates. It inherits from `given` through its prototype, so it cannot be spread.
  */
 export function withDefaults<T extends object>(defaults: T, given: Partial<T> = {}): T {
   const options = Object.create(given)

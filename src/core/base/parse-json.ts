@@ -1,4 +1,4 @@
-/** Undefined if the text is not JSON. The error of the parser is dropped: it quotes the text. */
+/** Parses JSON, or returns undefined. The parser's error is dropped because it quotes the input. */
 export function parseJson<T = unknown>(text = ''): T | undefined {
   try {
     return JSON.parse(text)
@@ -10,7 +10,10 @@ export function parseJson<T = unknown>(text = ''): T | undefined {
 const quote = 0x22
 const backslash = 0x5c
 
-/** The index of the quotation mark that ends the string at `start`, or one beyond the text. */
+/**
+ * Returns the index of the closing quote of the string at `start`, or an index past the end of the
+ * text if it is unterminated.
+ */
 export function endOfString(json: string, start: number): number {
   let at = start + 1
   while (at < json.length && json.charCodeAt(at) !== quote) {
@@ -19,7 +22,7 @@ export function endOfString(json: string, start: number): number {
   return at
 }
 
-/** The colons and the numbers outside the strings of a valid JSON text. */
+/** Yields the colons and numbers in valid JSON, skipping strings. */
 function* tokensOf(json: string): Generator<RegExpExecArray> {
   const tokens = /[":]|-?\d[\d.eE+-]*/g
   for (let found = tokens.exec(json); found !== null; found = tokens.exec(json)) {
@@ -28,7 +31,7 @@ function* tokensOf(json: string): Generator<RegExpExecArray> {
   }
 }
 
-/** The digits of a number without its exponent, and without zeros at both ends. */
+/** Returns a number's significant digits, without the exponent or leading and trailing zeros. */
 function digitsOf(number: string): string {
   const digits = number.replace(/[eE].*|[-.]/g, '').replace(/^0+/, '')
   let end = digits.length
@@ -50,7 +53,7 @@ function isExact(literal: string): boolean {
   return digits.length <= 100 && digits === digitsOf(value.toPrecision(digits.length))
 }
 
-/** The keys and the values of a parsed JSON value, at any depth. */
+/** Yields the keys and values of a parsed JSON value, at any depth. */
 function* partsOf(whole: unknown): Generator<[key: string | undefined, value: unknown]> {
   const open: [string | undefined, unknown][] = [[undefined, whole]]
   for (let part = open.pop(); part !== undefined; part = open.pop()) {
@@ -106,7 +109,7 @@ export function hasLoneSurrogate(whole: unknown): boolean {
   return false
 }
 
-/** A copy of a parsed JSON value whose text does not depend on the order of its keys. */
+/** Copies a parsed JSON value with its keys sorted, so that it serializes canonically. */
 export function withSortedKeys(json: unknown): unknown {
   if (Array.isArray(json)) return json.map(withSortedKeys)
   if (typeof json !== 'object' || json === null) return json

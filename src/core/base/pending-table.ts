@@ -1,6 +1,6 @@
 import { TimerWheel, type WheelEntry } from './timer-wheel.ts'
 
-/** Number of consecutive sequences that are kept without a map. */
+/** How many consecutive sequence numbers fit in the ring buffer. */
 const ringSize = 1_024
 
 export interface PendingEntry extends WheelEntry {
@@ -8,14 +8,14 @@ export interface PendingEntry extends WheelEntry {
 }
 
 /**
- * Requests that wait for a response, by sequence, each with a wake-up time. Optimised for the usual
+ * Pending requests, keyed by sequence number, each with a wake-up time. Optimised for the usual
  * case that a response arrives before the first, common timeout: such an entry is stored in a ring
  * buffer and allocates nothing.
  */
 export class PendingTable<T extends PendingEntry> {
   #size = 0
   readonly #firstMs: number
-  /** Entries with their first timeout; they time out in the order of their sequences. */
+  /** A ring buffer of the entries still on their first timeout. They expire in sequence order. */
   readonly #young = new Array<T | undefined>(ringSize).fill(undefined)
   /** The ring has only sequences from `#oldest` to `#newest`. */
   #oldest = 0
@@ -23,7 +23,7 @@ export class PendingTable<T extends PendingEntry> {
   readonly #old = new Map<number, T>()
   readonly #wheel: TimerWheel<T>
 
-  /** @param firstMs the common timeout of `wakeFirst`. */
+  /** @param firstMs the timeout that `wakeFirst` applies to every entry. */
   constructor(nowMs: number, firstMs: number) {
     this.#firstMs = firstMs
     this.#wheel = new TimerWheel<T>(nowMs)
@@ -39,7 +39,10 @@ export class PendingTable<T extends PendingEntry> {
     return young?.sequence === sequence ? young : this.#old.get(sequence)
   }
 
-  /** A copy, oldest first, so that entries may be added and removed during the iteration. */
+  /**
+   * Returns a copy of the entries, oldest first, so that entries may be added and removed during
+   * the iteration.
+   */
   values(): T[] {
     const values = [...this.#old.values()]
     for (let sequence = this.#oldest; sequence <= this.#newest; sequence++) {
@@ -49,7 +52,10 @@ export class PendingTable<T extends PendingEntry> {
     return values
   }
 
-  /** Adds an entry with the next sequence; `wakeFirst` or `wake` follows in the same turn. */
+  /**
+   * Adds an entry with the next sequence number. The caller must call `wakeFirst` or `wake` in the
+   * same event loop turn.
+   */
   add(entry: T): void {
     for (; this.#oldest <= entry.sequence - ringSize; this.#oldest++) {
       const displaced = this.#young[this.#oldest % ringSize]
@@ -70,13 +76,13 @@ export class PendingTable<T extends PendingEntry> {
     else this.wake(entry, atMs)
   }
 
-  /** Wakes the entry at any other time; replaces an earlier wake-up time. */
+  /** Wakes the entry at `atMs`, replacing any previous wake-up time. */
   wake(entry: T, atMs: number): void {
     this.#age(entry)
     this.#wheel.schedule(entry, atMs)
   }
 
-  /** False when there was no such entry. */
+  /** Removes an entry. Returns false if it was not in the table. */
   delete(entry: T): boolean {
     const at = entry.sequence % ringSize
     if (this.#young[at] === entry) this.#young[at] = undefined
@@ -88,7 +94,7 @@ export class PendingTable<T extends PendingEntry> {
     return true
   }
 
-  /** Calls `due` for each entry that is due; it stays in the table until it is deleted. */
+  /** Calls `due` for each entry that is due. Entries stay in the table until they are deleted. */
   advance(nowMs: number, due: (entry: T) => void): void {
     while (this.#oldest <= this.#newest) {
       const entry = this.#young[this.#oldest % ringSize]

@@ -3,7 +3,7 @@ export interface PlatformBytes {
   /** Allocates an uninitialized buffer. */
   allocate(size: number): Buffer
   copy(bytes: Uint8Array): Buffer
-  /** A copy of a part. The offsets must be inside `bytes`. */
+  /** Copies a range. The offsets must be within `bytes`. */
   copyOf(bytes: Buffer, start: number, end: number): Buffer
   /** Like `subarray`, for offsets that are inside `bytes`. */
   slice(bytes: Buffer, start: number, end: number): Buffer
@@ -12,14 +12,14 @@ export interface PlatformBytes {
   encode(text: string): Buffer
   /** Length of the encoded text in bytes. */
   encodedLength(text: string): number
-  /** @param length `encodedLength` of the text. */
+  /** @param length the text's `encodedLength`. */
   write(target: Buffer, text: string, at: number, length: number): void
-  /** Replaces invalid bytes by U+FFFD. */
+  /** Decodes UTF-8, replacing invalid bytes with U+FFFD. */
   decode(bytes: Buffer, start?: number, end?: number): string
   isUtf8(bytes: Uint8Array): boolean
 }
 
-/** The parts that we use of the `buffer` module, which is several times faster for short texts. */
+/** The subset of Node's `buffer` module that we use. It is several times faster for short text. */
 interface BufferModule {
   readonly Buffer: {
     readonly [Symbol.species]: new (memory: ArrayBufferLike, at: number, size: number) => Buffer
@@ -36,12 +36,12 @@ interface BufferModule {
   isUtf8(bytes: Uint8Array): boolean
 }
 
-/** Smaller buffers share slabs of twice this size, as those of `Buffer.allocUnsafe` do. */
+/** Buffers below this size share slabs of twice this size, as with `Buffer.allocUnsafe`. */
 const sharedBelowBytes = 4_096
 /** Up to this size, copying in a loop is faster than creating a view of the source. */
 export const loopedBytes = 192
 
-/** Creates buffers without argument validation, which costs more than a short buffer itself. */
+/** Creates buffers without argument validation, which costs more than creating a short buffer. */
 function nodeBytes({ Buffer: native, isUtf8 }: BufferModule): PlatformBytes {
   const { write, toString: decode } = native.prototype
   const View = native[Symbol.species]
@@ -113,5 +113,5 @@ interface MaybeNode {
 
 const bufferModule = (globalThis as unknown as MaybeNode).process?.getBuiltinModule?.('buffer')
 
-/** Selected at run time: an import of a Node module would make bundles for browsers fail. */
+/** Selected at run time, because importing a Node module would break browser bundles. */
 export const platformBytes = bufferModule === undefined ? webBytes : nodeBytes(bufferModule)

@@ -56,11 +56,11 @@ export interface LimitLabel {
 export interface Metrics {
   count(name: string, amount?: number): void
   gauge(name: string, value: number): void
-  /** One observation of a distribution (batch sizes, milliseconds). */
+  /** Records one sample of a distribution, such as a batch size or a duration. */
   observe(name: string, value: number): void
   /**
    * Records that a rate limit delayed or refused a request.
-   * @param caller empty if it must not be named.
+   * @param caller the caller's name, or empty if it must not appear in reports.
    */
   limited(limit: LimitLabel, caller: string, action: LimitAction): void
 }

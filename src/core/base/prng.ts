@@ -11,8 +11,8 @@ export class Prng implements Random {
   #d: number
 
   /**
-   * @param seed any safe integer. @param stream a name; the streams of one seed are independent of
-   * each other.
+   * @param seed any safe integer.
+   * @param stream the stream's name. Streams with the same seed are independent of each other.
    */
   constructor(seed: number, stream = '') {
     let state = (seed ^ Math.floor(seed / 0x1_0000_0000)) >>> 0

@@ -4,7 +4,7 @@
  * texts of one length by the same constant.
  */
 
-/** The state of a hash before the first text. */
+/** The initial hash state. */
 export const emptyHash = 0x811c9dc5
 
 /** UTF-8 lead byte bits, indexed by the number of continuation bytes. */
@@ -13,8 +13,8 @@ const leadBits = [0, 0xc0, 0xe0, 0xf0]
 const withByte = (state: number, byte: number): number => Math.imul(state ^ byte, 0x01000193)
 
 /**
- * The state after the UTF-8 bytes of `text`. Allocating a buffer would be much slower for short
- * strings.
+ * Feeds the UTF-8 bytes of `text` into the hash, and returns the new state. Allocating a buffer
+ * would be much slower for short strings.
  */
 export function extendHash(state: number, text: string): number {
   let h = state

@@ -1,12 +1,12 @@
-/** Fields that a `TimerWheel` keeps in its entries. New entries have the values 0 and −1. */
+/** Fields that a `TimerWheel` keeps in its entries. Initialize them to 0 and −1. */
 export interface WheelEntry {
   /** Wake-up time; set by `schedule`. */
   wakeAtMs: number
-  /** The bucket with the valid reference; −1 if there is none. */
+  /** The tick whose bucket holds the entry's valid reference, or −1 if it is not scheduled. */
   wakeTick: number
 }
 
-/** A wheel with fewer references is never compacted. */
+/** The minimum number of references before the wheel is compacted. */
 const compactionMin = 4_096
 
 /**
@@ -22,9 +22,9 @@ export class TimerWheel<T extends WheelEntry> {
   #compactAt = compactionMin
 
   /**
-   * @param tickMs resolution.
-   * @param bucketCount entries further away than `tickMs × bucketCount` wait for more than one
-   * round.
+   * @param tickMs the timer resolution.
+   * @param bucketCount the number of buckets. Entries due later than `tickMs × bucketCount` wait
+   *   for more than one revolution.
    */
   constructor(nowMs: number, tickMs = 10, bucketCount = 1024) {
     this.#tickMs = tickMs
@@ -67,7 +67,7 @@ export class TimerWheel<T extends WheelEntry> {
     const target = Math.floor(nowMs / this.#tickMs)
     const count = this.#buckets.length
     const rounds = Math.min(target - this.#tick, count)
-    // After a stall longer than one round every bucket is due, each once.
+    // After a stall longer than one revolution, visit each bucket only once.
     this.#tick = Math.max(this.#tick, target - count)
     for (let i = 0; i < rounds; i++) {
       this.#tick++

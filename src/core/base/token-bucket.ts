@@ -1,10 +1,10 @@
-/** How a token bucket fills. Infinite values mean no limit. Its owner may change it. */
+/** A token bucket's refill rate and capacity, which may change. Infinity means no limit. */
 export interface Rate {
   readonly perSecond: number
   readonly capacity: number
 }
 
-/** After exactly `waitMs`, the sum of the tokens may be just below 1. */
+/** A floating-point tolerance: after exactly `waitMs`, the token count may be just below 1. */
 const roundingError = 1e-9
 
 /** A token bucket. A token stands for an event or a byte. All times are monotonic. */
@@ -33,7 +33,7 @@ export class TokenBucket {
     this.tokens = Math.min(this.tokens + tokens, this.#rate.capacity)
   }
 
-  /** Takes up to `wanted` whole tokens, and returns their number. */
+  /** Takes up to `wanted` whole tokens, and returns how many were taken. */
   take(nowMs: number, wanted = 1): number {
     this.refill(nowMs)
     const taken = Math.max(0, Math.min(wanted, Math.floor(this.tokens + roundingError)))

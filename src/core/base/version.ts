@@ -1,7 +1,7 @@
 /** Version of the program, as in package.json (checked by a test). */
 export const version = '3.0.0'
 
-/** Negative if `a` is older. Compares numbers; a suffix such as `-beta` is ignored. */
+/** Compares versions numerically, ignoring suffixes such as `-beta`. Negative if `a` is older. */
 export function compareVersions(a: string, b: string): number {
   const numbers = (version: string): number[] =>
     (/^\d+(\.\d+)*/.exec(version)?.[0] ?? '-1').split('.').map(Number)

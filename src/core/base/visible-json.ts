@@ -9,9 +9,12 @@ export const hidden =
 /** `JSON.stringify` escapes control characters except these, which 8-bit terminals interpret. */
 const hiddenInJson = new RegExp(`${hidden.source}|[\\u007f-\\u009f]`, 'gu')
 
-/** JSON for terminals: hidden characters are escaped. @param indent spaces for each level. */
+/**
+ * Formats JSON for terminals, with invisible characters escaped.
+ * @param indent the number of spaces per nesting level.
+ */
 export function visibleJson(value: unknown, indent?: number): string {
-  // Functions and undefined have no JSON.
+  // Functions and undefined have no JSON representation.
   const json = JSON.stringify(value, null, indent) ?? String(value)
   return json.replaceAll(hiddenInJson, character =>
     character

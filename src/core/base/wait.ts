@@ -8,7 +8,7 @@ export interface WaitOptions {
   readonly timeoutMs?: number | undefined
   /** The polling interval. */
   readonly intervalMs: number
-  /** Ends the wait like the timeout. */
+  /** Aborting this signal has the same effect as the timeout. */
   readonly signal?: AbortSignal | undefined
 }
 
@@ -26,7 +26,7 @@ export function pause(delayMs: number, signal?: AbortSignal): Promise<void> {
   })
 }
 
-/** A signal that aborts with `signal` or after `timeoutMs`. Each of them may be undefined. */
+/** A signal that aborts with `signal` or after `timeoutMs`. Either may be undefined. */
 export function signalWithTimeout(signal?: AbortSignal, timeoutMs?: number): AbortSignal {
   const timeout = timeoutMs === undefined ? undefined : AbortSignal.timeout(timeoutMs)
   // `AbortSignal.any` holds its sources weakly. Without a listener, the garbage collector of
@@ -35,7 +35,7 @@ export function signalWithTimeout(signal?: AbortSignal, timeoutMs?: number): Abo
   return AbortSignal.any([signal, timeout].filter(source => source !== undefined))
 }
 
-/** The result of `work`, or undefined if that takes longer. The work itself continues. */
+/** Resolves with the result of `work`, or with undefined on timeout. The work is not cancelled. */
 export async function within<T>(timeoutMs: number, work: Promise<T> | T): Promise<T | undefined> {
   const done = new AbortController()
   try {
@@ -47,8 +47,9 @@ export async function within<T>(timeoutMs: number, work: Promise<T> | T): Promis
 
 /**
  * Calls `look` until it returns something other than false or undefined, and resolves with that.
- * Resolves with undefined after the timeout. Rejects with the errors of `look`.
- * @param look `isLast`: this is the final poll. It may throw an error, or return what it has.
+ * Resolves with undefined after the timeout. Rejects if `look` throws.
+ * @param look the polling function. On the final poll, `isLast` is true, so that it can throw or
+ *   return a partial result.
  */
 export async function waitUntil<T>(
   look: (isLast: boolean) => Promise<T | false | undefined> | T | false | undefined,
@@ -66,7 +67,7 @@ export async function waitUntil<T>(
 
 /**
  * A timeout that restarts with every sign of progress. A slow machine therefore gets the time that
- * it needs, and a cluster that is stuck gets `limitMs`.
+ * it needs, and a stuck cluster times out after `limitMs`.
  */
 export class Patience {
   readonly #limitMs: number

@@ -1,11 +1,11 @@
-/** The parameters of one use of `AdaptiveWindow`. The sizes are in requests or in bytes. */
+/** The parameters of an `AdaptiveWindow`. Sizes are in requests or bytes. */
 export interface WindowRule {
   readonly first: number
   readonly min: number
   readonly max: number
-  /** After the slow start, a round adds this share of the size, and at least 1. */
+  /** After slow start, the window grows by this fraction per round, and by at least 1. */
   readonly increase: number
-  /** Congestion multiplies the size by this. */
+  /** The factor by which the size is multiplied on congestion. */
   readonly decrease: number
   /**
    * After this many congested rounds at the smallest size, the window cannot be the cause, and
@@ -14,7 +14,7 @@ export interface WindowRule {
   readonly roundsToAdopt?: number
 }
 
-/** The latency of a request that waits in no queue: the shortest of the last one to two periods. */
+/** Tracks the latency without queueing, as the minimum over the last one to two periods. */
 export class Baseline {
   readonly #periodMs: number
   #earlierMs = Infinity
@@ -73,10 +73,10 @@ export class AdaptiveWindow {
   }
 
   /**
-   * Requests were answered in time.
-   * @param isUsed the window has held work back. Light use says nothing about the capacity, so the
-   * window grows only then (RFC 7661).
-   * @param answers how many there were. Default: a whole round.
+   * Records that requests were answered in time.
+   * @param isUsed whether the window held any work back. The window grows only if it did, because
+   *   light use says nothing about the capacity (RFC 7661).
+   * @param answers the number of responses. Defaults to a whole round.
    */
   succeeded(isUsed: boolean, answers = this.#size): void {
     this.#roundsAtMin = 0
@@ -87,8 +87,8 @@ export class AdaptiveWindow {
   }
 
   /**
-   * A round was congested. Returns true if its latency must become the baseline.
-   * @param used what was in flight. Default: the whole window.
+   * Records a congested round. Returns true if its latency must become the new baseline.
+   * @param used the amount that was in flight. Defaults to the whole window.
    */
   congested(used = this.#size, decrease = this.#rule.decrease): boolean {
     const { min, roundsToAdopt = Infinity } = this.#rule
@@ -100,7 +100,7 @@ export class AdaptiveWindow {
     return true
   }
 
-  /** Sets the size for a reason that says nothing about congestion, such as a full buffer. */
+  /** Sets the size for a reason unrelated to congestion, such as a full buffer. */
   resize(size: number): void {
     this.#size = size
   }

@@ -25,11 +25,11 @@ import type { LimitRule } from './limit-table.ts'
 
 /** Work that would wait longer than this for its budget is refused before it begins. */
 export const waitMaxMs = 2_000
-/** A caller is in a burst when it has used this share of the capacity of its token bucket. */
+/** A caller is considered bursting once it has used this fraction of its token bucket. */
 const burstShare = 1 / 4
 /** The weight of the latest cost in `meanCost`. */
 const smoothing = 1 / 4
-/** The time after which a caller may retry when all its seats are taken. */
+/** The retry delay for a caller that is at its concurrency limit. */
 const seatRetryMs = 1_000
 
 /**
@@ -37,29 +37,32 @@ const seatRetryMs = 1_000
  * `Limiter` sets the fields that it can enforce. A missing field sets no limit.
  */
 export interface Pacing {
-  /** The seats of a caller: how many of its requests may be in progress at once. */
+  /** The concurrency limit per caller. Each request in progress occupies one *seat*. */
   readonly seats?: number
   /** The cost that one caller may incur per turn. The last piece of work may exceed it. */
   readonly turnCost?: number
-  /** The shortest time of a turn. It applies only while the limit has a rate. */
+  /** The minimum duration of a turn. It applies only while a rate limit is set. */
   readonly turnMs?: number
   /** A caller in a burst pauses for this long after each full turn. */
   readonly burstPauseMs?: number
-  /** How many waiters of a caller start in one turn. */
+  /** The maximum number of a caller's waiters that start in one turn. */
   readonly startsPerTurn?: number
-  /** When a caller's requests hold more memory than this, only the largest holder may continue. */
+  /**
+   * When a caller's requests hold more memory than this, only the request that holds the most may
+   * continue.
+   */
   readonly heldBytes?: number
 }
 
 /** Work that waits for a budget. */
 export interface Waiter {
-  /** Waiters start in ascending order of this number, and equal ones in their order of arrival. */
+  /** The priority. Lower ranks start first, and equal ranks start in arrival order. */
   readonly rank: number
   /** The expected cost. `admit` uses the sum over the queue to estimate the waiting time. */
   readonly cost: number
   /**
-   * A waiter with this method decides itself whether it needs a seat or memory, and later waiters
-   * overtake it while it returns false. A waiter without it waits for a free seat.
+   * Whether the waiter has the seat or memory that it needs. Later waiters overtake it while this
+   * returns false. If omitted, the waiter just waits for a free seat.
    */
   isReady?(): boolean
   /** Starts the work after it has left the queue. It must charge its own cost, and may requeue. */
@@ -80,7 +83,7 @@ export interface BudgetOwner {
   refusal(retryAfterMs: number): RingsetError
 }
 
-/** The token bucket, the requests in progress and the queue of one caller under one limit. */
+/** One caller's state under one limit: its token bucket, requests in progress and queue. */
 export class Budget {
   readonly caller: string
   /** The moving average of the actual costs passed to `end`; 0 before the first one. */
@@ -108,7 +111,7 @@ export class Budget {
     this.setAmount(amount)
   }
 
-  /** Sets what the caller may use in the period of the rule; 0 = no limit. */
+  /** Sets the caller's allowance per period. 0 means no limit. */
   setAmount(amount: number): void {
     if (amount === this.#amount) return
     const { periodMs, burstMs = periodMs } = this.#owner.rule
@@ -165,7 +168,7 @@ export class Budget {
     return this.#usedSeats > 0 || this.#heldBytes > 0 || this.hasWaiters
   }
 
-  /** Whether a new budget would behave like this one. */
+  /** Whether this budget is equivalent to a new one, and can therefore be evicted. */
   get isUnused(): boolean {
     const isFull = this.#bucket.tokens >= this.#rate.capacity
     return isFull && this.#turnCost === 0 && !this.isBusy
@@ -173,7 +176,7 @@ export class Budget {
 
   /**
    * Charges work, even if that overdraws the bucket. A negative cost is a refund.
-   * @param turnCost the part that counts for the current turn.
+   * @param turnCost how much of the cost counts towards the current turn's limit.
    */
   charge(cost: number, turnCost = cost): void {
     const { pacing } = this.#owner
@@ -184,7 +187,7 @@ export class Budget {
     this.#turnCost += turnCost
     this.#owner.charged(cost)
     if (!fillsTurn || pacing.burstPauseMs === undefined) return
-    // Pause a caller that sends a burst, so that other users get turns of the event loop.
+    // Pause a caller that sends a burst, so that other users get time on the event loop.
     const isInBurst = bucket.tokens < (1 - burstShare) * this.#rate.capacity
     if (isInBurst) this.#turnEndMs = bucket.atMs + pacing.burstPauseMs
   }
@@ -216,7 +219,7 @@ export class Budget {
     this.charge(expectedCost)
   }
 
-  /** Frees the seat of `begin`, corrects its charge, and starts the work that waited for it. */
+  /** Frees the seat taken by `begin`, corrects the charge, and starts any waiting work. */
   end(expectedCost: number, cost: number): void {
     this.#usedSeats--
     this.charge(cost - expectedCost)
@@ -247,7 +250,7 @@ export class Budget {
     return Math.ceil(atMs - nowMs)
   }
 
-  /** Reports a refusal, and returns its RATE_LIMITED. */
+  /** Reports a refusal, and returns a RATE_LIMITED error. */
   refuse(retryAfterMs: number): RingsetError {
     this.report('refused')
     return this.#owner.refusal(retryAfterMs)
@@ -258,7 +261,7 @@ export class Budget {
     this.#owner.report(this, action)
   }
 
-  /** Sets the memory that one request in progress holds; 0 when it has ended. */
+  /** Records how much memory a request holds. Pass 0 when the request finishes. */
   hold(holder: object, sizeBytes: number): void {
     this.#holders ??= new Map()
     const changeBytes = sizeBytes - (this.#holders.get(holder) ?? 0)
@@ -270,8 +273,8 @@ export class Budget {
   }
 
   /**
-   * Whether a request may use more memory. Above the limit only the largest holder may, so that one
-   * request can finish and free its memory instead of all waiting for each other.
+   * Whether a request may use more memory. Above the limit, only the request that holds the most
+   * may continue. It can then finish and free its memory, which prevents a deadlock.
    */
   mayHold(holder: object): boolean {
     if (this.#heldBytes <= (this.#owner.pacing.heldBytes ?? Infinity)) return true
@@ -280,7 +283,7 @@ export class Budget {
     return true
   }
 
-  /** Whether a waiter before this rank could start now. New work must not overtake it. */
+  /** Whether a waiter with a lower rank could start now. New work must not overtake it. */
   hasReadyBefore(rank: number): boolean {
     return this.#waiting.some(waiter => waiter.rank < rank && (waiter.isReady?.() ?? this.hasSeat))
   }
@@ -303,7 +306,7 @@ export class Budget {
     return removed
   }
 
-  /** Starts the waiters for which there is room. Returns whether it has started one. */
+  /** Starts as many waiters as the budget allows. Returns whether any were started. */
   serve(): boolean {
     // Guard against reentry: work that ends inside its `start` calls `serve` again.
     if (this.#isServing) return false

@@ -2,8 +2,8 @@ import type { RoutingTable, TransferEntry } from '#protocol/table/table.ts'
 import { isDrained } from '#protocol/table/zones.ts'
 
 /**
- * The ranks of gateways, best first. A stopped gateway has a rank too: the table may be old, and
- * the gateway may run again.
+ * Gateway ranks, best first. Stopped gateways are ranked too, because the table may be stale and
+ * they may be running again.
  */
 export const gatewayRanks = {
   regular: 0,
@@ -17,15 +17,16 @@ export const gatewayRanks = {
 
 /** What is known about a gateway in addition to the table. */
 export interface GatewayFacts {
-  /** The gateway gets clients only when the regular gateways have failed. */
+  /** Whether the gateway gets clients only when the regular gateways have failed. */
   readonly isStandby: boolean
-  /** The gateway has almost no free connections. */
+  /** Whether the gateway is close to its connection limit. */
   readonly isFull?: boolean
 }
 
 /**
  * Ranks a gateway for new work; the lowest rank is the best. All code that chooses a gateway sorts
- * by this rank first and only breaks ties itself, so that all avoid the same gateways.
+ * by this rank first and uses its own criteria only to break ties, so that every caller avoids the
+ * same gateways.
  */
 export function gatewayRank(
   table: RoutingTable | undefined,

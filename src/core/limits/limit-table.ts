@@ -2,13 +2,13 @@
 export interface LimitRule {
   /** What the limit counts, as `doctor` and the console show it. */
   readonly counts: string
-  /** The configuration field that sets the allowed amount. Missing if that is a constant. */
+  /** The configuration field that sets the allowed amount. Omitted if the amount is fixed. */
   readonly setting?: string
-  /** The period of the rate: a caller may use the allowed amount once in this time. */
+  /** The period to which the allowed amount applies. */
   readonly periodMs: number
   /** The capacity of the token bucket, as the time to refill it. Default: `periodMs`. */
   readonly burstMs?: number
-  /** Caller names may contain secrets, so reports omit them. */
+  /** If true, reports omit caller names, because they may contain secrets. */
   readonly hidesCallers?: boolean
 }
 
@@ -88,8 +88,8 @@ export const limitTable = {
   downloads: perMinute('downloads per reader', 'files.downloadsPerMinute'),
   downloadBytes: perMinute('bytes downloaded per reader', 'files.downloadBytesPerMinute'),
   groupJoins: perHour('joins per user and group', 'limits.joinsPerHour'),
-  // The next two limits count different conversations, so `Quotas` applies them, and not a
-  // `Limiter`.
+  // The next two limits count distinct conversations, so they are enforced by `Quotas` rather than
+  // a `Limiter`.
   newGroups: perHour('new groups per user', 'limits.newGroupsPerHour'),
   newConversations: perHour('new conversations per user', 'limits.newConversationsPerHour'),
   tenantStorage: perHour('writes by a tenant that is over its storage quota', 'retention.quotas'),
@@ -101,12 +101,12 @@ export const limitTable = {
 
 export type LimitName = keyof typeof limitTable
 
-/** A rate limit that a feature defines. Its name must differ from those of all other limits. */
+/** A rate limit that a feature defines. Its name must be unique across all limits. */
 export interface FeatureLimit extends LimitRule {
   readonly name: string
 }
 
-/** Defines a limit for a `Limiter`. Its period is a minute, unless `rule` has another one. */
+/** Defines a limit for a `Limiter`. Its period is a minute, unless `rule` overrides it. */
 export function featureLimit(
   name: string,
   counts: string,

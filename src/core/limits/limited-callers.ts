@@ -1,7 +1,7 @@
 import { getOrInsert } from '#base/collections/lookup.ts'
 import type { LimitAction, LimitLabel } from '#base/ports.ts'
 
-/** A report covers the current period and the one before it. */
+/** The length of a period. A report covers the current and the previous period. */
 export const periodMs = 5 * 60_000
 /** For each limit: how many callers are tracked per period, and how many a report names. */
 const countedMax = 32
@@ -14,7 +14,8 @@ export const hiddenCaller = ''
 export interface LimitUse {
   readonly limit: string
   /**
-   * What the limit counts, and its setting, as in `LimitRule`. A constant has an empty `setting`.
+   * What the limit counts, and its setting, as in `LimitRule`. A fixed limit has an empty
+   * `setting`.
    */
   readonly counts: string
   readonly setting: string
@@ -29,7 +30,7 @@ type Period = Map<string, Actions & { readonly callers: Map<string, number> }>
 
 /**
  * Tracks which callers have hit the limits of one process. The memory is bounded: a new caller
- * replaces the one with the lowest count and inherits it, which keeps every frequent caller
+ * replaces the one with the lowest count and inherits that count, which keeps every frequent caller
  * (Space-Saving: Metwally, Agrawal and El Abbadi, 2005).
  */
 export class LimitedCallers {

@@ -48,11 +48,11 @@ export function limiterEnv(parts: {
 
 export interface LimiterOptions extends Pacing {
   /**
-   * Runs a function after a delay; for 0, in the next event loop turn. Without it, an owner whose
-   * work waits must call `tick`.
+   * Runs a function after a delay, or in the next event loop turn if the delay is 0. If omitted,
+   * the owner must call `tick` to start queued work.
    */
   schedule?(run: () => void, afterMs: number): void
-  /** A counter that gets the sum of the costs in each `tick`. */
+  /** The name of a counter to which each `tick` adds the accumulated costs. */
   readonly metric?: string
 }
 
@@ -72,8 +72,8 @@ export class Limiter {
   #isRetryScheduled = false
 
   /**
-   * Creates the limiter of a rule.
-   * @param amount what a caller may use in the period of the rule; 0 = no limit.
+   * Creates a limiter for a rule.
+   * @param amount each caller's allowance per period. 0 means no limit.
    */
   constructor(
     limit: LimitName | FeatureLimit,
@@ -111,9 +111,10 @@ export class Limiter {
   }
 
   /**
-   * The budget of a caller, up to date. An unused budget may be forgotten, so do not keep one
-   * beyond the current turn unless it has a seat or a waiter.
-   * @param caller its length must be bounded. Reports show only its first line.
+   * Returns a caller's refreshed budget. An unused budget may be evicted, so do not keep one beyond
+   * the current turn unless it has a seat or a waiter.
+   * @param caller the caller's name, whose length must be bounded. Reports show only its first
+   *   line.
    * @param amount overrides the limiter's amount, for a caller whose work never waits.
    */
   of(caller: string, amount = present(this.#amount)): Budget {

@@ -4,11 +4,11 @@ import { LinkWindow, windowBytesMin } from './link-window.ts'
 interface Path {
   readonly bytesPerSecond: number
   readonly roundTripMs: number
-  /** Each response is this late, and the processes know it. */
+  /** The lag that delays each response, and that the processes report. */
   readonly lagMs?: number
 }
 
-/** A link on which `transfers` send one piece each, and then wait for all responses. */
+/** A simulated link on which each transfer sends one chunk, then waits for all responses. */
 class Link {
   readonly window = new LinkWindow()
   nowMs = 0
@@ -18,7 +18,7 @@ class Link {
     this.#send(0, path)
   }
 
-  /** Returns how long the last round has occupied the link. */
+  /** Returns how long the last round occupied the link. */
   transfer(path: Path, rounds: number, transfers = 1, limitBytes = 512 * 1024): number {
     let busyMs = 0
     for (let i = 0; i < rounds; i++) {

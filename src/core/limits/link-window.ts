@@ -18,9 +18,9 @@ const delaysMs = { low: 100, target: 200, high: 300 }
 const probeEveryBytes = 16 * 1024
 /** A probe counts as lost after this time. A full queue may have dropped it or its response. */
 const probeLostMs = 30_000
-/** The time constant of the average of the sent bytes. */
+/** The time constant of the moving average of sent bytes. */
 const recentMs = 1_000
-/** The link counts as congested after this many delayed probes in a row, and for this long. */
+/** After `congestedProbes` consecutive delayed probes, a link is congested for `congestedMs`. */
 const congestedProbes = 8
 const congestedMs = 30_000
 
@@ -31,7 +31,7 @@ export interface Congestion {
   readonly delayMs: number
 }
 
-/** Delayed probes in a row. */
+/** A run of consecutive delayed probes. */
 interface Episode {
   readonly fromMs: number
   readonly fromBytes: number
@@ -56,7 +56,7 @@ export class LinkWindow {
    * queueing delay the baseline.
    */
   readonly #baseline = new Baseline(Infinity)
-  /** The last probe. `sentBytes` counts all data of the link before it. */
+  /** The last probe. `sentBytes` counts all data sent on the link before the probe. */
   #probe = { atMs: 0, sentBytes: Number.NEGATIVE_INFINITY, isAnswered: true }
   #answered: { readonly atMs: number; readonly sentBytes: number } | undefined
   #recentBytes = 0
@@ -72,7 +72,7 @@ export class LinkWindow {
 
   /**
    * Whether the caller must send a probe now. The first probe should precede all large packets.
-   * @param sentBytes all bytes that were queued for the link so far.
+   * @param sentBytes the total number of bytes queued on the link so far.
    */
   takeProbe(sentBytes: number, nowMs: () => number): boolean {
     const probe = this.#probe
@@ -83,9 +83,9 @@ export class LinkWindow {
   }
 
   /**
-   * The response to the probe has arrived.
+   * Records the response to the probe.
    * @param lagMs the part of a round trip that the two processes may have spent waiting for a CPU.
-   * Smaller chunks would not shorten it.
+   *   Smaller chunks would not shorten it.
    */
   answered(sentBytes: number, nowMs: number, lagMs: number): void {
     const probe = this.#probe
@@ -112,14 +112,14 @@ export class LinkWindow {
   }
 
   /**
-   * The longest time that packets have recently waited behind other data, or 0. An item that cannot
-   * be divided, such as an entry of the log, delays heartbeats whatever the window is.
+   * The longest time that packets have recently waited behind other data, or 0. An indivisible
+   * item, such as a log entry, delays heartbeats regardless of the window size.
    */
   queueMs(nowMs: number): number {
     return nowMs < this.#queue.untilMs ? this.#queue.delayMs : 0
   }
 
-  /** The congestion of the link; undefined unless it has delayed its packets recently. */
+  /** Returns the link's congestion statistics, or undefined if it was not congested recently. */
   congestion(nowMs: number): Congestion | undefined {
     const last = this.#congestion
     return last !== undefined && nowMs - last.atMs < congestedMs ? last : undefined

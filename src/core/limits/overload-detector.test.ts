@@ -10,7 +10,7 @@ interface User extends Sender {
   readonly gateway: SetLoad
   /** When each unsent message was written. */
   backlog: number[]
-  /** How many messages it may send: the slow start of the SDK after a refusal. */
+  /** How many messages the user may send. This models the SDK's slow start after a refusal. */
   credits: number
   retryAtMs: number
 }
@@ -39,12 +39,12 @@ class QueueModel {
     }))
   }
 
-  /** Each of the callers writes a message when its last one is answered. */
+  /** Runs a closed loop: each caller sends a message once its previous message is answered. */
   closedLoop(callers: number, seconds: number) {
     return this.#run(seconds, () => callers - this.#unanswered)
   }
 
-  /** Messages arrive at a multiple of the capacity. */
+  /** Runs an open loop: messages arrive at `factor` times the capacity. */
   openLoop(factor: number, seconds: number) {
     return this.#run(seconds, () => (factor * this.#perSecond * tickMs) / 1_000)
   }

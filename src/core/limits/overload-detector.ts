@@ -10,13 +10,16 @@
  * estimate of the length that the queue would have without refusals.
  */
 
-/** A gateway queues a burst of this many requests to all sets, however slow they are. */
+/** The burst size that a gateway always queues, summed over all sets, however slow they are. */
 const burstRequests = 576
 /** A queue is harmless up to this delay, even if it grows. */
 const harmlessDelayMs = 250
-/** Above this delay, a queue beyond `burstRequests` is an overload even if it does not grow. */
+/**
+ * Above this delay, a queue longer than `burstRequests` counts as overload even if it does not
+ * grow.
+ */
 const standingDelayMaxMs = 700
-/** A *rise* exceeds the high-water mark by this factor. Smaller changes are fluctuation. */
+/** Growth counts as a *rise* if it exceeds the high-water mark by this factor. Less is noise. */
 const riseFactor = 1.25
 /** Growth within this time counts as one rise, because a burst takes a moment to arrive. */
 const riseMs = 50
@@ -26,12 +29,12 @@ const forgetMs = 10_000
 /** The demand is averaged over this period, which spans the usual pauses of refused callers. */
 const demandPeriodMs = 2_000
 
-/** The unanswered requests of a gateway to one set. */
+/** A gateway's pending requests to one set. */
 export interface ObservedQueue {
   readonly requests: number
-  /** The number of users with such a request. */
+  /** The number of users with a pending request. */
   readonly users: number
-  /** The unanswered requests of the gateway to the other available sets. */
+  /** The number of the gateway's pending requests to the other available sets. */
   otherRequests(): number
   /** The time that the set needs to answer this number of requests. */
   drainMs(requests: number): number
@@ -78,12 +81,12 @@ export class OverloadDetector {
     this.#isOverloaded = isTooLong || this.#rises >= risesForOverload
   }
 
-  /** A connection was refused, and backs off for this long. */
+  /** Records that a connection was refused and will back off for `pauseMs`. */
   paused(pauseMs: number): void {
     this.#period.pausedMs += pauseMs
   }
 
-  /** Ends an overload if the demand of a whole period would have fitted into the queue. */
+  /** Leaves the overloaded state if a whole period's demand would have fitted in the queue. */
   tick(nowMs: number, passedMs: number): void {
     if (!this.#isOverloaded) return
     const period = this.#period
@@ -94,15 +97,14 @@ export class OverloadDetector {
     if (period.lengthMs < demandPeriodMs) return
     this.#period = emptyPeriod()
     // Users who wait for their responses have one request in flight. If the admitted users have
-    // more, they are working off a backlog, of which the slow start of their clients shows only a
-    // part.
+    // more, they are working off a backlog, which their clients' slow start partly hides.
     const requestsPerUser = period.userMs > 0 ? period.requestMs / period.userMs : 1
     const heldPerUser = requestsPerUser ** 2
     const demand = (period.requestMs + period.pausedMs * heldPerUser) / period.lengthMs
     const gatewayDemand = demand * (1 + period.otherMs / Math.max(period.requestMs, 1))
     if (gatewayDemand > burstRequests && this.#queue.drainMs(demand) > standingDelayMaxMs) return
     this.#isOverloaded = false
-    // The paused callers now return. If the queue grows beyond them, the estimate was wrong.
+    // The paused callers now return. If the queue outgrows their demand, the estimate was wrong.
     this.#highWaterMark = demand
     this.#rises = risesForOverload - 1
     this.#forgetAtMs = nowMs + forgetMs

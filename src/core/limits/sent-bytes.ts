@@ -2,12 +2,12 @@ import type { Budget } from './budget.ts'
 import { Limiter, type LimiterEnv, type LimiterOptions } from './limiter.ts'
 
 /**
- * Requests to handlers have an allowance of their own: the amount of `handlerWork`, and this much
- * for requests that are refused.
+ * Extra allowance for refused handler requests. Handler requests have a separate allowance, which
+ * is the `handlerWork` amount plus this.
  */
 const refusedBytesPerSecond = 2 * 1024 * 1024
 
-/** The two settings in bytes per second, which may change in place; 0 = no limit. */
+/** The per-user rates in bytes per second. They may be updated in place; 0 means no limit. */
 export interface SentRates {
   readonly userBytesPerSecond: number
   readonly userRequestBytesPerSecond: number
@@ -33,7 +33,10 @@ export class SentBytes {
     return this.#sent.of(uid)
   }
 
-  /** Charges a request to a handler to the allowance. False if the caller must charge `of(uid)`. */
+  /**
+   * Charges a handler request to the separate allowance. Returns false if that is used up, in which
+   * case the caller must charge `of(uid)`.
+   */
   takeAllowance(uid: string, costBytes: number): boolean {
     const allowance = this.#allowances.of(uid)
     if (!allowance.hasRoom) return false

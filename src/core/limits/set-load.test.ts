@@ -36,7 +36,7 @@ class LoadedGateway extends TransferHarness {
     return this.view.owner(this.view.slotOf(key))?.setId
   }
 
-  /** The first `users` take turns. Returns the number of forwarded messages. */
+  /** Sends messages round-robin from the first `users` users. Returns how many were forwarded. */
   offer(messages: number, users = this.users.length): number {
     for (let i = 0; i < messages; i++) {
       const { connId, session } = this.users[i % users]!
@@ -146,7 +146,7 @@ describe('the load of a set', () => {
   it('does not count the time at a hook as a queue', () => {
     const load = new SetLoad(0)
     const hookMs = 400
-    // Each tick of 10 ms has five messages, which the set answers at once after the hook.
+    // Five messages arrive per 10 ms tick. The set answers each as soon as the hook returns.
     for (let nowMs = 10; nowMs <= 20_000; nowMs += 10) {
       for (let i = 0; i < 5; i++) {
         load.entered(`u${nowMs + i}`)

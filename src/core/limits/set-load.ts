@@ -3,7 +3,7 @@ import { RoundTrip } from '#base/retry/round-trip.ts'
 import { emptyHash, extendHash, hashValue } from '#base/text-hash.ts'
 import { type ObservedQueue, OverloadDetector } from './overload-detector.ts'
 
-/** Queueing delays above which signals are dropped, and reads wait. */
+/** The queueing delays above which signals are dropped and reads are deferred, respectively. */
 const signalDelayMs = 25
 const deferDelayMs = 75
 /** The share of a standing queue that reads may fill at any delay, so that they do not starve. */
@@ -11,7 +11,7 @@ const deferrableShare = 1 / 8
 /** Delays above which an overloaded set refuses messages, for the lowest and highest `rankOf`. */
 const lowestRankDelayMs = 150
 const highestRankDelayMs = 300
-/** Each user passes through all ranks in this time. */
+/** The period in which each user's rank cycles through its whole range. */
 const rankPeriodMs = 10_000
 /** Below this many unanswered requests, nothing is refused and the capacity is not measured. */
 const shortQueue = 64
@@ -20,16 +20,17 @@ const shortQueue = 64
  * the set are fair, so further requests delay only that user.
  */
 const countedPerUser = 32
-/** Answers per millisecond, before any were measured. */
+/** The initial capacity estimate, in responses per millisecond. */
 const firstCapacity = 5
-/** The first measurement replaces that guess when it covers this time and these responses. */
+/** The minimum responses and duration before a measurement replaces the initial estimate. */
 const firstSampleAnswers = 16
 const firstSampleMs = 100
 /** Time constant of the capacity's moving average. */
 const averageMs = 1_000
 /**
- * A set without a response for this number of ticks, and for its usual round trip, is unavailable,
- * not overloaded. Ticks do not count the time in which this process was too busy to read answers.
+ * A set that is silent for this many ticks, and for its usual round-trip time, is considered
+ * unavailable rather than overloaded. Counting ticks excludes time in which this process was too
+ * busy to read responses.
  */
 const silentTicksMax = 10
 /**
@@ -41,14 +42,14 @@ const firstPauseMs = 125
 const repeatedPauseMaxMs = 1_000
 const pauseMaxMs = 10_000
 
-/** The messages of a connection to one set are refused for some time. */
+/** A period during which a connection's messages to one set are refused. */
 export interface Pause {
   readonly load: SetLoad
   readonly untilMs: number
   readonly backoffMs: number
 }
 
-/** The part of a connection that admission needs. */
+/** The part of a connection that admission control needs. */
 export interface Sender {
   readonly uid: string
   pause: Pause | undefined
@@ -68,17 +69,17 @@ export class SetLoad implements ObservedQueue {
   readonly roundTrip = new RoundTrip()
   readonly #allLoads: readonly SetLoad[]
   readonly #detector = new OverloadDetector(this)
-  /** The number of requests in the queue, of their users, and of the deferrable ones. */
+  /** The numbers of queued requests, users with queued requests, and deferrable requests. */
   requests = 0
   users = 0
   #deferrable = 0
-  /** Those requests, by user. */
+  /** The number of queued requests per user. */
   readonly #byUser = new Tally()
-  /** Their sum, with at most `countedPerUser` of each user. */
+  /** The queue length, counting at most `countedPerUser` requests per user. */
   #queued = 0
-  /** Answers per millisecond while the queue is not short. */
+  /** The estimated capacity in responses per millisecond, measured only while the queue is long. */
   #capacity = firstCapacity
-  /** The totals of the first `averageMs` with such a queue. */
+  /** The time and responses measured during the first `averageMs` with a long queue. */
   #measuredMs = 0
   #measuredAnswers = 0
   /** The number of responses since the last tick. */
@@ -89,7 +90,7 @@ export class SetLoad implements ObservedQueue {
   #tickedAtMs: number
   #silentTicks = 0
   #silentMs = 0
-  /** The end of the schedule over which the retries of refused connections are spread. */
+  /** The latest retry time handed out so far, used to stagger refused connections' retries. */
   #nextRetryAtMs = 0
 
   /** @param allLoads the loads of all sets at this gateway. */
@@ -135,8 +136,8 @@ export class SetLoad implements ObservedQueue {
   }
 
   /**
-   * 0 if a message is admitted, otherwise the time until its sender may retry. Until then all its
-   * messages are refused, because they could only be out of order.
+   * Returns 0 if a message is admitted, or else how long its sender must wait. Until then, all
+   * messages from that sender are refused, because they would be out of order.
    */
   retryAfterMs(sender: Sender, nowMs: number): number {
     const { pause } = sender
@@ -152,7 +153,7 @@ export class SetLoad implements ObservedQueue {
     if (leastRank <= 0 || leastRank <= rankOf(sender.uid, nowMs)) return 0
     const doubledMs = 2 * (pause?.backoffMs ?? 0)
     const backoffMs = Math.min(Math.max(doubledMs, firstPauseMs), repeatedPauseMaxMs)
-    // However many connections are refused, they return at half the capacity at most.
+    // Stagger the retries, so that refused connections return at no more than half the capacity.
     const nextRetryAtMs = Math.max(this.#nextRetryAtMs, nowMs) + 2 / this.#capacity
     this.#nextRetryAtMs = Math.min(nextRetryAtMs, nowMs + pauseMaxMs)
     const pauseMs = Math.ceil(Math.max(backoffMs, this.#nextRetryAtMs - nowMs))
@@ -161,7 +162,7 @@ export class SetLoad implements ObservedQueue {
     return pauseMs
   }
 
-  /** A request joins the queue. */
+  /** Records that a request joined the queue. */
   entered(uid: string, isDeferrable = false): void {
     const userRequests = this.#byUser.add(uid, 1)
     this.requests++
@@ -172,7 +173,7 @@ export class SetLoad implements ObservedQueue {
     if (this.#queued >= shortQueue) this.#wasLong = true
   }
 
-  /** A request has ended, or no longer waits for the capacity of the set. */
+  /** Records that a request finished, or is no longer waiting for the set's capacity. */
   left(uid: string, isDeferrable = false): void {
     const userRequests = this.#byUser.add(uid, -1)
     this.requests--
@@ -182,7 +183,7 @@ export class SetLoad implements ObservedQueue {
   }
 
   /**
-   * The set has answered any attempt.
+   * Records a response from the set, to any attempt of a request.
    * @param hookMs how long the request waited for the hook.
    */
   answered(hookMs = 0): void {
@@ -205,7 +206,10 @@ export class SetLoad implements ObservedQueue {
     this.#wasLong = this.#queued >= shortQueue
   }
 
-  /** Begins with a plain mean, because a moving average would take seconds to forget the guess. */
+  /**
+   * Updates the capacity estimate. Starts with a plain mean, because a moving average would take
+   * seconds to move away from the initial guess.
+   */
   #measureCapacity(passedMs: number): void {
     if (this.#measuredMs >= averageMs) {
       // One stall must not replace the whole average.

@@ -8,7 +8,7 @@ const heldPerFreePlace = 4
  */
 export class SharedPool {
   readonly #capacity: () => number
-  /** Keyed by tenant. */
+  /** The number of permits that each tenant holds. */
   readonly #held = new Map<string | undefined, number>()
   #used = 0
 
@@ -17,8 +17,10 @@ export class SharedPool {
   }
 
   /**
-   * Acquires a permit. Returns the function that releases it, or undefined if the tenant gets none.
-   * @param tenant undefined for the operator's own users, who may take any free permit.
+   * Acquires a permit. Returns the function that releases it, or undefined if none is available to
+   * the tenant.
+   * @param tenant the tenant's id, or undefined for the operator's own users, who may take any free
+   *   permit.
    */
   tryAcquire(tenant: string | undefined): (() => void) | undefined {
     const free = this.#capacity() - this.#used

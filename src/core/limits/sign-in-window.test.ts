@@ -7,7 +7,7 @@ interface Set {
   readonly perSecond: number
 }
 
-/** A storm at a set with one queue. Returns the metrics of its second half. */
+/** Simulates a sign-in storm against a set with one queue. Returns metrics for the second half. */
 function storm(window: SignInWindow, { usualMs, perSecond }: Set, fromMs: number, forMs: number) {
   let signIns = 0
   let slowestMs = 0

@@ -16,7 +16,10 @@ const baselinePeriodMs = 60_000
 /** After a late message, sign-ins proceed one at a time for at most this long. */
 const pauseMs = 250
 
-/** Whether a response is late. @param margins how many times the margin is allowed. */
+/**
+ * Whether a response is late.
+ * @param margins a multiplier for `lateMarginMs`.
+ */
 const isLate = (tookMs: number, { latencyMs }: Baseline, margins = 1): boolean =>
   tookMs > lateFactor * latencyMs + margins * lateMarginMs
 
@@ -37,13 +40,13 @@ export class SignInWindow {
   #round = { answers: 0, sumMs: 0 }
   #pausedUntilMs = 0
 
-  /** While the messages of connected users are late, sign-ins proceed one at a time. */
+  /** Returns the window size. It drops to 1 while connected users' messages are delayed. */
   sizeAt(nowMs: number): number {
     return nowMs < this.#pausedUntilMs ? 1 : Math.floor(this.#window.size)
   }
 
   /**
-   * Resets the window when no sign-in waits or is in progress, because the capacity may be
+   * Resets the window when no sign-in is queued or in progress, because the capacity may be
    * different in the next storm.
    */
   restart(): void {
@@ -52,7 +55,7 @@ export class SignInWindow {
   }
 
   /**
-   * The set has acknowledged a message.
+   * Records that the set acknowledged a message.
    * @param tookMs the latency, excluding time spent waiting for a hook.
    */
   messageAnswered(tookMs: number, nowMs: number): void {

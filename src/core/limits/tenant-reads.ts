@@ -1,12 +1,12 @@
 import { Limiter, type LimiterEnv } from './limiter.ts'
 import { noTenant, type TenantWork } from './tenant-work.ts'
 
-/** The reads that one tenant may have in progress at a gateway, or at the HTTP ports of a node. */
+/** The maximum concurrent reads per tenant at a gateway, or at a node's HTTP ports. */
 const readsPerTenant = 16
 
 /**
  * Limits the concurrent reads of each tenant while `TenantWork` applies. A read is charged only
- * when it ends, so a rate alone would let the many users of a tenant fill the queue of a set.
+ * when it ends, so a rate limit alone would let a tenant with many users fill a set's queue.
  */
 export class TenantReads {
   readonly #limiter: Limiter
@@ -18,8 +18,8 @@ export class TenantReads {
   }
 
   /**
-   * Starts a read now, or when earlier ones of its tenant have ended.
-   * @param start receives a function that it must call once, at the end of the read.
+   * Starts a read as soon as the tenant is below its concurrency limit.
+   * @param start starts the read. It must call `end` exactly once, when the read finishes.
    */
   run(tenant: string, start: (end: () => void) => void): void {
     if (tenant === noTenant || !this.#work?.rate) {

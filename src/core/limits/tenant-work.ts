@@ -25,13 +25,14 @@ import { limitTable } from './limit-table.ts'
 import { Limiter, type LimiterEnv } from './limiter.ts'
 
 /**
- * Stands for all users outside the tenants. Their activity makes the limit apply to the tenants,
- * but they have only their own limits: in most clusters they are all the users.
+ * The pseudo-tenant for all users outside any tenant. Their activity turns on the limit for real
+ * tenants. They themselves have only per-user limits, because in most clusters every user is in
+ * this group.
  */
 export const noTenant = ''
 
 const mib = 1024 * 1024
-/** The size of this window is the rate of each tenant, in bytes of work per second. */
+/** This window's size is the per-tenant rate limit, in bytes of work per second. */
 const rateRule: WindowRule = {
   first: 8 * mib,
   min: 1,
@@ -39,7 +40,7 @@ const rateRule: WindowRule = {
   increase: 0.05,
   decrease: 0.5
 }
-/** The work of one tenant in one event loop turn. */
+/** The maximum work per tenant in one event loop turn. */
 const turnCostBytes = 32 * 1024
 /** A tenant counts as active for this long after its last work. */
 const activeMs = 5_000
@@ -47,17 +48,17 @@ const activeMs = 5_000
 const roundMs = 100
 /** The interval of the timer whose lateness shows how long the event loop was blocked. */
 const probeMs = 4
-/** Timers are this late on an idle event loop too. */
+/** The timer lateness that is ignored, because it occurs even on an idle event loop. */
 const timerSlackMs = 1.5
 /** A round is congested if the event loop was blocked for more than this share of it. */
 const blockedShareMax = 0.2
 
 export interface TenantWorkOptions {
-  /** The lowest rate of a tenant, in bytes of work per second; 0 turns the limit off. */
+  /** The minimum rate guaranteed to a tenant, in bytes of work per second. 0 disables the limit. */
   guaranteedRate(): number
   /** The id of a user's tenant, or `noTenant`. */
   tenantOf(uid: string): string
-  /** Runs a function after a delay; for 0, in the next event loop turn. */
+  /** Runs a function after a delay, or in the next event loop turn if the delay is 0. */
   schedule(run: () => void, afterMs: number): void
 }
 
@@ -77,7 +78,7 @@ export class TenantWork {
   #round: { readonly startMs: number; blockedMs: number }
   /** When a tenant was last near or above the guaranteed rate, and its rate in that round. */
   #peak = { rate: 0, atMs: Number.NEGATIVE_INFINITY }
-  /** When the timer should run; undefined while there is none. */
+  /** When the probe timer is due, or undefined if it is not scheduled. */
   #probeDueMs: number | undefined
 
   constructor(env: LimiterEnv, options: TenantWorkOptions) {
@@ -97,14 +98,14 @@ export class TenantWork {
     return Math.max(this.#window.size, guaranteedRate)
   }
 
-  /** The budget for which the next work of a tenant must wait; undefined if it may start now. */
+  /** Returns the budget on which a tenant's work must queue, or undefined if it may start now. */
   queueOf(tenant: string): Budget | undefined {
     if (tenant === noTenant) return undefined
     const budget = this.#limiter.of(tenant)
     return budget.hasRoom && !budget.hasWaiters ? undefined : budget
   }
 
-  /** Charges work that is done. With 0 bytes, it only notes that the tenant is active. */
+  /** Charges for completed work. A charge of 0 bytes only marks the tenant as active. */
   charge(tenant: string, workBytes: number): void {
     const nowMs = this.#env.nowMs()
     const activity = getOrInsert(this.#active, tenant, newActivity)
@@ -162,8 +163,8 @@ export class TenantWork {
     const rateOf = (activity?: Activity) => ((activity?.roundBytes ?? 0) * 1_000) / elapsedMs
     if (this.#round.blockedMs > blockedShareMax * elapsedMs) window.congested()
     else window.succeeded(window.size < 2 * this.#peak.rate)
-    // A lower rate must benefit a lighter tenant. It would not if all are about equally busy, or if
-    // the users outside the tenants cause more of the load.
+    // Lower the rate only if that helps a lighter tenant. It does not help if all tenants are about
+    // equally busy, or if the users outside the tenants cause more of the load.
     const lightestRate = Math.min(...[...this.#active.values()].map(rateOf))
     const fairRate = Math.max(2 * lightestRate, rateOf(this.#active.get(noTenant)))
     window.resize(Math.max(window.size, fairRate, this.#options.guaranteedRate()))

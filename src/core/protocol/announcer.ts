@@ -7,11 +7,15 @@ import type { RoleEnv } from './role.ts'
 import type { TableView } from './table/table-view.ts'
 
 /**
- * Far above the sequence numbers of the process's roles, which share its boot id and start at 1.
+ * The first sequence number for announcements. It is far above the sequence numbers of the
+ * process's roles, which share its boot id and start at 1.
  */
 const firstSequence = 2 ** 47
 const leastWaitMs = 50
-/** Number of hints followed without a pause: two arbiters may each name the other as the leader. */
+/**
+ * The maximum number of leader hints followed without a pause. The limit is needed because two
+ * arbiters may each name the other as leader.
+ */
 const hintsFollowed = 3
 
 /** The arbiters of the table, or the configured ones while there is no table. */
@@ -44,8 +48,8 @@ export class Announcer {
   #acceptedMs = Number.NEGATIVE_INFINITY
 
   /**
-   * @param arbiters endpoints to try, as known now. @param makeAnnounce called for each
-   * announcement.
+   * @param arbiters returns the arbiter endpoints that are currently known.
+   * @param makeAnnounce builds the payload of each announcement.
    */
   constructor(
     env: RoleEnv,
@@ -69,15 +73,16 @@ export class Announcer {
   }
 
   /**
-   * An arbiter has recently accepted an announcement, so there is a leader that can change the
-   * table.
+   * Whether an arbiter recently accepted an announcement, which shows that there is a leader that
+   * can change the table.
    */
   get heard(): boolean {
     return this.#env.nowMs() - this.#acceptedMs <= 2 * this.#announceMs
   }
 
   /**
-   * The state of the process has changed: announces it immediately instead of at the next interval.
+   * Announces immediately instead of at the next interval. Call it when the process's state
+   * changes.
    */
   announceNow(): void {
     this.#followed = 0
@@ -85,8 +90,8 @@ export class Announcer {
   }
 
   /**
-   * True when `packet` was the response to the current announcement, or to an earlier one; it needs
-   * no other handling then.
+   * Returns true if `packet` responds to the current or an earlier announcement. Such a packet
+   * needs no further handling.
    */
   onPacket(packet: Packet): boolean {
     if (packet.kind !== 'ANNOUNCE_OK' && packet.kind !== 'ERROR') return false
@@ -156,8 +161,8 @@ export class Announcer {
   }
 
   /**
-   * All roles of a process announce themselves in the same turn, which wakes an arbiter once.
-   * Different processes are staggered.
+   * Schedules the next announcement. A process's roles all announce in the same event loop turn, so
+   * the arbiter wakes only once. Different processes are staggered.
    */
   #dueNext(): void {
     const { bootId } = this.#env

@@ -13,7 +13,7 @@ export type Rule<T> = (value: unknown, name: string) => T
 type Rules = Readonly<Record<string, Rule<unknown>>>
 type Checked<R extends Rules> = { readonly [K in keyof R]: ReturnType<R[K]> }
 
-/** Upper limit of Node.js timers. */
+/** The longest delay that Node.js timers support. */
 const maxTimerMs = 2 ** 31 - 1
 
 /**
@@ -64,7 +64,7 @@ export const uid: Rule<string> = (value, name) => {
   return value
 }
 
-/** An idempotency key of a message. */
+/** A message's idempotency key. */
 export const key: Rule<string> = text(1_024)
 
 export const session: Rule<string> = (value, name) => {
@@ -127,7 +127,10 @@ export function oneOf<T extends string>(values: readonly T[]): Rule<T> {
 
 const maxAddresses = 1_000
 
-/** A string in a given format. @param parse throws for any other text. */
+/**
+ * A string in a given format.
+ * @param parse must throw if the text is not in that format.
+ */
 export function parsed(form: string, parse: (text: string) => unknown): Rule<string> {
   return (value, name) => {
     if (typeof value !== 'string') throw invalid(name, form, value)
@@ -140,7 +143,10 @@ export function parsed(form: string, parse: (text: string) => unknown): Rule<str
   }
 }
 
-/** Addresses in a given format. @param parse throws for any other text. */
+/**
+ * Addresses in a given format.
+ * @param parse must throw if an address is not in that format.
+ */
 export function addresses(form: string, parse: (text: string) => unknown): Rule<string[]> {
   return list(parsed(form, parse), 1, maxAddresses)
 }

@@ -11,8 +11,9 @@ import type { TableKeeper } from './table/table-keeper.ts'
 import type { TableView } from './table/table-view.ts'
 
 /**
- * `stamp`: the table is attached to the next packet for a receiver that has reported an older epoch
- * · `always`: to every packet, for small clusters and to measure the savings of `stamp`.
+ * When the routing table is attached to packets. With `stamp`, it is attached once a receiver
+ * reports an older epoch. With `always`, it is attached to every packet, which suits small clusters
+ * and measures what `stamp` saves.
  */
 export type CarryMode = 'stamp' | 'always'
 
@@ -40,7 +41,7 @@ export class TableCarrier {
     return this.#shownEpoch
   }
 
-  /** Call it with the stamp of each received packet. */
+  /** Records the peer's epoch. Call it for every received packet. */
   onEpoch(epoch: number): void {
     if (epoch > this.#shownEpoch) this.#shownEpoch = epoch
   }
@@ -59,8 +60,9 @@ export class TableCarrier {
   }
 
   /**
-   * The attachment of the next packet, if any: this process's table, or a delta from the peer's
-   * epoch. A requested table is always complete, because the peer may have failed to apply a delta.
+   * Returns what to attach to the next packet, if anything: this process's table, or a delta from
+   * the peer's epoch. A requested table is always complete, because the peer may have failed to
+   * apply a delta.
    * @param view must be the keeper's current table, since the keeper computes the delta.
    */
   attachment(view: TableView): Buffer | undefined {

@@ -9,13 +9,14 @@ import type { Role } from './role.ts'
  */
 export interface ClientLinks {
   /**
-   * False when the packet was dropped: the connection is closed or its queue is over the soft
+   * Returns false if the packet was dropped: the connection is closed or its queue is over the soft
    * limit. Over the hard limit the driver closes the connection.
    */
   send(connId: number, packet: Packet): boolean
   /**
-   * Before this call the driver accepts only small frames and few bytes. Each call charges one
-   * CONNECT to `caller`, which then is charged for the traffic of the connection.
+   * Marks a connection as authenticated. Until then, the driver accepts only small frames and few
+   * bytes. Each call charges one CONNECT to `caller`, who also pays for the connection's later
+   * traffic.
    */
   authenticated(connId: number, caller: string): void
   /** Charges the caller for the work a message caused in the sets. The driver may throttle it. */

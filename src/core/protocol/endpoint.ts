@@ -11,16 +11,19 @@ export const arbiterEndpoint = (replicaId: number): EndpointId => `arbiter/${rep
 export const transferEndpoint = (id: string): EndpointId => `transfer/${id}`
 export const logicEndpoint = (id: string): EndpointId => `logic/${id}`
 export const entryEndpoint = (id: string): EndpointId => `entry/${id}`
-/** Each node has one observer. */
+/** The endpoint of a node's observer. */
 export const observerEndpoint = (nodeId: string): EndpointId => `observer/${nodeId}`
-/** Asks gateways for their load. Each node has one. */
+/** The per-node endpoint that asks gateways for their load. */
 export const balancerEndpoint = (nodeId: string): EndpointId => `balancer/${nodeId}`
-/** Asks other nodes for their control addresses. Each node has one. */
+/** The per-node endpoint that asks other nodes for their control addresses. */
 export const directoryEndpoint = (nodeId: string): EndpointId => `directory/${nodeId}`
-/** Sends push notifications. Each node with an entry point has one. */
+/** The endpoint that sends push notifications, on each node with an entry point. */
 export const pushEndpoint = (nodeId: string): EndpointId => `push/${nodeId}`
 
-/** Whether an endpoint id denotes an HTTP endpoint with handlers. Only a gateway has such names. */
+/**
+ * Whether an endpoint id denotes an HTTP endpoint with handlers. Such ids exist only within a
+ * gateway.
+ */
 export const isHttpEndpoint = (id: EndpointId): boolean => id.startsWith('endpoint/')
 
 /** A role in a process layout. */
@@ -81,11 +84,11 @@ export function isRouterOf(endpoint: EndpointId, setId: string): boolean {
   return endpoint.startsWith(`router/${setId}/`)
 }
 
-/** Undefined for an endpoint that has no permissions at a router. */
+/** Returns an endpoint's actor type, or undefined if it has no permissions at a router. */
 export function actorOf(endpoint: EndpointId): Actor | undefined {
   const slash = endpoint.indexOf('/')
   return slash < 0 ? undefined : actorByKind.get(endpoint.slice(0, slash))
 }
 
-/** Whether an endpoint is exempt from the limits of users. */
+/** Whether an endpoint is exempt from per-user limits. */
 export const isBackEnd = (endpoint: EndpointId): boolean => actorOf(endpoint) === 'backend'

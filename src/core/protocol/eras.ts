@@ -4,10 +4,10 @@ import { isSummary, messageKinds, plainHeader } from './packets/message-header.t
 
 /**
  * After the loss of a set, its slots are recovered from one replica (docs/internals/slot-moves.md).
- * It is then unknown which further messages of a session were acknowledged, as it is after the
- * restore of a backup. So the session continues in a new *era*: at a later multiple of this number,
- * with a message that says where the old era ended. Within an era msgids have no gap. No session
- * can reach this number of messages.
+ * As after restoring a backup, it is then unknown which later messages were acknowledged. So the
+ * session continues in a new *era*: at a later multiple of this number, with a message that says
+ * where the old era ended. Within an era msgids have no gap. No session can reach this number of
+ * messages.
  */
 export const eraMessages = 2 ** 32
 
@@ -17,26 +17,26 @@ export const eraMessages = 2 ** 32
  */
 export const breakType = 3
 
-/** The first msgid of the era after the one of `msgid`. */
+/** Returns the first msgid of the era that follows `msgid`'s era. */
 export function nextEra(msgid: number): number {
   return (Math.floor(msgid / eraMessages) + 1) * eraMessages
 }
 
 /**
- * The first message of an era.
- * @param era how often the session's slot was recovered.
- * @param after newest earlier message that was found. Later ones may have been acknowledged and
- * read.
+ * Builds the break message that starts an era.
+ * @param era how many times the session's slot has been recovered.
+ * @param after the msgid of the newest surviving message. Later messages may have been acknowledged
+ *   and read before they were lost.
  */
 export function breakMessage(era: number, after: number, atMs: number): Message {
   return breakAt(Math.max(era * eraMessages, nextEra(after)), after, atMs)
 }
 
 /**
- * The message after `cursor` if damage may have destroyed some: a break replaces each missing one,
- * so that readers of the session can continue.
- * @param found the first remaining message.
- * @param latest newest message that existed.
+ * Returns the message after `cursor`, or a break if that message was lost, so that readers can
+ * continue past damage.
+ * @param found the first surviving message after `cursor`.
+ * @param latest the msgid of the newest message that ever existed.
  */
 export function nextOrBreak(
   found: Message | undefined,
@@ -74,8 +74,8 @@ export function isGap(message: Message): boolean {
 }
 
 /**
- * A placeholder for messages that were meant for a device, but had left the routers before it could
- * get them. The device creates it for its own listener; it is never stored or sent.
+ * A placeholder for messages that were meant for a device, but were removed from the routers before
+ * it could fetch them. The device creates it for its own listener; it is never stored or sent.
  */
 export function missedRange(firstMsgid: number, lastMsgid: number): Message {
   const header = { ...plainHeader, kind: messageKinds.hidden }
@@ -104,14 +104,14 @@ export function isNext(message: Message, cursor: number): boolean {
   return isBreak(message) && cursor >= lastBefore(message)
 }
 
-/** The size of a gap. If it includes a break, the size of the part before that is unknown. */
+/** Counts the messages in a gap. Any part before a break is left out, as its size is unknown. */
 export function messagesIn({ from, to }: { readonly from: number; readonly to: number }): number {
   return Math.min(to - from, to % eraMessages) + 1
 }
 
 /**
  * Whether two messages with the same msgid come from different histories. A recall or a timer
- * erases the body of a message, but keeps its time.
+ * erases a message's body but keeps its timestamp.
  */
 export function differ(a: Message, b: Message): boolean {
   if (isGap(a) || isGap(b)) return false

@@ -6,9 +6,9 @@
 import { oldestLevel } from './table/feature-level.ts'
 
 export interface GroupSettings {
-  /** At most 128 bytes. If empty (the default), display the group name instead. */
+  /** The title, at most 128 bytes. If empty (the default), display the group name instead. */
   readonly title: string
-  /** At most 1,024 bytes. */
+  /** The group's description, at most 1,024 bytes. */
   readonly description: string
   /** Who may join without an invitation: nobody (default), anyone after approval, or anyone. */
   readonly joining: 'closed' | 'approval' | 'open'
@@ -40,7 +40,7 @@ export interface GroupSettings {
 /** An enum-valued setting. */
 export type GroupChoice = Exclude<keyof GroupSettings, 'title' | 'description'>
 
-/** The values of each choice, the default first. They never change after a release. */
+/** The allowed values of each choice, with the default first. Released values never change. */
 export const groupChoices: { readonly [K in GroupChoice]: readonly GroupSettings[K][] } = {
   joining: ['closed', 'approval', 'open'],
   history: ['joined', 'all'],
@@ -91,8 +91,8 @@ export const defaultGroupSettings = {
 } as GroupSettings
 
 /**
- * Who can read a group: only users whom it admits, any user who joins it, or
- * any user. With `cluster.isolateTenants`, these are only users of the group's tenant.
+ * Returns who can read a group: only admitted members, anyone who joins, or anyone. With
+ * `cluster.isolateTenants`, this is further limited to users in the group's tenant.
  */
 export function readersOf(
   { joining, history, reading, status }: GroupSettings,
@@ -102,7 +102,7 @@ export function readersOf(
   return history === 'all' && reading === 'anyone' ? 'anyone' : 'anyone who joins'
 }
 
-/** The feature level that a value needs. Infinite if this version does not know it. */
+/** Returns the feature level that a value requires, or Infinity if the value is unknown. */
 export function levelOfSetting(name: string, value: string): number {
   if (name === 'title' || name === 'description') return oldestLevel
   const choice = name as GroupChoice

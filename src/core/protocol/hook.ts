@@ -7,7 +7,7 @@ export interface HookedMessage {
   /** The id of the session, or the name of the room. */
   readonly place: string
   readonly uid: string
-  /** Empty in a room. */
+  /** The sender's device id. Empty for a room message. */
   readonly deviceId: string
   /** Together with `place`, `uid` and `deviceId`, identifies the message across retries. */
   readonly clientMsgId: number
@@ -52,11 +52,11 @@ export interface Rewrite {
   readonly type: number
   readonly body: Buffer
   readonly mentions: readonly string[]
-  /** The ids of the files that the new body names. */
+  /** The ids of the files that the new body references. */
   readonly files?: readonly string[] | undefined
 }
 
-/** An error refuses the message. */
+/** A hook's decision. An error means that the message is rejected. */
 export type HookVerdict = 'allow' | Rewrite | RingsetError
 
 /** The port through which a logic calls the configured hook: see docs/build/hooks.md. */
@@ -64,7 +64,9 @@ export interface Hook {
   /** Maximum concurrent hook calls per logic. */
   readonly concurrency: number
   wants(kind: HookedMessage['kind'] | 'field', uid: string): boolean
-  /** Calls `done` once, asynchronously as an input to the logic, no later than the timeout. */
+  /**
+   * Runs the hook. Calls `done` exactly once within the timeout, as a separate input to the logic.
+   */
   ask(message: HookedMessage, done: (verdict: HookVerdict) => void): void
 }
 
@@ -81,7 +83,7 @@ export class HookCalls {
     return this.#count === 0
   }
 
-  /** Returns RATE_LIMITED, or counts a call until `leave`. */
+  /** Counts a call until `leave` is called, or returns RATE_LIMITED if a limit is reached. */
   enter(uid: string, concurrency: number): RingsetError | undefined {
     const own = this.#byUser.get(uid) ?? 0
     if (own >= concurrency * userShare || this.#count >= concurrency) {

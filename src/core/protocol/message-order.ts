@@ -52,7 +52,7 @@ function writeOrder(w: ByteWriter, value: Record<keyof typeof fields, number>): 
  */
 export type MessageOrder = ValueOf<typeof orderRecord>
 
-/** `connSeq`: of the device's connection, added by the gateway; 0 for a back end. */
+/** `connSeq` identifies the device's connection, and is set by the gateway. 0 for a back end. */
 export type AppendOrder = ValueOf<typeof appendOrderRecord>
 
 /** Wire layout of `MessageOrder`. Messages without it are stored in arrival order. */

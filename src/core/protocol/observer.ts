@@ -47,7 +47,7 @@ export class Observer implements Role {
 
   /**
    * @param knownLevel the highest feature level that the node knows.
-   * @param description of the node, if it has a control interface.
+   * @param description the node's description, if it has a control interface.
    */
   constructor(
     env: RoleEnv,
@@ -174,7 +174,7 @@ export class Observer implements Role {
     this.#settle(from, payload.bootId)
   }
 
-  /** @param bootId undefined when no process is there. */
+  /** @param bootId the peer's boot id, or undefined if its process is not running. */
   #settle(peer: EndpointId, bootId: number | undefined): void {
     const probe = this.#probes.get(peer)
     this.#probes.delete(peer)

@@ -13,24 +13,23 @@ export interface RoleEnv extends Clock {
   nowMs(): number
   /** A fresh reading of the same clock, for time-sliced work. */
   runningMs(): number
-  /** Random at each start of the process; all roles of one process share it. */
+  /** A random id, generated at each process start and shared by all of the process's roles. */
   readonly bootId: number
   readonly random: Random
   readonly log: Log
   readonly metrics: Metrics
   /**
-   * Sends without waiting. False when the packet was certainly dropped (no known address, or the
-   * link's bounded queue is full). True guarantees nothing: a caller that needs a response waits
-   * for it with a deadline. The link fills in epoch and clusterTag.
+   * Sends without waiting. Returns false if the packet was certainly dropped (no known address, or
+   * the link's bounded queue is full). True guarantees nothing: a caller that needs a response
+   * waits for it with a deadline. The link fills in epoch and clusterTag.
    */
   send(to: EndpointId, packet: Packet): boolean
-  /** The process's newest routing table; `epoch` 0 while none is known. */
+  /** The process's newest routing table. Its `epoch` is 0 until a table is known. */
   table(): TableView
   /** Flushes the role again after `delayMs`, which may be less than a tick, even without input. */
   flushIn(delayMs: number): void
   /**
-   * CPU contention on this machine: the share, 0 to 1, of its runnable time in which this process
-   * waited for a CPU.
+   * CPU contention: the fraction of its runnable time that this process spent waiting for a CPU.
    */
   cpuWait(): number
   /**
@@ -38,7 +37,7 @@ export interface RoleEnv extends Clock {
    * do not wait long: see `LinkWindow`. Infinity without a link, and within this process.
    */
   windowBytes(to: EndpointId): number
-  /** The longer `RecurringLag` of this process and that of `peer`. */
+  /** The `RecurringLag` of this process or of `peer`, whichever is larger. */
   lagMs(peer: EndpointId): number
   /**
    * The `TenantWork` of the process. It may make the driver delay reading from a tenant's
@@ -61,25 +60,25 @@ export interface Role {
   /** Called once, before all other methods. */
   start(): void
   /**
-   * Called on each host tick (20 ms by default), late after stalls, never twice at the same time. A
-   * process without work skips ticks: see `TickPlan`.
+   * Called on each host tick (20 ms by default). Ticks may be late after a stall, but never come
+   * two at once. A process without work skips ticks: see `TickPlan`.
    */
   tick(): void
-  /** The part of `tick` that elections depend on. An idle process mostly calls only this one. */
+  /** The part of `tick` that elections depend on. An idle process mostly calls only this. */
   tickRaft?(): void
   /**
-   * The number of ticks until the next one that the role needs, if there is no input until then. A
-   * role without this method tolerates skipped ticks.
+   * How many ticks remain until the role next needs one, assuming no input. A role without this
+   * method tolerates skipped ticks.
    */
   ticksToNext?(): number
   onPacket(from: EndpointId, packet: Packet): void
   /**
-   * The process of `peer` became reachable or unreachable. `refused`: the connection closed and an
-   * immediate reconnect was refused, so the process has certainly stopped (evidence for a fast
-   * failover).
+   * Called when `peer`'s process becomes reachable or unreachable. `refused` is true if the
+   * connection closed and an immediate reconnect was refused, so the process has certainly stopped
+   * (evidence for a fast failover).
    */
   onPeer(peer: EndpointId, up: boolean, refused: boolean): void
-  /** A newer table was adopted; already visible in `env.table()`. */
+  /** Called after a newer table was adopted. `env.table()` already returns it. */
   onTable(): void
   flush(): void
   /**

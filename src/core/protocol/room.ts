@@ -3,7 +3,7 @@ import { checkContent } from './content/message-check.ts'
 import { type RoomMessage, roomLimits } from './packets/room-kinds.ts'
 import { isUid } from './session.ts'
 
-/** A smaller message is charged to rate limits as if its body had this size. */
+/** The minimum body size that a message is charged for in rate limits. */
 export const leastCostBytes = 512
 /** Estimated size of a message without its body. */
 const overheadBytes = 64
@@ -13,7 +13,7 @@ export function checkRoom(room: string): void {
   if (!isUid(room)) throw new RingsetError('BAD_ROOM', undefined, { room: room.slice(0, 80) })
 }
 
-/** Throws BAD_ROOM, BODY_TOO_LARGE, BAD_PACKET. */
+/** Validates a room message. Throws BAD_ROOM, BODY_TOO_LARGE or BAD_PACKET. */
 export function checkRoomMessage(message: { room: string; type: number; body: Buffer }): void {
   const { room, type, body } = message
   checkRoom(room)

@@ -38,12 +38,15 @@ export type SessionParts = { readonly routingKey: string } & (
 
 const p2pPrefix = 'p2p/'
 const groupPrefix = 'group/'
-/** Two uids of printable ASCII without `%` and `/`. They need no further check of their content. */
+/**
+ * Matches a session id with two printable ASCII uids without `%` or `/`. Their characters need no
+ * further validation.
+ */
 const plainPair = /^p2p\/[ -$&-.0-~]{1,64}\/[ -$&-.0-~]{1,64}$/
 
 /**
- * The id of the direct conversation, in any order: `p2p/` + both uids, sorted by UTF-16 code units,
- * `%` and `/` escaped.
+ * Returns the id of two users' direct conversation, regardless of argument order. It is `p2p/`
+ * followed by both uids, sorted by UTF-16 code units, with `%` and `/` escaped.
  */
 export function p2pSession(a: string, b: string): string {
   checkUid(a)
@@ -52,8 +55,8 @@ export function p2pSession(a: string, b: string): string {
 }
 
 /**
- * The id of the conversation of a group: `group/` + its name, `%` and `/` escaped. A name has the
- * form of a uid. Throws BAD_SESSION.
+ * Returns a group's session id: `group/` followed by its name, with `%` and `/` escaped. The name
+ * must follow the rules for a uid. Throws BAD_SESSION.
  */
 export function groupSession(name: string): string {
   if (isUid(name)) return groupPrefix + escapeUid(name)
@@ -61,7 +64,7 @@ export function groupSession(name: string): string {
   throw new RingsetError('BAD_SESSION', text, { group: String(name).slice(0, 80) })
 }
 
-/** Whether a valid session id is that of a group. */
+/** Whether a valid session id belongs to a group. */
 export function isGroup(session: string): boolean {
   return session.startsWith(groupPrefix)
 }
@@ -74,8 +77,9 @@ export function parseSession(session: string): SessionParts {
 }
 
 /**
- * Like `parseSession`, but undefined for a malformed id: thousands of exceptions are slow. The
- * result is not cached, because a look-up in a large cache costs as much as parsing a plain id.
+ * Like `parseSession`, but returns undefined for a malformed id, because throwing thousands of
+ * exceptions is slow. The result is not cached, because a look-up in a large cache costs as much as
+ * parsing a plain id.
  */
 export function readSession(session: string): SessionParts | undefined {
   if (!plainPair.test(session)) return readEscapedSession(session)
@@ -90,14 +94,14 @@ export function isSession(session: string): boolean {
   return session.slice(p2pPrefix.length, slash) <= session.slice(slash + 1)
 }
 
-/** The `routingKey` of `readSession`. */
+/** Like `readSession`, but returns only the `routingKey`. */
 export function routingKeyOf(session: string): string | undefined {
   if (!plainPair.test(session)) return readEscapedSession(session)?.routingKey
   const slash = session.indexOf('/', p2pPrefix.length)
   return homeOfPair(session, session.slice(p2pPrefix.length, slash), session.slice(slash + 1))
 }
 
-/** The position of a user among the two members of a valid session id; −1 for others. */
+/** Returns a user's index among the two members in a valid session id, or −1 for a non-member. */
 export function memberIndexOf(session: string, uid: string): number {
   if (!session.startsWith(p2pPrefix)) return -1
   const name = uid.includes('%') || uid.includes('/') ? escapeUid(uid) : uid

@@ -1,15 +1,15 @@
 import { crc32OfString } from '#base/crc32.ts'
 
 /**
- * The sessions that a list of cursors covers. 0: only the listed ones. 1: all sessions of the user.
- * 2 and above: a subset, numbered as in a binary heap: 2 and 3 are the halves, 4 and 5 those of 2,
- * and so on. The bits after the highest bit of a share are the first bits of the CRC-32 of its
- * session ids.
+ * A *share* identifies the sessions that a cursor list covers. Share 0 is only the listed sessions,
+ * and 1 is all of the user's sessions. Higher shares are subsets, numbered as in a binary heap: 2
+ * and 3 are the halves of 1, 4 and 5 the halves of 2, and so on. A session is in a share if the
+ * CRC-32 of its id starts with the bits that follow the share's highest set bit.
  */
 export const wholeShare = 1
 export const shareMax = 0x7fff_ffff
 
-/** @param share 1 to `shareMax` */
+/** @param share a share number from 1 to `shareMax`. */
 export function isInShare(share: number, session: string): boolean {
   const bits = 31 - Math.clz32(share)
   return bits === 0 || crc32OfString(session) >>> (32 - bits) === share - 2 ** bits

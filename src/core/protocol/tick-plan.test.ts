@@ -4,7 +4,7 @@ import { TickPlan } from './tick-plan.ts'
 
 const tickMs = 20
 
-/** A role that tolerates this many skipped ticks, minus one. */
+/** Creates a role that tolerates `ticksToNext() - 1` skipped ticks. */
 function rolesWith(ticksToNext: () => number): Role[] {
   return [
     {
@@ -38,7 +38,7 @@ describe('the ticks of a process', () => {
     expect(plan.schedule(1_000, follower)).toBe(95)
     plan.ticked()
     plan.received('RAFT')
-    // Until 1,140 ms: the third multiple of a tick from now on.
+    // The pause lasts until 1,140 ms, the third tick boundary from now.
     expect(
       plan.schedule(
         1_095,

@@ -1,12 +1,12 @@
 import type { KindName } from './packets/kinds.ts'
 import type { Role } from './role.ts'
 
-/** After work, no tick is skipped for this long: retries and deadlines of that work need them. */
+/** How long after any work no ticks are skipped, so that its retries and deadlines fire on time. */
 const busyMs = 1_000
 /**
- * Longest pause between two ticks; Raft would drop the ticks of a longer one. It
- * exceeds the usual interval of heartbeats, so that the tick of a follower joins the turn in which
- * the heartbeat arrives.
+ * The longest pause between ticks. Raft would drop ticks after a longer pause. It exceeds the usual
+ * heartbeat interval, so that a follower can tick in the same event loop turn in which a heartbeat
+ * arrives.
  */
 const pauseMaxMs = 95
 /**
@@ -42,10 +42,10 @@ export class TickPlan {
   #busyTicks = 0
   /** When the next tick is due. */
   dueMs = 0
-  /** Ticks before `dueMs` are skipped. */
+  /** Whether ticks are being skipped until `dueMs`. */
   pausing = false
 
-  /** @param announceMs the interval of announcements, which need full ticks. */
+  /** @param announceMs the announcement interval. Announcements are sent only on full ticks. */
   constructor(tickMs: number, announceMs: number) {
     this.#tickMs = tickMs
     this.#wholeTickMs = announceMs >= 2 * wholeTickMs ? wholeTickMs : tickMs
@@ -69,8 +69,8 @@ export class TickPlan {
   }
 
   /**
-   * Call it once for each tick. True: all roles get `tick`. False: only `tickRaft` is due. All idle
-   * processes of a machine run their full ticks at the same times.
+   * Call it once per tick. Returns true if all roles must get `tick`, or false if only `tickRaft`
+   * is due. All idle processes of a machine run their full ticks at the same times.
    */
   isWhole(nowMs: number): boolean {
     const period = Math.floor((nowMs + this.#tickMs / 2) / this.#wholeTickMs)
@@ -79,14 +79,15 @@ export class TickPlan {
     return isNew || !this.isIdle
   }
 
-  /** No role has had work for a second. */
+  /** Whether all roles have been without work for a second. */
   get isIdle(): boolean {
     return this.#busyTicks === 0
   }
 
   /**
-   * Call it after a tick, and while `pausing` after each turn, which may have made the next tick
-   * due earlier. @returns the delay until it, or undefined when the previous time is still valid.
+   * Schedules the next tick. Call it after each tick. While `pausing`, also call it after each
+   * event loop turn, which may have brought the next tick forward.
+   * @returns the delay until the next tick, or undefined if the previous schedule still applies.
    */
   schedule(nowMs: number, roles: Iterable<Role>): number | undefined {
     const waitMs = this.#waitMs(nowMs, roles)
@@ -96,7 +97,7 @@ export class TickPlan {
     return waitMs
   }
 
-  /** Whether the next tick should join the current turn, instead of waking the process soon. */
+  /** Whether to run the next tick in the current turn, to avoid waking the process again soon. */
   joins(nowMs: number): boolean {
     return this.pausing && this.dueMs - nowMs < pauseMaxMs / 2
   }

@@ -7,13 +7,13 @@ import { isUid } from './session.ts'
  */
 export const tokenLayout = 'rs1'
 
-/** The unverified uid of a token, even in a later format (`rs2` …); otherwise undefined. */
+/** Returns a token's unverified uid, or undefined. Also works for later formats (`rs2` …). */
 export function claimedUid(token: string): string | undefined {
   const parts = token.split('.')
   return parts.length >= 4 && /^rs\d+$/.test(parts[0]!) ? readUid(parts[1]!) : undefined
 }
 
-/** Undefined unless the base64url text contains a valid uid. */
+/** Decodes a base64url uid. Returns undefined if it is invalid. */
 export function readUid(part: string): string | undefined {
   let binary: string
   try {

@@ -151,7 +151,7 @@ function decodesOrRefuses(bytes: Buffer): boolean {
   }
 }
 
-/** The branch of the sender, and the flag of its lineage. */
+/** The size of the sender's branch id and the lineage flag. */
 const trailerBytes = 7
 
 describe('Raft codec', () => {

@@ -183,7 +183,7 @@ function readAppend(
   const commit = head.varint()
   const reader = new ByteReader(platformBytes.copyOf(input, head.position, input.length))
   const count = reader.varint()
-  // An entry takes at least three bytes. The check prevents a huge allocation for a false count.
+  // An entry takes at least three bytes. The check prevents a huge allocation for a bogus count.
   if (count > reader.remaining / 3)
     throw badRaftBytes('the entry count exceeds the message size', { count })
   if (prevIndex + count > Number.MAX_SAFE_INTEGER) throw badRaftBytes('an index exceeds 53 bits')

@@ -41,8 +41,8 @@ export function campaign(state: RaftState): void {
 }
 
 /**
- * The leader asks this replica to take over: no pre-vote, and voters grant the vote even if they
- * have a leader.
+ * Handles the leader's request to take over. Skips the pre-vote, and forces voters to respond even
+ * if they have a leader.
  */
 export function handleTimeoutNow(state: RaftState): void {
   if (state.role === 'leader') return
@@ -53,8 +53,8 @@ export function handleTimeoutNow(state: RaftState): void {
 }
 
 /**
- * Continues a hand-over that has waited for a membership to take effect. The core calls this after
- * entries were applied.
+ * Continues a hand-over that was waiting for a membership change to take effect. The core calls
+ * this after entries were applied.
  */
 export function resumeCampaign(state: RaftState): void {
   if (!state.campaignWhenApplied || hasUnappliedChange(state)) return
@@ -189,14 +189,14 @@ function becomeLeader(state: RaftState): void {
       member.active = true
     }
   }
-  // Some entry of the log may be a membership change that is not applied yet.
+  // Any entry in the log may be an unapplied membership change.
   state.pendingChange = lastIndex
   state.termStart = appendOwn(state, entryKinds.noop, state.branchEntry())
   countOwnDisk(state)
 }
 
 /**
- * Whether there was a message from the leader within the election timeout. Such a leader is
+ * Whether this replica has heard from the leader within the election timeout. Such a leader is
  * protected from candidates (§4.2.3).
  */
 function hasActiveLeader(state: RaftState): boolean {
@@ -266,7 +266,8 @@ function replacesCandidate({ config, role, term }: RaftState, request: VoteReque
 
 /**
  * Two pre-candidates that grant each other's request would split the vote, so the one with the
- * higher id abandons its round. It does so once per term: the other one may be unable to win.
+ * higher id abandons its round. It yields only once per term, because the other pre-candidate may
+ * be unable to win.
  */
 function yieldPreVote(state: RaftState, { from, term }: VoteRequest): void {
   if (state.role !== 'preCandidate' || from > state.id || term <= state.yieldedTerm) return
@@ -310,9 +311,9 @@ export function handleVoteAnswer(state: RaftState, answer: VoteAnswer): void {
 }
 
 /**
- * The leader is known to have stopped: vote for others immediately, and campaign after
- * `afterTicks`. A message from the leader reverses this. A replica that detected it earlier may
- * have sent its pre-vote already; it gets the response now, and time to use it.
+ * Called when the leader is known to have stopped. This replica votes for others immediately, and
+ * campaigns after `afterTicks`. A message from the leader reverses this. If a peer noticed the
+ * failure first and has already sent its pre-vote, it is answered now and given time to win.
  */
 export function forgetLeader(state: RaftState, afterTicks: number): void {
   if (state.role !== 'follower') return

@@ -15,13 +15,13 @@ export interface EvacuationPorts {
 const handOverWithinMs = 3_000
 /** Delay between followers' attempts to depose a drained leader, which avoids split votes. */
 const staggerMs = 1_000
-/** The leader refuses proposals during a hand-over, so it pauses after one that has failed. */
+/** The pause after a failed hand-over, since the leader refuses proposals during each attempt. */
 const handOverPauseMs = 2_000
-/** Each attempt doubles the time before the next one, up to this factor. */
+/** The maximum backoff factor. The delay doubles with each attempt. */
 const backoffMax = 32
 /** Earlier attempts are forgotten after this time without a drained leader. */
 const forgetAfterMs = 10_000
-/** The election timeout of a drained replica is this much longer, so that others campaign first. */
+/** The election timeout multiplier for a drained replica, so that others campaign first. */
 const drainedTimeoutFactor = 3
 
 /**
@@ -42,7 +42,7 @@ export class Evacuation {
     this.#ports = ports
   }
 
-  /** The factor that lengthens the election timeout of this replica while it does not lead. */
+  /** The multiplier for this replica's election timeout while it is not the leader. */
   get timeoutFactor(): number {
     return this.#ports.isDrained(this.#ports.id) ? drainedTimeoutFactor : 1
   }
@@ -52,7 +52,7 @@ export class Evacuation {
     else this.#unreachable.add(id)
   }
 
-  /** The position of this replica when `voters` campaign in turn. Drained ones are last. */
+  /** This replica's position in the order in which `voters` campaign. Drained voters go last. */
   rankAmong(voters: readonly ReplicaId[]): number {
     const { id, isDrained } = this.#ports
     return voters.toSorted((a, b) => Number(isDrained(a)) - Number(isDrained(b))).indexOf(id)
@@ -72,7 +72,7 @@ export class Evacuation {
 
   /**
    * Moves the leadership away from a drained leader when that is due.
-   * @param isReluctant this replica should not lead, for any reason.
+   * @param isReluctant true if this replica should avoid leadership, for any reason.
    */
   tick(nowMs: number, leader: ReplicaId, isReluctant: boolean): void {
     const { id, isDrained, raft } = this.#ports
@@ -122,7 +122,7 @@ export class Evacuation {
    * lack entries. A follower that refused its vote for that reason campaigns at once, so that the
    * group does not wait for an election timeout.
    *
-   * @param ledBefore this replica was the leader before the message.
+   * @param ledBefore whether this replica was the leader before the message.
    */
   stepped(message: RaftMessage, ledBefore: boolean): void {
     if (message.type !== 'vote' || !message.force || ledBefore) return

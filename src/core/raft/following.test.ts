@@ -6,10 +6,7 @@ const leader = { from: 2, to: 1, term: 3 } as const
 const heartbeat: RaftMessage = { type: 'heartbeat', ...leader, commit: 7, round: 0 }
 const empty = { type: 'append', ...leader, commit: 7, entries: [] } as const
 
-/**
- * Replica 1 acknowledged entries 5 to 7 of term 3 to its leader; then its disk returned to its
- * earlier state.
- */
+/** Replica 1 acknowledged entries 5 to 7 of term 3 to its leader; then its disk was rolled back. */
 describe.each([true, false])(
   'a follower whose disk has lost synced writes (noticed: %s)',
   quarantined => {

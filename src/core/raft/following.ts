@@ -128,7 +128,8 @@ export function handleHeartbeat(state: RaftState, message: MessageOf<'heartbeat'
     from: state.id,
     to: message.from,
     term: state.term,
-    // An amnesiac replica may have forgotten a promise to another leader, so it confirms no round.
+    // An amnesiac replica may have forgotten a promise to another leader, so it does not
+    // acknowledge read rounds.
     round: state.quarantine?.amnesiac === true ? 0 : message.round,
     quarantined: state.quarantine !== undefined,
     reluctant: state.reluctant,

@@ -41,7 +41,7 @@ export function continueHandOver(state: RaftState, target: Progress): void {
   sendTimeoutNow(state, target.id)
 }
 
-/** The candidate that lacks the fewest entries, preferably one that accepts leadership. */
+/** Returns the most up-to-date candidate, preferring those that are willing to lead. */
 export function bestOf<T extends { readonly match: number; readonly willing: boolean }>(
   fit: readonly T[]
 ): T | undefined {

@@ -116,7 +116,7 @@ describe('Raft log', () => {
     }
     log.stableTo(acks[0]!)
     expect(log.stableIndex).toBe(1)
-    // Not the last write, but the last that truncated: entry 2 is durable.
+    // This is the last write that truncated, though not the last overall, so entry 2 is durable.
     log.stableTo(acks[1]!)
     expect(log.stableIndex).toBe(2)
     log.stableTo(acks[2]!)

@@ -27,15 +27,15 @@ interface LogWrite {
 export class RaftLog {
   readonly #reader: LogReader
   #unstable: LogEntry[] = []
-  /** The lowest index whose stored entries the next `take` replaces; 0 = none. */
+  /** The index from which the next `take` truncates the stored entries, or 0 for no truncation. */
   #truncateFrom = 0
   lastIndex: number
   lastTerm: number
   stableIndex: number
   sequence = 0
   /**
-   * The sequence number of the first write whose acknowledgement counts. Earlier writes had entries
-   * that a leader has replaced since.
+   * The sequence number of the first write whose acknowledgement counts. Earlier writes contained
+   * entries that a leader has since replaced.
    */
   #trustedFrom = 0
   commit: number
@@ -97,8 +97,8 @@ export class RaftLog {
   }
 
   /**
-   * The entries from an index on, at least one if there is one. The result may end early, at the
-   * boundary between the store and the tail.
+   * Returns the entries starting at `from`, up to `maxBytes` but at least one if any exist. The
+   * result may end early, at the boundary between the store and the tail.
    */
   entries(from: number, maxBytes: number): readonly LogEntry[] {
     if (from > this.lastIndex) return []
@@ -130,8 +130,8 @@ export class RaftLog {
   }
 
   /**
-   * Adds the entries of a leader; the first follows a matching one. Only a conflict truncates the
-   * log (§3.5): a late or repeated append must not remove newer entries.
+   * Merges entries from a leader. The entry that precedes them must already match. Only a conflict
+   * truncates the log (§3.5): a late or repeated append must not remove newer entries.
    */
   merge(entries: readonly LogEntry[]): void {
     let at = 0
@@ -172,7 +172,7 @@ export class RaftLog {
     return this.#unstable.length > 0 || this.#truncateFrom > 0
   }
 
-  /** Whether the next `take` replaces entries that the store has. */
+  /** Whether the next `take` replaces entries that are already stored. */
   get replaces(): boolean {
     return this.#truncateFrom > 0
   }
@@ -249,7 +249,7 @@ export class RaftLog {
     if (index > this.applied) this.applied = index
   }
 
-  /** Restarts the log after the last entry of a snapshot that has replaced it. */
+  /** Resets the log after a snapshot was installed, so that it continues after `index`. */
   restore(index: number, term: number): void {
     assert(index >= this.commit, 'an installed snapshot is not older than the commit index', {
       index,

@@ -46,7 +46,7 @@ function leader(more: Partial<RaftStatus> = {}): RaftStatus {
   }
 }
 
-/** `code: text` of the refusal. */
+/** Returns the refusal that `ask` throws, formatted as `code: text`. */
 function refusal(ask: () => unknown): string {
   try {
     ask()

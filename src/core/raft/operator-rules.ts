@@ -52,8 +52,8 @@ export function withLearner(status: RaftStatus, id: ReplicaId): MembershipTarget
 }
 
 /**
- * Returns the membership with the learner `id` promoted to voter; undefined when it is already one.
- * Throws NOT_LEADER, REPLICA_UNKNOWN, REPLICA_DOWN, REPLICA_QUARANTINED, REPLICA_BEHIND,
+ * Returns the membership with the learner `id` promoted to voter; undefined when it is already a
+ * voter. Throws NOT_LEADER, REPLICA_UNKNOWN, REPLICA_DOWN, REPLICA_QUARANTINED, REPLICA_BEHIND,
  * QUORUM_AT_RISK, CHANGE_PENDING.
  */
 export function withVoter(status: RaftStatus, id: ReplicaId): MembershipTarget | undefined {
@@ -156,7 +156,7 @@ function isVoter({ membership }: RaftStatus, id: ReplicaId): boolean {
 export interface Successor {
   readonly id: ReplicaId
   readonly match: number
-  /** The replica accepts leadership (it is not `reluctant`). */
+  /** Whether the replica is willing to lead, that is, not `reluctant`. */
   readonly willing: boolean
 }
 
@@ -168,7 +168,7 @@ export function handOverTarget(status: RaftStatus): ReplicaId | undefined {
   return status.handingOverTo || fittest(status)?.id
 }
 
-/** Another voter that is reachable and undamaged, preferably one that accepts leadership. */
+/** Picks another voter that is reachable and undamaged, preferring those willing to lead. */
 export function fittest(status: RaftStatus): Successor | undefined {
   const { id: own, lastIndex, progress } = status
   const fit = progress.filter(({ id }) => id !== own && isVoter(status, id) && isFit(status, id))

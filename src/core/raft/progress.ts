@@ -117,17 +117,17 @@ export class Progress {
   next = 1
   state: ProgressState = 'probe'
   /**
-   * In the state `probe`: an append is sent and not answered yet, so the leader sends no further
-   * entries.
+   * In the `probe` state, whether an append is awaiting its response. The leader sends no further
+   * entries until then.
    */
   probeSent = false
   /**
-   * The leader must send the member an append, even one without entries. The response to a
+   * Whether the leader must send the member an append, even one without entries. The response to a
    * heartbeat sets this if the member lacks entries that were sent. If those were lost, the member
    * rejects the new append, and the leader sends them again.
    */
   verify = false
-  /** The member has sent a message in this term, within the check-quorum interval. */
+  /** Whether the member has been heard from in this term, within the check-quorum interval. */
   active = false
   /**
    * The ticks since the last message from the member, or since the term began. Only a leader counts
@@ -145,29 +145,28 @@ export class Progress {
    */
   sentBeforeHeartbeat = 0
   /**
-   * The highest commit index that was sent to the member. A higher one may need an append without
-   * entries.
+   * The highest commit index sent to the member. Announcing a newer one may take an empty append.
    */
   sentCommit = 0
   /** The highest round of linearizable reads that the member has answered: see `Reads`. */
   round = 0
-  /** The member reported in this term that it accepts leadership. */
+  /** Whether the member has reported in this term that it is willing to lead. */
   willing = false
-  /** The member reported in this term that files on its disk are damaged. */
+  /** Whether the member has reported damaged files in this term. */
   damaged = false
   /**
-   * The member's log failed its checks at startup. The member stores what it acknowledges, but does
-   * not count toward a quorum until it has caught up: see quarantine.ts.
+   * Whether the member's log failed its checks at startup. The member stores what it acknowledges,
+   * but does not count toward a quorum until it has caught up: see quarantine.ts.
    */
   quarantined = false
   /**
-   * The member may have lost all data. It counts again once it has this entry, which was appended
-   * after the loss became known.
+   * If the member may have lost all its data, the index that it must reach to count toward a quorum
+   * again. That entry was appended after the loss became known.
    */
   healIndex = 0
   /**
-   * The token of the member's request that the leader answers once the other members have committed
-   * `healIndex`; 0 = none.
+   * The token of the member's pending heal request, or 0. The leader responds once the other
+   * members have committed `healIndex`.
    */
   healToken = 0
 
@@ -178,7 +177,7 @@ export class Progress {
 
   /**
    * Forgets all that is known about the member, at the start of a term.
-   * @param next the first guess: the index after the leader's last entry.
+   * @param next the initial guess for `next`, which is the index after the leader's last entry.
    */
   reset(next: number): void {
     this.match = 0
@@ -213,8 +212,8 @@ export class Progress {
   }
 
   /**
-   * Stops counting the member, because its log is damaged: entries that it has acknowledged may be
-   * lost.
+   * Excludes the member from quorums, because its log is damaged: entries that it has acknowledged
+   * may be lost.
    */
   quarantine(): void {
     this.quarantined = true

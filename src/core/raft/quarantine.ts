@@ -55,9 +55,7 @@ export function handleReadIndexAnswer(
   leaveQuarantine(state)
 }
 
-/**
- * Ends the quarantine once all entries up to the index of the read are committed and durable here.
- */
+/** Ends the quarantine once all entries up to the read index are committed and durable here. */
 export function leaveQuarantine(state: RaftState): void {
   const { quarantine, log } = state
   if (quarantine === undefined || quarantine.target === 0) return

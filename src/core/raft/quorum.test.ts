@@ -4,7 +4,7 @@ import { jointValue, jointVote, majorityValue, majorityVote } from './quorum.ts'
 
 const identity = (value: number): number => value
 
-/** A simple implementation: sort, and take the value that a majority has. */
+/** A reference implementation: sorts the values, and picks the highest that a majority reached. */
 function naiveMajority(values: readonly number[]): number {
   if (values.length === 0) return Number.POSITIVE_INFINITY
   const sorted = [...values].sort((a, b) => b - a)

@@ -53,7 +53,9 @@ export interface Ready {
   }
   readonly now: readonly RaftMessage[]
   readonly afterAppend: readonly RaftMessage[]
-  /** The entries to apply: they are committed and durable here, and no earlier Ready had them. */
+  /**
+   * The entries to apply: they are committed and durable here, and no earlier Ready contained them.
+   */
   readonly committed: readonly LogEntry[]
   /** Confirmed reads: linearizable once everything up to `index` is applied. */
   readonly reads: readonly { readonly token: number; readonly index: number }[]
@@ -88,14 +90,16 @@ export interface RaftStatus {
   readonly stableIndex: number
   readonly membership: Membership
   readonly quarantined: boolean
-  /** The log and rows are damaged and were moved aside. The indexes here describe that copy. */
+  /**
+   * True if the log and rows are damaged and were moved aside. The indexes then describe that copy.
+   */
   readonly damaged?: boolean
-  /** The leader permits this replica to replace its damaged files. */
+  /** Whether the leader permits this replica to replace its damaged files. */
   readonly mayRepair?: boolean
   readonly handingOverTo: ReplicaId
-  /** A membership change is in the log and not applied yet, or the group is in the joint state. */
+  /** Whether a membership change is still unapplied, or the group is in joint consensus. */
   readonly changing: boolean
-  /** The state of each member. Only a leader has it. */
+  /** Each member's replication progress. Only a leader tracks it. */
   readonly progress: readonly {
     readonly id: ReplicaId
     readonly match: number
@@ -103,12 +107,12 @@ export interface RaftStatus {
     readonly state: 'probe' | 'replicate' | 'snapshot'
     readonly active: boolean
     /**
-     * The member has sent a message within the check-quorum interval. At the start of a term, all
-     * members count as reachable.
+     * Whether the member has sent a message within the check-quorum interval. At the start of a
+     * term, all members count as reachable.
      */
     readonly reachable: boolean
     readonly quarantined: boolean
-    /** The member reported in this term that it accepts leadership. */
+    /** Whether the member has reported in this term that it is willing to lead. */
     readonly willing: boolean
   }[]
 }
@@ -143,7 +147,8 @@ export interface RaftConfig {
 }
 
 /**
- * The core without I/O; `Raft` in raft.ts implements it. `step` takes messages, `tick` takes time.
+ * The core without I/O; `Raft` in raft.ts implements it. Messages enter through `step`, and time
+ * through `tick`.
  */
 export interface RaftCore {
   /**
@@ -152,21 +157,19 @@ export interface RaftCore {
    * for all its groups together. Without it, they are sent every `heartbeatTicks`.
    */
   tick(heartbeatDue?: boolean): void
-  /**
-   * The number of ticks until the next action that may be due, if no message arrives until then.
-   */
+  /** The number of ticks until the next action may be due, assuming that no message arrives. */
   ticksToNext(): number
   /** Ticks that have elapsed but that `tick` has not processed yet. */
   set lateTicks(lateTicks: number)
   /** Multiplies the timeouts after which this replica campaigns or steps down. Default: 1. */
   set timeoutFactor(factor: number)
   /**
-   * Processes a message from a peer. A message that violates the protocol is dropped, and a leader
-   * of its term steps down.
+   * Processes a message from a peer. A message that violates the protocol is dropped, and this
+   * replica steps down if it is the leader of that message's term.
    * @returns the violated rule, if any.
    */
   step(message: RaftMessage): string | undefined
-  /** Appends one normal entry per item. The first gets `index`. */
+  /** Appends one normal entry per item. Returns the index and term of the first entry. */
   propose(data: readonly Buffer[]): { readonly index: number; readonly term: number } | Refusal
   /**
    * Starts a membership change. It is joint when it affects more than one voter; the leader then
@@ -189,7 +192,7 @@ export interface RaftCore {
    * repair them.
    */
   set damaged(damaged: boolean)
-  /** Campaigns now (tests, single-replica groups). */
+  /** Starts an election immediately. Used by tests and single-replica groups. */
   campaign(): void
   /**
    * Campaigns without a pre-vote, and the voters respond even if they have a leader. It deposes
@@ -197,8 +200,8 @@ export interface RaftCore {
    */
   replaceLeader(): void
   /**
-   * There is evidence that the leader has stopped: forgets it, so that this replica votes, and
-   * campaigns (pre-vote first) after `afterTicks`.
+   * Call it when there is evidence that the leader has stopped. This replica becomes free to vote,
+   * and starts a pre-vote after `afterTicks`.
    */
   forgetLeader(afterTicks: number): void
   /**
@@ -207,15 +210,15 @@ export interface RaftCore {
    */
   sendToAll(): void
   reportUnreachable(peer: ReplicaId): void
-  /** Limits the bytes of the unanswered appends to each follower, within `maxInflightBytes`. */
+  /** Limits the bytes in flight to each follower. `maxInflightBytes` still applies. */
   setWindows(windowBytes: (peer: ReplicaId) => number): void
   /**
-   * The group is abandoned, and this replica provides its remaining data: all entries of its log
-   * count as committed, whether other replicas have them or not. Call it repeatedly while entries
-   * are being written to the disk. The core must get no more ticks and messages.
+   * Abandons the group, so that this replica's data can be salvaged. All entries in its log count
+   * as committed, whether other replicas have them or not. Call it repeatedly while entries are
+   * being written to the disk. The core must get no more ticks and messages.
    */
   abandon(): void
-  /** The highest index that `peer` acknowledged to this leader; 0 when it does not lead. */
+  /** The highest index that `peer` has acknowledged, or 0 if this replica is not the leader. */
   acknowledged(peer: ReplicaId): number
   /** Lets this replica participate, once its peers confirm that it has not lost state. */
   trust(): void
@@ -224,10 +227,7 @@ export interface RaftCore {
    * count toward a quorum until a leader has healed it.
    */
   distrust(): void
-  /**
-   * The transmission of a snapshot to `peer` ended; `ok` = the peer reported that it is installed
-   * at `index`.
-   */
+  /** Reports that a snapshot transfer ended. `ok` is true if `peer` installed it at `index`. */
   reportSnapshot(peer: ReplicaId, ok: boolean, index: number): void
   /**
    * Whether the host should install this snapshot. It should not if everything in it is committed
@@ -236,13 +236,13 @@ export interface RaftCore {
    * `finishInstall`. No message may be stepped between `finishInstall` and `restored`.
    */
   needsSnapshot(meta: SnapshotMeta): boolean
-  /** A snapshot was installed here and is durable: the log now starts after `meta.index`. */
+  /** Reports that a snapshot is installed and durable. The log now starts after `meta.index`. */
   restored(meta: SnapshotMeta): void
   hasReady(): boolean
   ready(): Ready
   appended(ack: AppendAck): void
   applied(index: number, membership?: Membership): void
-  /** The store dropped entries below `index`. */
+  /** Reports that the store dropped the entries below `index`. */
   compacted(index: number): void
   status(): RaftStatus
 }

@@ -106,7 +106,7 @@ describe('election timer', () => {
 
 describe('votes', () => {
   it('go to a log that is as new, by term first (3)', () => {
-    // voter's log, candidate's last term and index, granted
+    // Columns: the voter's log, the candidate's last term and index, and whether it gets the vote.
     const table: [number[], number, number, boolean][] = [
       [[], 0, 0, true],
       [[1], 1, 1, true],

@@ -82,8 +82,8 @@ import {
 const heartbeatsMissed = 2
 
 /**
- * The number of ticks until the next action that may be due, if no message arrives until then. The
- * host may skip the intervening ticks, and process them afterwards.
+ * The number of ticks until the next action may be due, assuming that no message arrives. The host
+ * may skip the intervening ticks, and process them afterwards.
  */
 function ticksToNext(state: RaftState): number {
   const { config, membership, others } = state
@@ -99,7 +99,7 @@ function ticksToNext(state: RaftState): number {
 }
 
 /**
- * The rule of Raft that a message violates, if any. Only a faulty peer, or one from a forked
+ * Returns the Raft rule that a message violates, if any. Only a faulty peer, or one from a forked
  * history, sends such a message. It is rejected here so that it cannot reach an assertion.
  */
 function violatedRule(state: RaftState, message: RaftMessage): string | undefined {
@@ -137,7 +137,7 @@ export class Raft implements RaftCore {
 
   /**
    * Starts a replica as a follower.
-   * @param log must include entries as soon as `ready()` has returned them.
+   * @param log the stored log. It must include entries as soon as `ready()` has returned them.
    */
   constructor(config: RaftConfig, initial: RaftInitial, log: LogReader, random: Random) {
     this.#state = new RaftState(config, initial, log, random)
@@ -158,8 +158,8 @@ export class Raft implements RaftCore {
     if (state.elapsed >= state.checkQuorumTicks) {
       state.elapsed = 0
       leaveHungDisk(state)
-      // Measure again which followers are fastest, by sending all of them their entries at once.
-      // One that gets only batches could otherwise never show that it has become faster.
+      // Measure again which followers are fastest, by sending all of them their entries at once. A
+      // follower that gets only batches could otherwise never show that it has become faster.
       sendToAll(state)
     }
     const { checkQuorumTicks } = state
@@ -194,7 +194,7 @@ export class Raft implements RaftCore {
       if (message.term === state.term || this.#learnTerm(state, message))
         this.#dispatch(state, message)
     } else if (state.role === 'leader' && message.term === state.term) {
-      // This term may have another leader, so this one must stop acknowledging writes.
+      // This term may have another leader, so this replica must stop acknowledging writes.
       state.becomeFollower(state.term, 0)
     }
     return rule
@@ -426,7 +426,7 @@ export class Raft implements RaftCore {
     state.gatedAnswer = undefined
     membershipApplied(state, meta.membership)
     if (state.leader !== 0) {
-      // Committed entries are equal to the leader's log, so this is a normal acknowledgement.
+      // Committed entries always match the leader's log, so this is a normal acknowledgement.
       state.answerTo = state.leader
       state.answerIndex = meta.index
       state.verifiedIndex = meta.index

@@ -25,10 +25,10 @@ export interface ConfirmedRead {
 }
 
 /**
- * ReadIndex (§6.4) by rounds: reads that arrive together share the leader's next round number,
- * which its heartbeats carry. Answers to round r from a majority confirm all reads of rounds ≤ r.
- * The leader chooses the number and never repeats it within a term, so a late response to an
- * earlier round cannot confirm a later read.
+ * Implements ReadIndex (§6.4) in rounds. Reads that arrive together share the leader's next round
+ * number, which its heartbeats carry. Answers to round r from a majority confirm all reads of
+ * rounds ≤ r. The leader chooses the number and never repeats it within a term, so a late response
+ * to an earlier round cannot confirm a later read.
  */
 export class Reads {
   #round = 0
@@ -58,7 +58,7 @@ export class Reads {
   }
 
   /**
-   * Starts a round for all waiting reads. `index`: the leader's commit index, which includes an
+   * Starts a round for all waiting reads. `index` is the leader's commit index, which must cover an
    * entry of its own term.
    */
   open(index: number): void {

@@ -36,7 +36,10 @@ type Mutable<T> = { -readonly [Key in keyof T]: T[Key] }
 export class ReadyBuilder {
   readonly #state: RaftState
   #handedHardState: HardState
-  /** The last write with a new term or vote: no message may be sent until it is durable. */
+  /**
+   * The sequence number of the last write that changed the term or vote. No message may be sent
+   * until that write is durable.
+   */
   #identitySequence = 0
   #acknowledged = 0
   #reported: { role: Role; leader: ReplicaId; term: number }

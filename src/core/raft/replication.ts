@@ -41,8 +41,8 @@ export function appendOwn(state: RaftState, kind: EntryKind, data: Buffer): numb
 }
 
 /**
- * Sends each follower what is due: entries while its window has room, else the commit index if it
- * does not know it.
+ * Sends each follower entries while its window has room, or else the commit index if the follower
+ * does not know it yet.
  */
 export function pump(state: RaftState): void {
   state.pumpDue = false
@@ -154,7 +154,7 @@ export function broadcastHeartbeat(state: RaftState): void {
   const round = state.reads.round
   state.heartbeatElapsed = 0
   for (const member of state.others) {
-    // A heartbeat has no check of the log, so its commit index must not exceed `match`: the rest of
+    // A heartbeat does no log matching, so its commit index must not exceed `match`: the rest of
     // the follower's log may come from another leader.
     const commit = Math.min(member.match, log.commit)
     member.sentCommit = Math.max(member.sentCommit, commit)
@@ -188,7 +188,7 @@ export function advanceCommit(state: RaftState): void {
   }
 }
 
-/** Durable entries of the leader count like a follower's acknowledgement. */
+/** Counts the leader's own durable entries like a follower's acknowledgement. */
 export function countOwnDisk(state: RaftState): void {
   const own = state.progress.get(state.id)
   if (own === undefined) return
@@ -205,8 +205,8 @@ export function confirmReads(state: RaftState): void {
 }
 
 /**
- * Whether there were messages from a majority of each half, including this leader, within the
- * check-quorum interval.
+ * Whether the leader has heard from a quorum, counting itself, within the check-quorum interval. In
+ * joint consensus, both halves need a majority.
  */
 export function quorumHeard(state: RaftState): boolean {
   const { checkQuorumTicks } = state
@@ -232,8 +232,8 @@ function recordAnswer(state: RaftState, member: Progress, quarantined: boolean):
 }
 
 /**
- * The member reports that it is not quarantined. If it may have lost all data, it counts once it
- * has the entries up to `healIndex`.
+ * Handles a member's report that it is not quarantined. If it may have lost all data, it counts
+ * toward a quorum only once it has the entries up to `healIndex`.
  */
 function endQuarantine(state: RaftState, member: Progress): void {
   if (!member.quarantined || member.match < member.healIndex) return
@@ -261,7 +261,7 @@ export function readForPeer(state: RaftState, request: MessageOf<'readIndex'>): 
     return
   }
   // Reuse the entry of an earlier request only while it is uncommitted. Its commit must come after
-  // this request, to prove that this replica still leads.
+  // this request, to prove that this replica is still the leader.
   if (member.healIndex <= state.log.commit) {
     member.healIndex = appendOwn(state, entryKinds.noop, noData)
   }
@@ -357,8 +357,7 @@ export function reportSnapshot(
     state.pumpDue = true
   } else {
     member.becomeProbe(member.match + 1)
-    // The next heartbeat answer triggers a retry: an immediate one would loop on a link that has
-    // just failed.
+    // Wait for the next heartbeat response. Retrying now would spin on a link that just failed.
     member.probeSent = true
   }
 }

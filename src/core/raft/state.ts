@@ -16,7 +16,7 @@ import type {
 
 /** The replica that may repair its data now: see replica/repair-turns.ts. */
 interface RepairTurn {
-  /** The replica whose turn it is; 0 = none. */
+  /** The replica that may repair its data, or 0 for none. */
   readonly replica: number
   ticks: number
 }
@@ -29,28 +29,28 @@ export interface RaftInitial {
   /** The membership as of `applied`. */
   readonly membership: Membership
   /**
-   * The log has failed its checks. The replica does not vote or campaign, and its acknowledgements
-   * do not count, until a leader has healed it.
+   * True if the log failed its checks. The replica does not vote or campaign, and its
+   * acknowledgements do not count, until a leader has healed it.
    */
   readonly quarantined: boolean
-  /** Term and vote are unreliable too: the replica may have forgotten a promise. */
+  /** True if the term and vote are unreliable too, so the replica may have forgotten a vote. */
   readonly amnesiac?: boolean
   /** Returns the data of the no-op with which a leader begins its term. Default: none. */
   readonly branchEntry?: () => Buffer
 }
 
 /**
- * Recovery of a damaged replica: a read through the leader, then all entries up to its index on
- * disk.
+ * The state of a damaged replica's recovery. The replica gets a read index from the leader, and
+ * then waits until all entries up to that index are on its disk.
  */
 interface Quarantine {
   /** Token of the pending read; 0 = none. */
   token: number
   /** The ticks since the pending read was sent. */
   ticks: number
-  /** The replica has caught up when it has this index; 0 while the leader has not answered. */
+  /** The index that the replica must reach to have caught up, or 0 until the leader responds. */
   target: number
-  /** Term and vote may be lost, so even heartbeat responses are not counted. */
+  /** True if the term and vote may be lost. Even heartbeat responses then do not count. */
   readonly amnesiac: boolean
 }
 
@@ -58,16 +58,15 @@ interface DiskCheck {
   readonly stableIndex: number
   readonly lastIndex: number
   /**
-   * The number of checks in a row in which the other replicas had more entries than this same
-   * `stableIndex`.
+   * The number of consecutive checks in which `stableIndex` was stuck behind the other replicas.
    */
   readonly behindChecks: number
-  /** The other replicas have committed an entry within the interval in which it was appended. */
+  /** Whether the other replicas committed an entry within the interval in which it was appended. */
   readonly areOthersFast: boolean
 }
 
 /**
- * The state of one replica in memory, and the few changes that all rules need. The rules are
+ * A replica's in-memory state, and the few state transitions that all rules share. The rules are
  * functions over it, one file per topic. It is private to `src/core/raft`.
  */
 export class RaftState {
@@ -78,14 +77,13 @@ export class RaftState {
   readonly branchEntry: () => Buffer
   readonly reads = new Reads()
 
-  /** This replica should avoid leadership, and reports it to the leader. */
+  /** Whether this replica should avoid leadership. It reports this to the leader. */
   reluctant = false
   /**
-   * Files on this replica's disk are damaged, and it requests the leader's permission to repair
-   * them.
+   * Whether this replica has damaged files, and is asking the leader for permission to repair them.
    */
   damaged = false
-  /** The leader has permitted this replica to repair its files. */
+  /** Whether the leader has permitted this replica to repair its files. */
   mayRepair = false
 
   role: Role = 'follower'
@@ -103,14 +101,14 @@ export class RaftState {
    * The progress of each voter of either half, and of each learner. Only a leader keeps it current.
    */
   progress = new Map<ReplicaId, Progress>()
-  /** The values of `progress`, without that of this replica. */
+  /** The values of `progress`, excluding this replica. */
   others: Progress[] = []
   voters: Progress[] = []
   outgoing: Progress[] = []
 
   /**
-   * Ticks since the last message from the leader or the last granted vote. While leading: since the
-   * last local disk check.
+   * Ticks since the last message from the leader or the last granted vote. On a leader, ticks since
+   * the last local disk check.
    */
   elapsed = 0
   /** Ticks that the host has skipped: their time has passed, and they will be processed later. */
@@ -130,14 +128,14 @@ export class RaftState {
   termVotes: Map<ReplicaId, boolean> | undefined
   /** The last term in which this replica gave up its pre-vote for another: see `yieldPreVote`. */
   yieldedTerm = 0
-  /** The write that makes the vote of this replica durable; 0 = none pending. */
+  /** The sequence number of the pending write of this replica's vote, or 0 if there is none. */
   voteSequence = 0
   /**
    * A pre-vote request that was ignored because of a recent message from the leader, which has sent
    * nothing since.
    */
   heldPreVote: VoteRequest | undefined
-  /** A timeoutNow arrived while a committed membership was not applied yet. */
+  /** Whether a timeoutNow arrived while a committed membership change was still unapplied. */
   campaignWhenApplied = false
 
   /** Index of the no-op that opened this leader's term. */
@@ -145,15 +143,15 @@ export class RaftState {
   /** No membership change may be proposed before this index is applied. */
   pendingChange = 0
   uncommittedBytes = 0
-  /** The repair turn that this leader gives its followers. */
+  /** Which follower this leader currently allows to repair its data. */
   repairTurn: RepairTurn = { replica: 0, ticks: 0 }
   handOverTo: ReplicaId = 0
   handOverElapsed = 0
-  /** What the last call of `leaveHungDisk` has found. Only a leader has it. */
+  /** The result of the last `leaveHungDisk` check. Only set on a leader. */
   diskCheck: DiskCheck | undefined
-  /** Spare followers get the entries up to this index now. */
+  /** The index up to which entries are released to spare followers. */
   batchIndex = 0
-  /** A follower may need entries or a commit index, so the next Ready must call `pump`. */
+  /** Set if a follower may need entries or a commit index, so the next Ready must call `pump`. */
   pumpDue = false
 
   /**
@@ -164,17 +162,14 @@ export class RaftState {
    * Messages that may be sent only when all writes up to now are durable, such as acknowledgements.
    */
   gated: RaftMessage[] = []
-  /** Up to this index the log is known to match that of this term's leader. */
+  /** The index up to which the log is known to match the current leader's log. */
   verifiedIndex = 0
   /**
-   * The leader of an accepted append that is not answered yet: one response covers all appends of a
-   * turn. 0 = none.
+   * The leader that is owed an append response, or 0. One response covers all appends of a turn.
    */
   answerTo: ReplicaId = 0
   answerIndex = 0
-  /**
-   * The newest response that waits or waited for the disk: while it waits, it need not be repeated.
-   */
+  /** The latest response that was held for a disk write. No duplicate is sent while it is held. */
   gatedAnswer: MessageOf<'appendAnswer'> | undefined
   confirmed: ConfirmedRead[] = []
   dropped: number[] = []
@@ -249,8 +244,8 @@ export class RaftState {
 
   /**
    * Restarts the election timer after a round without a winner. The wait is short and random,
-   * because the long one has passed already. It doubles with every election, up to the long one.
-   * Otherwise votes that wait for slow disks would always arrive too late.
+   * because a full election timeout has already passed. It doubles with every election, up to the
+   * full timeout. Otherwise votes that wait for slow disks would always arrive too late.
    */
   restartLostRoundTimer(): void {
     const { recampaignTicks, electionTicks } = this.config

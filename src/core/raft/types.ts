@@ -5,7 +5,7 @@
 
 import type { LogLineage } from './lineage/lineage.ts'
 
-/** A member of one group: 1–255, never re-used. 0 = none. */
+/** A replica's id within its Raft group, from 1 to 255. Ids are never reused. 0 means none. */
 export type ReplicaId = number
 
 export const entryKinds = { normal: 0, noop: 1, config: 2 } as const
@@ -16,16 +16,16 @@ export interface LogEntry {
   readonly term: number
   readonly kind: EntryKind
   /**
-   * The content of the entry: opaque bytes, for `config` an encoded `Membership`, and for a `noop`
-   * nothing or the id of a new branch. It never changes, and the log owns it, so it must not be a
-   * view of a socket's buffer.
+   * The entry's payload. It is opaque for a normal entry, an encoded `Membership` for `config`, and
+   * empty or a new branch's id for a `noop`. It never changes, and the log owns it, so it must not
+   * be a view of a socket's buffer.
    */
   readonly data: Buffer
 }
 
 export interface HardState {
   readonly term: number
-  /** The replica that got this replica's vote in `term`; 0 = none. */
+  /** The candidate that this replica voted for in `term`, or 0 if it has not voted. */
   readonly vote: ReplicaId
   readonly commit: number
 }
@@ -43,7 +43,7 @@ export interface MembershipTarget {
   readonly learners: readonly ReplicaId[]
 }
 
-/** Identifies a state: everything up to `index` applied, under `membership`. */
+/** Identifies a snapshot by its last applied entry and the membership at that point. */
 export interface SnapshotMeta {
   readonly index: number
   readonly term: number
@@ -56,9 +56,9 @@ export type RaftMessage =
       type: 'preVote' | 'vote'
       lastIndex: number
       lastTerm: number
-      /** The election follows a hand-over, so voters grant the vote even if they have a leader. */
+      /** True after a hand-over, so that voters grant the vote even if they have a leader. */
       force: boolean
-      /** Commit index of the sender, for receivers that have the entry. */
+      /** The sender's commit index. Receivers that have this entry adopt it. */
       commit: number
       commitTerm: number
     } & Addressed)
@@ -86,24 +86,26 @@ export type RaftMessage =
       index: number
       hintIndex: number
       hintTerm: number
-      /** The sender's log failed its checks: it gets entries but is excluded from quorums. */
+      /**
+       * True if the sender's log failed its checks. It gets entries but is excluded from quorums.
+       */
       quarantined: boolean
     } & Addressed)
   | ({
       type: 'heartbeat'
       commit: number
-      /** ReadIndex round, a counter of the leader. */
+      /** The leader's current ReadIndex round number. */
       round: number
-      /** The receiver may replace its damaged files now. */
+      /** Whether the receiver may replace its damaged files now. */
       mayRepair?: boolean
     } & Addressed)
   | ({
       type: 'heartbeatAnswer'
       round: number
       quarantined: boolean
-      /** The sender should avoid leadership: prefer others in a hand-over. */
+      /** True if the sender should avoid leadership, so that a hand-over prefers others. */
       reluctant: boolean
-      /** Files on the sender's disk are damaged; it waits for permission to repair them. */
+      /** True if the sender has damaged files, and is waiting for permission to repair them. */
       damaged?: boolean
     } & Addressed)
   | ({
@@ -121,7 +123,7 @@ export type RaftMessage =
       snapshotId: number
       /** The chunk that the follower expects next. −1 asks the leader to start again. */
       nextChunk: number
-      /** The whole snapshot is installed and durable. */
+      /** Whether the whole snapshot is installed and durable. */
       installed: boolean
       index: number
     } & Addressed)
@@ -130,7 +132,9 @@ export type RaftMessage =
   | ({
       type: 'readIndex'
       token: number
-      /** The sender may also have lost its term and vote: none of its responses count. */
+      /**
+       * True if the sender may also have lost its term and vote, so none of its responses count.
+       */
       amnesiac: boolean
     } & Addressed)
   | ({ type: 'readIndexAnswer'; token: number; index: number } & Addressed)
@@ -149,7 +153,7 @@ export type RaftMessage =
       type: 'claimAnswer'
       token: number
       verdict: Verdict
-      /** The latest durable state of the claimant that the answering replica knows. */
+      /** The claimant's latest durable state, as far as the responding replica knows. */
       evidence: DurableMark
       /** The standing of the answering replica. */
       standing: Standing
@@ -159,19 +163,19 @@ export type RaftMessage =
     } & Addressed)
 
 /**
- * What a replica reports about itself. `new`: it has never taken part, or has lost everything.
- * `returning`: it has started and does not participate yet. `member`: it participates. `waiting`:
- * only a leader can heal it.
+ * What a replica reports about itself. A `new` replica has never participated, or has lost
+ * everything. A `returning` replica has started but is not participating yet. A `member` is
+ * participating. A `waiting` replica must be healed by a leader first.
  */
 export const standings = ['new', 'returning', 'member', 'waiting'] as const
 export type Standing = (typeof standings)[number]
 
-/** What another replica knows about a claim. `unknown`: it cannot decide. */
+/** A peer's verdict on a claim. `unknown` means that the peer cannot decide. */
 export const verdicts = ['unknown', 'sound', 'lost'] as const
 export type Verdict = (typeof verdicts)[number]
 
 /**
- * The durable state of a replica. It only increases, so a replica that returns with an older one
+ * The durable state of a replica. It only increases, so a replica that returns with an older state
  * has lost data.
  */
 export interface DurableMark {
@@ -188,11 +192,12 @@ export interface StandingRecord {
   /** A random number that changes when this replica loses its data. */
   readonly incarnation: number
   /**
-   * The replica participates: it was present when the group was founded, or a leader has healed it.
+   * Whether the replica participates, because it was present when the group was founded, or a
+   * leader has healed it.
    */
   readonly member: boolean
   readonly peers: readonly PeerRecord[]
-  /** The peers whose logs have diverged from this one: see `LineageGuard`. Missing: none. */
+  /** The peers whose logs have diverged from the local log, if any: see `LineageGuard`. */
   readonly rivals?: readonly ReplicaId[]
 }
 
@@ -203,7 +208,7 @@ export interface Founder {
 
 export interface PeerRecord extends DurableMark {
   readonly id: ReplicaId
-  /** The incarnation of the replica at the founding; 0 if it did not participate in that. */
+  /** The replica's incarnation at the founding, or 0 if it was not a founder. */
   readonly incarnation: number
 }
 
@@ -217,7 +222,7 @@ export interface Addressed {
   lineage?: LogLineage
 }
 
-/** Whether only a leader sends such a message, and its receiver follows that leader. */
+/** Whether only leaders send this type of message, so that the receiver follows its sender. */
 export function isFromLeader({ type }: RaftMessage): boolean {
   return type === 'append' || type === 'heartbeat' || type === 'snapshot'
 }

@@ -1,19 +1,22 @@
 export interface Distribution {
   readonly count: number
   readonly mean: number
-  /** Estimated from buckets whose bounds double, so it is too high by a factor of at most two. */
+  /** The median, estimated from power-of-two buckets, so it may be up to twice too high. */
   readonly p50: number
   readonly p99: number
   readonly max: number
 }
 
 const lowestPower = -7
-/** 2^-7 … 2^24: from fractions of a millisecond to hours, and from single items to millions. */
+/**
+ * The bucket bounds, 2^-7 to 2^24. They cover fractions of a millisecond to hours, and single items
+ * to millions.
+ */
 const bounds: readonly number[] = Array.from({ length: 32 }, (_, i) => 2 ** (i + lowestPower))
 
 /**
- * A histogram whose bucket bounds double. The last bucket has no upper bound. Values below 0 count
- * as the smallest.
+ * A histogram with power-of-two bucket bounds. The last bucket is unbounded, and negative values go
+ * into the first.
  */
 export class Buckets {
   readonly #counts = new Float64Array(bounds.length + 1)
@@ -33,7 +36,7 @@ export class Buckets {
     return [...this.#counts]
   }
 
-  /** Adds the `counts` of other buckets. Each of their values counts as its upper bound. */
+  /** Merges another histogram's `counts`. Each value is treated as its bucket's upper bound. */
   add(counts: readonly number[]): void {
     for (const [i, count] of counts.slice(0, this.#counts.length).entries()) {
       if (count === 0) continue

@@ -10,7 +10,7 @@ export interface Queued<T> {
   next: Queued<T> | undefined
 }
 
-/** The items of one key. The flows with items form a ring, in the order of their turns. */
+/** The queued items for one key. Non-empty flows form a ring, in round-robin order. */
 class Flow<T> {
   readonly key: string
   first: Queued<T> | undefined
@@ -35,10 +35,10 @@ export class FairQueue<T> {
   #cost = 0
   readonly #quantum: number
   readonly #flows = new SmallMap<string, Flow<T>>()
-  /** The flow whose turn it is. */
+  /** The flow that is currently being served. */
   #current: Flow<T> | undefined
 
-  /** @param quantum cost that a key may take per turn; an item above it waits for several turns. */
+  /** @param quantum the cost allowed per key and round. A costlier item waits several rounds. */
   constructor(quantum: number) {
     this.#quantum = quantum
   }
@@ -48,7 +48,7 @@ export class FairQueue<T> {
     return this.#size
   }
 
-  /** Cost of all items. */
+  /** The total cost of the queued items. */
   get cost(): number {
     return this.#cost
   }
@@ -74,7 +74,7 @@ export class FairQueue<T> {
     return queued
   }
 
-  /** False if the item has already left the queue. */
+  /** Removes an item. Returns false if it has already left the queue. */
   remove(queued: Queued<T>): boolean {
     const { flow, previous, next, cost } = queued
     if (flow === undefined) return false
@@ -82,7 +82,7 @@ export class FairQueue<T> {
     else previous.next = next
     if (next === undefined) flow.last = previous
     else next.previous = previous
-    // An old-generation item would keep all later ones from being garbage collected.
+    // Unlink it: a removed item in the GC's old generation would keep all later items alive.
     queued.flow = queued.previous = queued.next = undefined
     flow.cost -= cost
     this.#cost -= cost
@@ -101,7 +101,7 @@ export class FairQueue<T> {
     return item
   }
 
-  /** The next item. */
+  /** Returns the next item without removing it. */
   peek(): T | undefined {
     let flow = this.#current
     if (flow === undefined) return undefined
@@ -110,7 +110,7 @@ export class FairQueue<T> {
     return flow.first!.item
   }
 
-  /** A new flow is served last. */
+  /** Adds a flow at the end of the round-robin order. */
   #addFlow(key: string): Flow<T> {
     const flow = new Flow<T>(key, this.#quantum)
     this.#flows.set(key, flow)

@@ -27,7 +27,7 @@ export class LinkedSet<T> {
     return this.#first === undefined
   }
 
-  /** An item that is in the set keeps its place. */
+  /** Appends an item. If it is already in the set, it keeps its position. */
   add(link: Link<T>): void {
     if (link.isListed) return
     link.isListed = true
@@ -37,7 +37,7 @@ export class LinkedSet<T> {
     this.#last = link
   }
 
-  /** False if the item was not in the set. */
+  /** Removes an item. Returns false if it was not in the set. */
   delete(link: Link<T>): boolean {
     if (!link.isListed) return false
     const { previous, next } = link

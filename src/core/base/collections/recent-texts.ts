@@ -5,13 +5,13 @@ const textBytesMax = 48
 const places = 8_192
 
 /**
- * Decoded ids, in a direct-mapped cache. A process reads the ids of a message in several packets
- * and log entries. A text from the cache needs neither memory nor a new hash for look-ups in a
- * `Map`. A collision costs only the decoding.
+ * A direct-mapped cache of decoded ids. A process reads the same ids from several packets and log
+ * entries. A cached string needs no allocation, and no rehashing for `Map` lookups. A collision
+ * only means decoding again.
  */
 const texts = new Array<string>(places).fill('')
 
-/** The text of `bytes[start, end)`, if it is short and ASCII. Otherwise undefined. */
+/** Decodes `bytes[start, end)` if it is short and ASCII. Otherwise returns undefined. */
 export function shortTextIn(bytes: Buffer, start: number, end: number): string | undefined {
   const length = end - start
   if (length > textBytesMax) return undefined

@@ -42,7 +42,7 @@ export class SmallMap<K extends {}, V extends {}> {
     this.#size = 0
   }
 
-  /** A copy, so that the map may change during an iteration. */
+  /** Returns a copy of the values, so that the map can be modified during iteration. */
   values(): V[] {
     if (this.#others === undefined) return this.#value === undefined ? [] : [this.#value]
     const values = Array.from(this.#others.values())

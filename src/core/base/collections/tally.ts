@@ -1,10 +1,10 @@
-/** This many keys with the count 0 are always kept. */
+/** Up to this many keys with a zero count are kept without triggering a cleanup. */
 const zerosKept = 1_024
 
 /**
- * A count for each key, such as the unanswered requests of a user. A key stays while its count is
- * 0, because it usually is used again, and a `Map` allocates for deletions. Such keys are removed
- * together when they are the majority.
+ * A counter per key, such as each user's pending requests. A key is kept when its count drops to 0,
+ * because it is usually reused and deleting from a `Map` allocates. Zero-count keys are removed in
+ * bulk once they are the majority.
  */
 export class Tally {
   readonly #counts = new Map<string, number>()
@@ -14,7 +14,7 @@ export class Tally {
     return this.#counts.get(key) ?? 0
   }
 
-  /** Returns the new count. */
+  /** Adds `amount` to a key's count, and returns the new count. */
   add(key: string, amount: number): number {
     const before = this.#counts.get(key)
     const count = (before ?? 0) + amount

@@ -7,7 +7,7 @@ export interface Ticking {
   tick(nowMs: number): number
 }
 
-/** Ticks only those components of a role that have asked for it. */
+/** Ticks a role's components, each only when it is due. */
 export class TickList {
   readonly #parts: readonly Ticking[]
   readonly #dueAtMs: Float64Array
@@ -19,7 +19,7 @@ export class TickList {
   }
 
   tick(nowMs: number): void {
-    // Integers of this size need no allocation.
+    // Round down, because small integers need no heap allocation.
     const wholeMs = Math.floor(nowMs)
     for (let i = 0; i < this.#parts.length; i++) {
       if (wholeMs >= this.#dueAtMs[i]!) this.#dueAtMs[i] = wholeMs + this.#parts[i]!.tick(nowMs)

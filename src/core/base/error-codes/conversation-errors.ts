@@ -1,6 +1,6 @@
 import { refusal } from './error-code-entry.ts'
 
-/** Why an amendment, a setting or an attempt to contact a user is refused. */
+/** Errors from amendments, settings changes and attempts to contact a user. */
 export const conversationErrors = {
   MESSAGE_NOT_FOUND: refusal(
     330,

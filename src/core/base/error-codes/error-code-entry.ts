@@ -24,12 +24,12 @@ export function entry(
   return { number, outcome, retry, summary, remedy }
 }
 
-/** The request had no effect, and retrying it unchanged does not help. */
+/** Defines an error for a request that had no effect, and would fail again if retried unchanged. */
 export function refusal(number: number, summary: string, remedy: string): ErrorCodeEntry {
   return entry(number, 'not-done', false, summary, remedy)
 }
 
-/** The request had no effect, and may succeed later. */
+/** Defines an error for a request that had no effect, but may succeed if retried later. */
 export function temporaryRefusal(number: number, summary: string, remedy: string): ErrorCodeEntry {
   return entry(number, 'not-done', true, summary, remedy)
 }

@@ -11,7 +11,7 @@ import { roomErrors } from './room-errors.ts'
 import { serverErrors } from './server-errors.ts'
 import { toolErrors } from './tool-errors.ts'
 
-/** Every code by name, in the order of the documentation. */
+/** All error codes by name, in the order that the documentation lists them. */
 export const errorCodes = {
   ...requestErrors,
   ...groupErrors,
@@ -33,7 +33,7 @@ const byNumber = new Map<number, ErrorCode>(
   (Object.keys(errorCodes) as ErrorCode[]).map(code => [errorCodes[code].number, code])
 )
 
-/** The code of a number read from a packet; unknown numbers (a newer peer) read as INTERNAL. */
+/** Maps a wire number to its error code. Unknown numbers, as from a newer peer, become INTERNAL. */
 export function errorCodeOf(number: number): ErrorCode {
   return byNumber.get(number) ?? 'INTERNAL'
 }

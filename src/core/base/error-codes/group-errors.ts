@@ -1,6 +1,6 @@
 import { refusal } from './error-code-entry.ts'
 
-/** Why a request about a group is refused. */
+/** Group errors. */
 export const groupErrors = {
   GROUP_NOT_FOUND: refusal(300, 'The group does not exist.', 'Check its name, or create it.'),
   GROUP_EXISTS: refusal(

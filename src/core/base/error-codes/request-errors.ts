@@ -1,6 +1,6 @@
 import { type ErrorCodeEntry, entry, refusal, temporaryRefusal } from './error-code-entry.ts'
 
-/** Request errors, from the connection to the disk. */
+/** Errors that a request can hit anywhere between the connection and the disk. */
 export const requestErrors = {
   INTERNAL: entry(
     1,

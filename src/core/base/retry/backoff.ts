@@ -7,6 +7,6 @@ export const backoffMs = (failures: number, firstMs: number, maxMs: number): num
 
 /**
  * Returns 50% to 100% of a delay, so that callers that failed together do not retry together.
- * @param random uniform in [0, 1).
+ * @param random a uniform random number in [0, 1).
  */
 export const withJitter = (delayMs: number, random: number): number => delayMs * (0.5 + random / 2)

@@ -1,15 +1,15 @@
-/** A lag counts if it was reached in `secondsMin` of the last `secondsKept` seconds. */
+/** A lag is recurring if it occurred in `secondsMin` of the last `secondsKept` seconds. */
 const secondsKept = 30
 const secondsMin = 3
-/** A timer on an idle machine can be this late. */
+/** Delays up to this are ignored, because timers can be this late even on an idle machine. */
 const negligibleMs = 20
 
 /**
- * A process's recurring event loop lag. Its peers add it to their timeouts. One long pause does not
- * count, so a process that is stopped again is noticed in time.
+ * A process's recurring event loop lag. Its peers add it to their timeouts. A single long pause is
+ * ignored, so a later freeze is still detected promptly.
  */
 export class RecurringLag {
-  /** The longest delay of each recent second that had one, oldest first. */
+  /** The longest delay in each recent second, oldest first. Seconds without a delay are omitted. */
   #seconds: { readonly second: number; lateMs: number }[] = []
   #lagMs = 0
 
@@ -41,13 +41,13 @@ function isExpired(second: number, nowMs: number): boolean {
   return nowMs / 1_000 - second > secondsKept
 }
 
-/** Single stalls are several times as long as the recurring ones. */
+/** The ratio of timeout to lag. Occasional stalls last several times the recurring lag. */
 const stallsPerLag = 5
 const stretchedMaxMs = 20_000
 
 /**
- * A timeout for a process with this recurring lag. A lag below a fifth of the timeout changes
- * nothing.
+ * Extends a timeout to allow for a process's recurring lag. A lag below a fifth of the timeout
+ * changes nothing.
  */
 export function stretchedMs(timeoutMs: number, lagMs: number): number {
   return Math.max(timeoutMs, Math.min(stallsPerLag * lagMs, stretchedMaxMs))

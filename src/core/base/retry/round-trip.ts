@@ -13,7 +13,10 @@ export class RoundTrip {
     return this.#meanMs ?? 0
   }
 
-  /** Only for a request that was sent once: otherwise the response may belong to either attempt. */
+  /**
+   * Records a round-trip time. Do not sample retried requests, because the response may belong to
+   * either attempt.
+   */
   sample(tookMs: number): void {
     if (this.#meanMs === undefined) {
       this.#meanMs = tookMs

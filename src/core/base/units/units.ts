@@ -26,8 +26,8 @@ export const sizeUnits = {
 } as const
 
 /**
- * The value of a text such as `90d` or `1.5 GiB`, in the smallest unit. Undefined without a known
- * unit. The case matters, because `6M` may mean months.
+ * Parses text such as `90d` or `1.5 GiB` into the smallest unit. Returns undefined if the unit is
+ * unknown. Units are case-sensitive, because `6M` could mean months.
  */
 export function parseQuantity(text: string, units: Units): number | undefined {
   const [, number, unit = ''] = /^(-?\d{1,16}(?:\.\d{1,6})?) ?([A-Za-z]+)$/.exec(text) ?? []

@@ -9,7 +9,10 @@ export const callTypePrefix = 'ringset.call.'
 const steps = ['started', 'answered', 'ended', 'missed', 'leg.answered', 'leg.ended'] as const
 export type CallStep = (typeof steps)[number]
 
-/** Undefined for other messages. Users cannot send notices, so they cannot forge a step. */
+/**
+ * Returns the step of a call notice, or undefined for other messages. Users cannot send notices, so
+ * they cannot forge a step.
+ */
 export function callStepOf({
   type,
   header,

@@ -13,20 +13,23 @@ export const callLimits = {
   /** Maximum phone numbers per dial-out, and dial-outs per user in 24 hours. */
   telephones: 8,
   dialOutsPerDay: 1_000,
-  /** The cluster hangs up a dial-out this long before its limit. */
+  /** The cluster hangs up a dial-out this long before its maximum duration. */
   hangUpMs: 7_000,
   /** Maximum characters per signalling chunk, and chunks queued from one device to another. */
   pieceLength: 3_000,
   waitingChunks: 16
 } as const
 
-/** `pair`: two users. `conference`: in a group. `stream`: in a room. `phone`: to telephones. */
+/**
+ * The call kinds: between two users (`pair`), in a group (`conference`), in a room (`stream`), or
+ * to telephones (`phone`).
+ */
 export const callKinds = ['pair', 'conference', 'stream', 'phone'] as const
 export type CallKind = (typeof callKinds)[number]
 
 /**
- * `lost`: a device has stopped responding. `failed`: no media connection. `stopped`: by the
- * cluster.
+ * Why a call ended. `lost` means that a device stopped responding, `failed` that there was no media
+ * connection, and `stopped` that the cluster ended the call.
  */
 export const endReasons = [
   'completed',
@@ -43,7 +46,7 @@ export type EndReason = (typeof endReasons)[number]
 export interface MediaState {
   readonly isMuted: boolean
   readonly video: 'off' | 'camera' | 'screen'
-  /** With a media server: the number of the connection on which it sends; 0 while it has none. */
+  /** Identifies the media server connection on which the device sends, or 0 if it has none. */
   readonly feed: number
 }
 
@@ -93,7 +96,7 @@ export interface CallUpdate {
   readonly iceServers: IceServer[]
   /** Signalling chunks that this device has not acknowledged yet. */
   readonly pieces: readonly SignallingChunk[]
-  /** For each chunk of the request: whether it is stored. */
+  /** Whether each chunk in the request was stored. */
   readonly stored: readonly boolean[]
 }
 
@@ -109,7 +112,7 @@ export interface Ingest {
   readonly host: string
   readonly audioPort: number
   readonly videoPort: number
-  /** For SRTP with AES_CM_128_HMAC_SHA1_80, in Base64. */
+  /** The Base64-encoded SRTP key, for AES_CM_128_HMAC_SHA1_80. */
   readonly key: string
 }
 

@@ -41,7 +41,7 @@ export const attachment = knownFields({
 
 export const attachments = rules.list(attachment, 0, fileLimits.filesPerMessage)
 
-/** The ids of files and of their thumbnails. */
+/** Returns the ids of the files and their thumbnails. */
 export function fileIdsOf(files: readonly Attachment[]): string[] {
   return [...new Set(files.flatMap(({ id, thumbnail }) => (thumbnail ? [id, thumbnail.id] : [id])))]
 }

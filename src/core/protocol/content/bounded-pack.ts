@@ -2,7 +2,7 @@ import { Packr } from 'msgpackr/pack'
 import { platformBytes } from '#base/platform-bytes.ts'
 import { tokenAt } from '../search/pack-tokens.ts'
 
-/** Bounds of one MessagePack value. Each key of a map counts as a value too. */
+/** Limits on one MessagePack value. Map keys count as values too. */
 export interface PackLimits {
   readonly depth: number
   readonly values: number
@@ -10,15 +10,15 @@ export interface PackLimits {
 
 const packr = new Packr({ useRecords: false, mapsAsObjects: true, int64AsType: 'bigint' })
 
-/** @param value has a `Map` for each map, so that no key has a special meaning. */
+/** @param value must use `Map` instead of objects, so that no key has a special meaning. */
 export function pack(value: unknown): Uint8Array {
-  // The result shares its memory with other results.
+  // Copy the result, because msgpackr shares its memory with other results.
   return new Uint8Array(packr.pack(value))
 }
 
 /**
- * Decodes untrusted bytes; undefined unless they are one plain value within the limits, whose keys
- * are strings, whose strings are UTF-8, and whose integers a double can hold.
+ * Decodes untrusted bytes. Returns undefined unless they are a single plain value within the
+ * limits. Keys must be strings, strings must be UTF-8, and integers must fit in a double.
  *
  * msgpackr decodes only the scalars. It has no option that refuses extensions, whose records
  * compile code and whose references make cycles, and it drops U+FEFF at the start of a long string.
@@ -63,7 +63,7 @@ export function countValues(bytes: Uint8Array, limits: PackLimits): number {
   return values
 }
 
-/** An application that copies `__proto__` to another object would change its prototype. */
+/** Renames `__proto__`, which would change the prototype of any object that it is copied to. */
 const keyOf = (key: unknown): unknown => (key === '__proto__' ? '__proto_' : key)
 
 function stringOf(bytes: Uint8Array): string {

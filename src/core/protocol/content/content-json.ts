@@ -1,4 +1,4 @@
-/** A value for JSON: bytes become Base64, and undefined fields are dropped. */
+/** Prepares a value for JSON: bytes become Base64, and undefined fields are dropped. */
 export function withBase64(value: unknown): unknown {
   if (value instanceof Uint8Array) return Buffer.from(value).toString('base64')
   if (Array.isArray(value)) return value.map(withBase64)

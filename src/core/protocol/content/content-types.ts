@@ -10,11 +10,11 @@ export type FieldValue =
 
 /** Metadata that lets applications lay out an image, video or recording before loading it. */
 export interface MediaDetails {
-  /** In pixels. */
+  /** The width in pixels. */
   readonly width?: number | undefined
   readonly height?: number | undefined
   readonly durationMs?: number | undefined
-  /** A voice message. */
+  /** Whether the recording is a voice message. */
   readonly voice?: boolean | undefined
 }
 
@@ -52,15 +52,15 @@ export interface Content {
   readonly replyTo?: number | undefined
   /** The msgid of the thread root. If set, the message appears only in that thread. */
   readonly thread?: number | undefined
-  /** With `thread`: the main timeline shows the reply too. */
+  /** If true, a thread reply also appears in the main timeline. Requires `thread`. */
   readonly broadcast?: boolean | undefined
-  /** Mentions all members, if the group permits the sender to. Only in the main timeline. */
+  /** Mentions all members, if the sender is allowed to. Works only in the main timeline. */
   readonly mentionsAll?: boolean | undefined
   /** Added to a sent message by `Personal.addPreview`. Senders can also supply their own. */
   readonly preview?: LinkPreview | undefined
   /** The original message, as claimed by the forwarder. The cluster does not verify it. */
   readonly forwarded?: { readonly from: string; readonly atMs: number } | undefined
-  /** At most 10 results of `Files.upload`. An edit cannot add any. */
+  /** Up to 10 attachments, as returned by `Files.upload`. An edit cannot add attachments. */
   readonly files?: readonly Attachment[] | undefined
   /** An application-defined type, such as `poll`; at most 64 bytes. */
   readonly customType?: string | undefined
@@ -72,8 +72,8 @@ export interface Content {
 export type Body = string | Uint8Array | Content
 
 /**
- * `break`: messages before it may have been lost by a failure. It has no sender (''), and its
- * text is the last msgid before it. `other`: a type that this version of the SDK does not know,
+ * A `break` marks where messages may have been lost in a failure. It has no sender (''), and its
+ * text is the last msgid before it. `other` is a type that this version of the SDK does not know,
  * or malformed structured content.
  */
 export type MessageType = 'text' | 'bytes' | 'url' | 'structured' | 'break' | 'other'

@@ -18,7 +18,7 @@ export const packLimits = {
   values: 2 * contentLimits.fieldValues + 1_000
 }
 
-/** The type and the body of a message, as in packets. */
+/** A message's type and body in wire format. */
 export interface Encoded {
   readonly type: number
   readonly body: Buffer
@@ -101,14 +101,14 @@ export function encodeBody(given: unknown, name: string, as?: (typeof sentTypes)
   const checked = contentFields(given, name)
   const uids = checked.mentions?.length ? [...new Set(checked.mentions)] : undefined
   const files = checked.files?.length ? checked.files : undefined
-  // Clients that do not support threads show it as a reply to the root.
+  // Clients that do not support threads show a thread reply as a reply to the root.
   const replyTo = checked.replyTo ?? checked.thread
   const parts = definedEntries({ ...checked, mentions: uids, replyTo, files })
   if (parts.length === 1) return encodeBody(checked.text, name)
   return { type: messageTypes.structured, body: rules.body(pack(new Map(parts)), name) }
 }
 
-/** What an application sees of a body. A malformed structured body has the type `other`. */
+/** A decoded message body. A malformed structured body has the type `other`. */
 export interface Decoded {
   readonly type: MessageType
   readonly content: Content
@@ -165,7 +165,7 @@ export function withoutReferencesFrom({ type, body }: Encoded, msgid: number): B
     if (replyTo < msgid && thread < msgid) return body
     return rules.body(pack(new Map(Object.entries(rest))), 'body')
   } catch {
-    // It is malformed, or only its sender's encoding fits the limit.
+    // The body is malformed, or re-encoding it would exceed the size limit.
     return body
   }
 }

@@ -6,7 +6,10 @@ import type { Message } from '../packets/layouts.ts'
 import { isAmendment, messageKinds } from '../packets/message-header.ts'
 import { checkUid } from '../session.ts'
 
-/** Message types that users may send. 3 is the break. Structured: see docs/reference/rules.md. */
+/**
+ * The types that users may send. Type 3 is reserved for breaks. For structured messages, see
+ * docs/reference/rules.md.
+ */
 export const messageTypes = { text: 0, bytes: 1, url: 2, structured: 4 } as const
 
 /**
@@ -25,8 +28,8 @@ export function checkContent(type: number, body: Buffer): void {
 
 /**
  * Checks a message that a user or a back end sends. Throws UNSUPPORTED_MESSAGE for a kind or a
- * field that only routers or later releases create, BAD_UID for a mention, and BAD_PACKET for
- * content that does not fit its kind.
+ * field that only routers or later releases create, BAD_UID for an invalid mention, and BAD_PACKET
+ * for content that does not fit its kind.
  */
 export function checkMessage(message: Pick<Message, 'type' | 'header' | 'body'>): void {
   const { type, header, body } = message

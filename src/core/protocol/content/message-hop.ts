@@ -9,7 +9,7 @@ import { decodeMessage } from './stored-message.ts'
  */
 export interface MessageHop {
   readonly atMs: number
-  /** The node of `to`. */
+  /** The node that hosts the endpoint `to`. */
   readonly node: string
   readonly from: string
   readonly to: string
@@ -21,7 +21,7 @@ export interface MessageHop {
   readonly term: number
   /** The session of the message. A response has none. */
   readonly session?: string
-  /** The number with which the body of a test message begins, such as `17` or `m17`. */
+  /** The label at the start of a test message's body, such as `17` or `m17`. */
   readonly label?: string | undefined
   readonly msgid?: number
   readonly duplicate?: boolean
@@ -39,7 +39,7 @@ export const hopFolderVariable = 'RINGSET_HOP_FOLDER'
 type Place = Pick<MessageHop, 'atMs' | 'node' | 'from' | 'to'>
 type Details = Omit<MessageHop, keyof Place | 'kind' | 'id' | 'epoch' | 'term'>
 
-/** One hop for each message of the packet, or for a response; none for all other packets. */
+/** Returns one hop per message in the packet, one for a response, and none for other packets. */
 export function messageHops(place: Place, packet: Packet): MessageHop[] {
   const { kind, bootId, sequence, epoch, term } = packet
   return detailsOf(packet).map(details => {

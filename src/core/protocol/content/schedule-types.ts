@@ -1,6 +1,6 @@
 import type { Content } from './content-types.ts'
 
-/** The time of a reminder or a scheduled message. It is at most 366 days ahead. */
+/** When a reminder or scheduled message is due. It can be at most 366 days ahead. */
 export type ScheduleTime =
   /** An absolute time, in milliseconds since 1970. */
   | { readonly atMs: number }
@@ -21,11 +21,11 @@ export interface MessageRef {
 export interface Scheduled {
   readonly id: string
   readonly kind: 'message' | 'reminder'
-  /** A message that has `failed` stays until it is changed or cancelled. */
+  /** A `failed` message is kept until it is changed or cancelled. */
   readonly state: 'waiting' | 'failed'
   /** The time at which the item is due, in milliseconds since 1970. */
   readonly atMs: number
-  /** The conversation of a message. For a reminder, the user's own notes. */
+  /** The conversation to send to. For a reminder, this is the user's own notes. */
   readonly session: string
   readonly content: Content
   /** The message to which a reminder refers. */
@@ -36,8 +36,8 @@ export interface Scheduled {
 
 /** The `customType` of the notices that the schedule adds to a user's own notes. */
 export const scheduleNotices = {
-  /** A reminder is due. Its `fields` have the `id`, and the `session` and `msgid` of `about`. */
+  /** Sent when a reminder is due. `fields` holds its `id`, and `about`'s `session` and `msgid`. */
   reminder: 'ringset.reminder',
-  /** A message has failed. Its `fields` have the `id`, the `session` and the `error`. */
+  /** Sent when a scheduled message fails. `fields` holds its `id`, `session` and `error`. */
   unsent: 'ringset.unsent'
 } as const

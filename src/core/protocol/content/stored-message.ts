@@ -11,7 +11,7 @@ export function encodeMessage(message: Message): Buffer {
   return writer.finish()
 }
 
-/** Whether a message in its stored form was erased. No other stored message has a status. */
+/** Whether a stored message was erased. Only erased messages are stored with a status. */
 export const isRecalled = ({ header }: Message): boolean => header?.status !== undefined
 
 /** When the message was stored. Unlike `atMs`, it matches the event time for imports too. */

@@ -33,7 +33,7 @@ export const summary = record(
   'summary'
 )
 
-/** `counted` has the msgids themselves. */
+/** A decoded summary. Here, `counted` holds absolute msgids rather than offsets. */
 export type Summary = ValueOf<typeof summary>
 
 /** Builds the summary message that covers msgids in (`after`, `msgid`]. */

@@ -22,7 +22,7 @@ const uids = list(uid, guestLimits.names)
 
 export const guestKinds = {
   /**
-   * Asks the set of a user which of these conversations and users are within the user's scope. The
+   * Asks a user's set which of these conversations and users are within the user's scope. The
    * response filters the requested names by permission: `readable` and `writable` conversations,
    * and users with a `visible` profile. The response does not depend on whether a name outside the
    * scope exists. For a user who is not a guest, it contains all names.

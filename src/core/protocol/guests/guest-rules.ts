@@ -15,16 +15,16 @@ import { isGroup, isUid, p2pSession } from '../session.ts'
 export type GuestScope = PayloadOf<'GUEST_SCOPE_OK'>
 
 /**
- * The permission that a guest's request requires. `own`: nothing, because it concerns only the
- * guest's own data. `readable` and `writable`: its conversation must be in that list of the scope.
- * Undefined if it is refused.
+ * The permission that a guest's request requires. `own` requests concern only the guest's data and
+ * are always allowed. For `readable` and `writable`, the conversation must be in the scope's list
+ * of that name. Undefined means that the request is always refused.
  */
 type Need = 'own' | 'readable' | 'writable' | undefined
 
-/** Users can recall their own messages even after the conversation is closed to new ones. */
+/** Users can recall their own messages even after the conversation is closed to new messages. */
 const ofMessage = ({ header }: Pick<PayloadOf<'APPEND'>, 'header'>): Need =>
   header?.kind === messageKinds.recall ? 'readable' : 'writable'
-/** An empty session means all conversations of the user. */
+/** An empty session means all of the user's conversations. */
 const ofOneOrAll = ({ session }: { session: string }): Need => (session ? 'readable' : 'own')
 
 const rules: { readonly [K in KindName]?: Need | ((payload: PayloadOf<K>) => Need) } = {
@@ -78,7 +78,7 @@ export function presenceQuestion(uid: string, others: readonly string[]): Payloa
   return { uid, sessions: others.filter(isUid).map(other => p2pSession(uid, other)), uids: [] }
 }
 
-/** A guest sees the presence of a user only while the guest may write to that user. */
+/** Whether a guest may see a user's presence, which requires permission to write to that user. */
 export function mayWatch({ writable }: GuestScope, uid: string, other: string): boolean {
   return isUid(other) && writable.includes(p2pSession(uid, other))
 }

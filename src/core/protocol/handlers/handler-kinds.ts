@@ -103,9 +103,9 @@ const report = record({
   /** Total runs since the instance started, and how many of them failed or timed out. */
   requests: uint(),
   failures: uint(),
-  /** The number of runs with `isGuest`. It returns to 0 when their results are forgotten. */
+  /** The number of runs with `isGuest`. It resets to 0 once their results are evicted. */
   guests: uint(),
-  /** The highest `peers` among the last responses of the instance's gateways. */
+  /** The highest `peers` value in the latest responses from the instance's gateways. */
   peers: uint()
 })
 
@@ -120,14 +120,14 @@ const request = {
 /** If `reason` is set, the request was rejected and `data` is the message; else `data` is JSON. */
 const result = { reason: text(handlerLimits.reasonBytes), data: blob(handlerLimits.resultBytes) }
 
-/** Requests of clients to the operator's handlers: see docs/build/handlers.md and ADR 288. */
+/** Client requests to the operator's handlers: see docs/build/handlers.md and ADR 288. */
 export const handlerKinds = {
   /** A client sends this request to its gateway. */
   REQUEST: kind(38, struct(request)),
   REQUEST_OK: kind(39, struct(result)),
   /**
-   * A gateway passes a request to an instance. An API server sends it to a gateway, which answers
-   * as it answers REQUEST.
+   * A gateway sends this to pass a request to an instance. An API server also sends it to a
+   * gateway, which responds as it would to REQUEST.
    */
   HANDLE: kind(
     40,
@@ -137,7 +137,7 @@ export const handlerKinds = {
       tenant: name,
       accepts: oneOf(acceptances),
       ...request,
-      /** The request has a key, and its retry would usually go to another instance. */
+      /** True if the request has a key, and a retry would normally go to a different instance. */
       isGuest: added(bool(), false)
     })
   ),
@@ -153,8 +153,9 @@ export const handlerKinds = {
     })
   ),
   /**
-   * An instance offers its handlers to each gateway of its sets, periodically. `key`: an API key;
-   * only the holder of an operator's certificate may leave it empty. `startedAtMs`: wall clock.
+   * Sent periodically by an instance to offer its handlers to each gateway in its sets. `key` is an
+   * API key, and may be empty only if the instance has an operator certificate. `startedAtMs` is
+   * wall-clock time.
    */
   OFFER: kind(
     42,
@@ -170,13 +171,14 @@ export const handlerKinds = {
     })
   ),
   /**
-   * After the response to an offer with `isStopping`, each HANDLE has `knownRequest`. `peers`: the
-   * instances that serve the first name of the offer at this gateway.
+   * Once the gateway has responded to an offer with `isStopping`, it sends HANDLE only with
+   * `knownRequest`. `peers` is the number of instances that serve the offer's first handler at this
+   * gateway.
    */
   OFFER_OK: kind(43, struct({ peers: added(uint(), 0) })),
   /** A gateway periodically reports the stable-version changes it needs to the arbiters. */
   STABLE_REPORT: kind(156, struct({ changes: stableChanges })),
-  /** The arbiter leader asks each gateway whether the version `from` of each change is gone. */
+  /** The arbiter leader asks each gateway whether each change's `from` version is gone. */
   STABLE_CHECK: kind(158, struct({ changes: stableChanges })),
   STABLE_CHECK_OK: kind(159, struct({ hasEnded: list(bool(), stableChangesMax) }))
 } as const

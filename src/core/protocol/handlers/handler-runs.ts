@@ -13,7 +13,7 @@ type Reply = (result: RunResult) => void
 /** What a gateway knows about an HTTP endpoint besides its offer. */
 export interface EndpointFacts {
   readonly tenant: string
-  /** Why its health check fails; empty if it passes. */
+  /** Why the endpoint's health check is failing, or empty if it passes. */
   readonly problem: string
   /** Whether the check fails because the endpoint does not respond. */
   readonly isBlocked: boolean
@@ -30,18 +30,18 @@ const repliesMax = 32
  * 1998).
  */
 const userRunsMax = { count: 32, shareOfFree: 1 / 4 } as const
-/** At this utilization, an instance lets another instance take a request that it rejects. */
+/** From this utilization on, a request that the instance rejects may go to another instance. */
 const fullShare = 3 / 4
 /** A handler is considered hung if it has not returned this long after its deadline. */
 const hangMs = 10_000
 
 export interface RunPorts {
-  /** The largest number of handlers that run at the same time. */
+  /** The maximum number of concurrent handler runs. */
   readonly concurrency: number
   nowMs(): number
   /** Hashes the request content to a short string. */
   digestOf(content: string | Buffer): string
-  /** Runs the handler. It must call `finish` once, and never before it returns. */
+  /** Runs the handler. It must call `finish` exactly once, and never synchronously. */
   run(request: Handle, data: unknown, finish: Reply): void
 }
 
@@ -71,7 +71,7 @@ export class HandlerRuns {
   readonly #users = new ServedUsers()
   readonly #running = new Map<string, Running>()
   readonly #runningOfUsers = new Tally()
-  /** The users with a handler that hung at the last `report`. */
+  /** The users who had a hung handler at the last `report`. */
   readonly #usersOfHung = new Set<string>()
   #requests = 0
   #failures = 0
@@ -82,14 +82,14 @@ export class HandlerRuns {
     this.#ports = ports
   }
 
-  /** The handlers that have not returned, including those whose deadline has passed. */
+  /** The number of handlers that have not returned, including those whose deadline has passed. */
   get running(): number {
     return this.#running.size
   }
 
   /**
-   * The number of recent runs with `isGuest`. When it increases, the gateways need an offer at
-   * once.
+   * The number of recent runs with `isGuest`. When it increases, a new offer must be sent to the
+   * gateways immediately.
    */
   get guests(): number {
     return this.#guests
@@ -116,7 +116,7 @@ export class HandlerRuns {
     if (result !== undefined) reply(result)
   }
 
-  /** Returns the result if no handler has to run for it. The data is parsed last. */
+  /** Returns the result if it is known without running a handler. Parsing is left until last. */
   #take(request: Handle, reply: Reply): RunResult | undefined {
     const { uid, name, mode, accepts } = request
     const isKnown = this.#runningOfUsers.get(uid) > 0 || this.#users.has(uid)
@@ -155,7 +155,7 @@ export class HandlerRuns {
       const endMs = this.#ports.nowMs()
       const isAnswer = result.outcome === 'done' || result.outcome === 'refused'
       if (!isAnswer || endMs >= deadlineAtMs) this.#failed(run)
-      // A result with a cause says that the request may run again.
+      // Do not cache a result that has a cause, because such a request may run again.
       if (result.detail === undefined) this.#users.keep(uid, isKeyed, id, { digest, result }, endMs)
       for (const waiting of run.replies) waiting(result)
     })
@@ -169,7 +169,7 @@ export class HandlerRuns {
     const share = (concurrency - this.running) * userRunsMax.shareOfFree
     if (this.#runningOfUsers.get(uid) < Math.min(share, userRunsMax.count)) return undefined
     if (this.running >= concurrency * fullShare) return plainResult('busy', 'full')
-    // Handlers that hang are a fault of the instance, which ejection and alerts must count.
+    // Hung handlers are the instance's fault, so they must count towards ejection and alerts.
     return plainResult('busy', this.#usersOfHung.has(uid) ? 'later' : 'user')
   }
 
@@ -179,7 +179,7 @@ export class HandlerRuns {
   }
 }
 
-/** Parses a request's data; undefined if it would not arrive unchanged, or exceeds its limits. */
+/** Parses a request's data. Returns undefined if parsing would lose data or exceed a limit. */
 function parsed(data: Buffer): unknown {
   try {
     return exactValue(data, dataShape)

@@ -13,8 +13,8 @@ export const dataShape: ShapeLimits = { values: handlerLimits.values, depth: han
 export const resultShape: ShapeLimits = { ...dataShape, values: Number.POSITIVE_INFINITY }
 
 /**
- * The JSON of a value; `null` for undefined. A property whose value is undefined is omitted.
- * Throws a TypeError for a value that JSON would change, such as a Map, a Date or NaN.
+ * Serializes a value as JSON, with `null` for undefined. A property whose value is undefined is
+ * omitted. Throws a TypeError for a value that JSON would change, such as a Map, a Date or NaN.
  */
 export function exactJson(value: unknown): string {
   return JSON.stringify(value ?? null, function (this: Record<string, unknown>, key, converted) {

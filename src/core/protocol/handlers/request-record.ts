@@ -1,4 +1,4 @@
-/** A finished call of a handler or of the server API, without its content. */
+/** A completed call to a handler or the server API, without its content. */
 export interface RequestRecord {
   readonly type: 'request.handler' | 'request.api'
   /** The name of the handler, or of the method. */
@@ -14,7 +14,7 @@ export interface RequestRecord {
   readonly tenant?: string | undefined
   /** The handler's rejection code. */
   readonly reason?: string | undefined
-  /** The instance that has received the request, and its version. */
+  /** The instance that received the request, and its version. */
   readonly instance?: string | undefined
   readonly version?: string | undefined
 }

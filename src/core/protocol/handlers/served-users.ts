@@ -5,7 +5,7 @@ import { handlerLimits } from './handler-kinds.ts'
 const resultsOfUser = { count: 100, sizeBytes: 1024 * 1024 } as const
 /** Limit on estimated total memory. Above it, the least recently served users are evicted. */
 const memoryBytes = 128 * 1024 * 1024
-/** The estimated memory of a user, and of a result without its id and data. */
+/** The estimated memory overhead per user, and per result excluding its id and data. */
 const entryBytes = 400
 
 /** A finished request. */

@@ -4,8 +4,8 @@ import { groupErrors } from '#base/error-codes/group-errors.ts'
 import { RingsetError } from '#base/errors.ts'
 
 /**
- * Every code that a gateway sends to clients. docs/reference/protocol.md says what a client does
- * then.
+ * Every code that a gateway sends to clients. docs/reference/protocol.md describes how clients
+ * handle each.
  */
 export const clientErrorCodes: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'INTERNAL',
@@ -71,8 +71,8 @@ export const clientErrorCodes: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
 
 /**
  * Sanitizes an error for a client. Routing and replication codes map to a client code with the same
- * outcome. The text is kept only where it explains a client mistake: others can name processes and
- * addresses of the cluster.
+ * outcome. The text is kept only where it explains a client mistake, because other texts may reveal
+ * the cluster's processes and addresses.
  */
 export function clientError(error: RingsetError): RingsetError {
   const { code, facts } = error

@@ -29,10 +29,10 @@ const users = list(uid, 1_000)
 const addedUsers = added(optional(users), undefined)
 
 /**
- * A thread as one member sees it. `latest`, `atMs`: the msgid and time of the newest reply on the
- * routers; 0 if there is none. `unread`, `mentions`: 0 unless the member follows it. `version`: see
- * THREAD_MARK. `broadcasts`, `broadcastMentions`: the parts of both counts that the main timeline
- * counts too.
+ * A thread as one member sees it. `latest` and `atMs` are the msgid and time of the newest reply on
+ * the routers, or 0 if there is none. `unread` and `mentions` are 0 unless the member follows the
+ * thread. `broadcasts` and `broadcastMentions` say how many of those are also counted in the main
+ * timeline. For `version`, see THREAD_MARK.
  */
 export const threadState = record(
   {
@@ -55,7 +55,7 @@ export type ThreadState = ValueOf<typeof threadState>
 /** Requests about amendments, settings and privacy: see docs/reference/rules.md. */
 export const conversationKinds = {
   /**
-   * Changes the user's own settings of a conversation. Has no effect if `version` is not the
+   * Changes the user's own settings for a conversation. Has no effect if `version` is not the
    * current one, so that a delayed duplicate cannot undo a later change. The response contains the
    * resulting state. Logic clients may not send it, because a logic sends RESTRICT afterwards.
    */
@@ -66,7 +66,9 @@ export const conversationKinds = {
     readState,
     { ...fromUsers, clients: false }
   ),
-  /** Reads the privacy settings, and changes those that are given. `version`: as in SETTINGS. */
+  /**
+   * Reads the privacy settings, and updates any that are specified. `version` works as in SETTINGS.
+   */
   ...request(
     'PRIVACY',
     162,
@@ -81,8 +83,8 @@ export const conversationKinds = {
     fromUsers
   ),
   /**
-   * The pinned messages as of the msgid `asOf`, in ascending order. `messages`: as many of them as
-   * fit in a page.
+   * Lists the pinned messages as of msgid `asOf`, in ascending order. `messages` contains as many
+   * as fit in a page.
    */
   ...request(
     'PINS',
@@ -95,7 +97,7 @@ export const conversationKinds = {
     }),
     fromUsers
   ),
-  /** All users who have reacted to a message with an emoji, the earliest first. */
+  /** Lists the users who reacted to a message with the given emoji, earliest first. */
   ...request(
     'REACTIONS',
     166,
@@ -104,8 +106,9 @@ export const conversationKinds = {
     fromUsers
   ),
   /**
-   * The root of a thread and its replies, ascending: the oldest from `msgid` on, or with `backward`
-   * the newest before it. A placeholder ends a page that covers later msgids of the group.
+   * Returns a thread's root and replies in ascending order. The page starts at `msgid` or, with
+   * `backward`, ends just before it. A page that also covers later msgids of the group ends with a
+   * placeholder.
    */
   ...request(
     'THREAD',
@@ -114,7 +117,7 @@ export const conversationKinds = {
     struct({ page: historyPage, hasOlder: bool(), state: threadState }),
     fromUsers
   ),
-  /** Moves the read cursor of a thread forward. `following` needs the current `version`. */
+  /** Advances a thread's read cursor. Changing `following` requires the current `version`. */
   ...request(
     'THREAD_MARK',
     124,
@@ -130,8 +133,8 @@ export const conversationKinds = {
     fromUsers
   ),
   /**
-   * The threads that the user follows in a session, or in all if `session` is empty. `examined`:
-   * the number of sessions, for the user's budget.
+   * Lists the threads that the user follows in a session, or in all sessions if `session` is empty.
+   * `examined` is the number of sessions scanned, which is charged to the user's budget.
    */
   ...request(
     'THREADS',
@@ -144,7 +147,8 @@ export const conversationKinds = {
     fromUsers
   ),
   /**
-   * The messages that mention the user, the newest first. `next`: the next `skip`; 0 at the end.
+   * Lists the messages that mention the user, newest first. `next` is the `skip` value for the next
+   * page, or 0 on the last page.
    */
   ...request(
     'MENTIONS',
@@ -154,8 +158,8 @@ export const conversationKinds = {
     fromUsers
   ),
   /**
-   * Copies the settings of `uid` that another slot needs: that of the other member, or the home of
-   * the group.
+   * Copies `uid`'s settings to the slot that needs them: the other member's slot, or the group's
+   * home slot.
    */
   ...request(
     'RESTRICT',

@@ -27,7 +27,7 @@ export const conversationLimits = {
   pins: 20,
   /** Maximum replies per thread stored on the routers. */
   replies: 5_000,
-  /** Conversations in one page of the list. */
+  /** Maximum conversations per page of the conversation list. */
   listedAtOnce: 200,
   /** Maximum threads in a user's thread list. */
   listedThreads: 1_000,
@@ -41,7 +41,10 @@ export const conversationLimits = {
 const uid = text(64)
 export const emoji = text(conversationLimits.emojiBytes)
 
-/** The reactions with one emoji. `own`: the reader is among them. `uids`: the first few users. */
+/**
+ * The reactions with one emoji. `own` is true if the reader reacted with it, and `uids` lists the
+ * first few users who did.
+ */
 const reaction = record({
   emoji,
   count: uint(),
@@ -81,8 +84,8 @@ export const threadLink = record({ root: uint(), broadcast: bool(), author: uid 
 export type ThreadLink = ValueOf<typeof threadLink>
 
 /**
- * The replies to a message that the reader may read, up to the msgid `asOf`. `uids`: the last few
- * senders, the latest first.
+ * Summarizes a message's replies that are visible to the reader, up to msgid `asOf`. `uids` lists
+ * the last few senders, most recent first.
  */
 export const replySummary = record(
   { asOf: uint(), count: uint(), uids: list(uid, conversationLimits.namedUsers) },
@@ -152,7 +155,7 @@ export const storedPatchFields = {
   clearedTo: optional(uint())
 }
 
-/** The settings that change. `notify` also sets `muted`. `muted` alone removes `notify`. */
+/** The settings to change. Setting `notify` also sets `muted`; `muted` alone clears `notify`. */
 export const conversationPatch = record(
   { ...storedPatchFields, notify: added(optional(notifyLevel), undefined) },
   'conversationPatch'
@@ -160,17 +163,17 @@ export const conversationPatch = record(
 export type ConversationPatch = ValueOf<typeof conversationPatch>
 
 /**
- * `request`: a conversation that another user begins from now on is a request, until this user
- * accepts or replies to it.
+ * With `request`, new conversations started by others are held as requests until the user accepts
+ * them or replies.
  */
 export const firstMessage = oneOf(['allow', 'request'])
 /**
- * Who may add the user to groups. `contacts`: users to whom this user has written, or whose request
- * this user has accepted.
+ * Who may add the user to groups. `contacts` means users to whom this user has written, or whose
+ * request this user has accepted.
  */
 export const groupAdds = oneOf(['everyone', 'contacts', 'none'])
 
-/** Who may contact a user. `version`: number of changes by PRIVACY. */
+/** Who may contact a user. `version` counts the changes made with PRIVACY. */
 export const privacy = record(
   {
     version: uint(),

@@ -34,11 +34,11 @@ export const eventLimits = {
   deadLetters: 100
 } as const
 
-/** `lost`: the gateway has failed, or the user's slot has moved. */
+/** Why a device disconnected. `lost` means that its gateway failed or the user's slot moved. */
 const disconnectReasons = ['closed', 'replaced', 'kicked', 'banned', 'signed-out', 'lost'] as const
 export type DisconnectReason = (typeof disconnectReasons)[number]
 
-/** `devices`: those of the user that are connected after the change. */
+/** `devices` lists the user's devices that are connected after the change. */
 const presence = { uid, device, devices: list(deviceId, 255) }
 
 /**
@@ -57,13 +57,13 @@ const eventFact = variant({
 })
 export type EventFact = ValueOf<typeof eventFact>
 
-/** `atMs` never decreases within a slot. `era`: the slot's era when the event was added. */
+/** `atMs` never decreases within a slot. `era` is the slot's era when the event was added. */
 const plainItem = struct({ atMs: uint(), era: uint(), fact: eventFact }, 'journalItem')
 
 /**
- * An event in the journal. `branch` is that of the log entry that added the event; none before
- * version 2.2.0. The branch keeps event ids unique when a set starts from older data and reuses
- * positions.
+ * An event in the journal. `branch` is the branch of the log entry that added it, and is absent
+ * before version 2.2.0. The branch keeps event ids unique when a set starts from older data and
+ * reuses positions.
  */
 export type JournalItem = ValueOf<typeof plainItem> & { branch?: number | undefined }
 
@@ -150,7 +150,7 @@ export const eventOutcome = struct(
 )
 export type EventOutcome = ValueOf<typeof eventOutcome>
 
-/** A dead-lettered event. `isDue`: it is queued for redelivery. */
+/** A dead-lettered event. `isDue` is true if it is queued for redelivery. */
 export const deadLetterFields = { position: uint(), item: journalItem, reason, isDue: bool() }
 const deadLetter = record({ slot: u16(), ...deadLetterFields }, 'deadLetter')
 export type DeadLetter = ValueOf<typeof deadLetter>
@@ -163,8 +163,8 @@ const fromNodes = { clients: false, gateways: false, users: false, waits: true }
 /** Requests to the leader of a set for its events; see docs/build/events.md. */
 export const eventKinds = {
   /**
-   * Acquires or renews the lease to export to a sink. `error`: the error from the last attempt.
-   * `warning`: the warning from the last check of the receiver.
+   * Acquires or renews the lease to export to a sink. `error` comes from the last attempt, and
+   * `warning` from the last check of the receiver.
    */
   ...request(
     'EVENTS_LEASE',
@@ -178,9 +178,8 @@ export const eventKinds = {
     fromNodes
   ),
   /**
-   * Stores `delivered`, which is `progress` of the previous response, and returns the next events
-   * of the slots whose number modulo `lanes` is `lane`. `resent`: those that had been
-   * dead-lettered.
+   * Commits `delivered`, which is the previous response's `progress`. Returns the next events from
+   * the slots where `slot % lanes` equals `lane`. `resent` holds the redelivered dead letters.
    */
   ...request(
     'EVENTS_PULL',
@@ -197,8 +196,9 @@ export const eventKinds = {
     fromNodes
   ),
   /**
-   * Returns the events after the positions, by time, and none before `fromMs`. `more`: later events
-   * follow, or a slot was left out because it is not in this set now.
+   * Returns the events after the given positions in time order, skipping any before `fromMs`.
+   * `more` is true if later events exist, or if a slot was omitted because this set does not
+   * currently own it.
    */
   ...request(
     'EVENTS_READ',
@@ -208,8 +208,8 @@ export const eventKinds = {
     fromNodes
   ),
   /**
-   * Seeks a sink in each slot to the event at its position, or for position 0 to the first one from
-   * `fromMs` on. The response lists the slots of this set, for which it was done.
+   * Seeks a sink to the given position in each slot. Position 0 means the first event at or after
+   * `fromMs`. Only this set's slots are affected, and the response lists them.
    */
   ...request(
     'EVENTS_REPLAY',
@@ -220,7 +220,7 @@ export const eventKinds = {
   ),
   /**
    * Acts on the dead-lettered events at these positions; 0 means all events in a slot. The response
-   * contains the slots of this set, the number of such events in them, and the first of these.
+   * contains this set's slots, their number of dead letters, and the first of those dead letters.
    */
   ...request(
     'EVENTS_ASIDE',

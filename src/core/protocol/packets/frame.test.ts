@@ -26,7 +26,7 @@ function errorOf(action: () => unknown): RingsetError {
   throw new Error('nothing was thrown')
 }
 
-/** All frames in a stream that arrives in chunks of the given sizes. */
+/** Feeds a stream to a reader in chunks of the given sizes, and returns all frames. */
 function readAll(stream: Buffer, sizes: readonly number[], limitBytes = 1 << 20): Frame[] {
   const reader = new FrameReader(limitBytes)
   const frames: Frame[] = []

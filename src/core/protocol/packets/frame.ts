@@ -25,7 +25,7 @@ import type { Packet, PacketHeader } from './packet.ts'
 /** Bytes before the payload, including the length field. */
 export const headerBytes = 40
 export const frameVersion = 2
-/** `to` or `from` of a packet for the link itself (handshake, LINK_PING, TABLE_PULL …). */
+/** The `to` and `from` index of link-level packets, such as LINK_PING and TABLE_PULL. */
 export const linkIndex = 0xff
 
 const lengthBytes = 4
@@ -60,8 +60,8 @@ const reader = new ByteReader(noBytes)
 
 /**
  * Appends one frame to `writer` and returns its size in bytes. `clusterTag` and `epoch` are the
- * sender's current ones and replace those of the packet. A deadline over 65,535 ms is sent as
- * 65,535, one that has passed as 1 ms.
+ * sender's current values and override the packet's. A deadline over 65,535 ms is sent as 65,535,
+ * and an expired deadline as 1 ms.
  */
 export function encodeFrame(
   writer: ByteWriter,
@@ -108,9 +108,9 @@ export function encodeFrame(
  * `sequence`, `to`, `from` as facts, so that the receiver can answer it.
  *
  * Byte fields are views only if they are at least a quarter of the memory that they would keep
- * alive, else copies: code that stores a message body does not keep a whole socket buffer. The
- * attached table is always a view.
- * @param isLent the buffer will be overwritten, so all byte fields are copied.
+ * alive. Otherwise they are copied, so that storing a message body does not retain a whole socket
+ * buffer. The attached table is always a view.
+ * @param isLent if true, the buffer will be overwritten, so all byte fields are copied.
  */
 export function decodeFrame(buffer: Buffer, start: number, end: number, isLent = false): Frame {
   if (end - start < headerBytes)
@@ -141,7 +141,7 @@ export function decodeFrame(buffer: Buffer, start: number, end: number, isLent =
     throw refused('UNKNOWN_KIND', header, to, from, undefined, { kind: buffer[start + 5]! })
   }
   try {
-    // Bytes after the last field are fields of a later version.
+    // Ignore any trailing bytes: they are fields added by a newer version.
     const copyBelowBytes = isLent ? buffer.length : buffer.buffer.byteLength >>> 2
     header.payload = kind.payload.read(reader.over(buffer, at, end, copyBelowBytes))
   } catch (error) {
@@ -200,10 +200,10 @@ function refused(
 }
 
 /**
- * Splits a byte stream into frames: `push` a chunk, then call `next` until it is false; after a
- * true the frame is `buffer[start, end)`. A frame inside one chunk is not copied. For other frames
- * the memory is at most twice the received size. After an exception the stream is unusable: close
- * it.
+ * Splits a byte stream into frames. `push` a chunk, then call `next` until it returns false.
+ * Whenever it returns true, the frame is in `buffer[start, end)`. A frame within one chunk is not
+ * copied; other frames use at most twice their received size in memory. After an exception, the
+ * stream is unusable and must be closed.
  */
 export class FrameReader {
   /** Largest accepted frame, including the length field; may be changed between frames. */
@@ -221,7 +221,7 @@ export class FrameReader {
     this.limitBytes = limitBytes
   }
 
-  /** Size of an incomplete frame. */
+  /** The number of bytes buffered for an incomplete frame. */
   get heldBytes(): number {
     return this.#heldBytes
   }
@@ -231,14 +231,14 @@ export class FrameReader {
     return this.#held.length
   }
 
-  /** The previous chunk must be consumed. */
+  /** Adds the next chunk. The previous chunk must have been fully consumed. */
   push(chunk: Buffer, sizeBytes = chunk.length): void {
     this.#chunkBytes = sizeBytes
     this.#chunk = chunk
     this.#at = 0
   }
 
-  /** Throws FRAME_TOO_LARGE or BAD_FRAME from the length field alone. */
+  /** Advances to the next frame. Throws FRAME_TOO_LARGE or BAD_FRAME for a bad length field. */
   next(): boolean {
     const isConsumed = this.#at === this.#chunkBytes
     if (!isConsumed && (this.#heldBytes === 0 ? this.#inChunk() : this.#acrossChunks())) return true

@@ -24,10 +24,11 @@ const fewUsers = list(uid, groupLimits.readByMembers)
  */
 export const groupKinds = {
   /**
-   * `id`: random, and the same in each retry. `msgid`: the event's msgid, or the newest one if
-   * nothing has `changed`; 0 if the user may not read that message. `digest`: present if `id`
-   * stands for an idempotency key. The sender hashes the change itself, because a logic may rewrite
-   * it.
+   * Changes a group. `id` is random and stays the same across retries. `digest` is present if `id`
+   * stands for an idempotency key. The sender computes it, because a logic may rewrite the change.
+   *
+   * In the response, `msgid` is the event's msgid, or the newest msgid if nothing `changed`. It is
+   * 0 if the user may not read that message.
    */
   ...request(
     'GROUP_CHANGE',
@@ -43,8 +44,8 @@ export const groupKinds = {
     fromUsers
   ),
   /**
-   * `invite`: lets a user who is not a member see a closed group. `isGuest`: the response contains
-   * neither the invitation nor the requests to join. Gateways set it for a guest.
+   * Describes a group. `invite` lets a non-member see a closed group. Gateways set `isGuest` for
+   * guests, which omits the invitation and the join requests from the response.
    */
   ...request(
     'GROUP_INFO',
@@ -54,8 +55,8 @@ export const groupKinds = {
     fromUsers
   ),
   /**
-   * The members in no particular order. `after`, `next`: 0 at the beginning and the end. `enough`:
-   * no more roster rows are read once the page has this many members.
+   * Lists the members in no particular order. `after` is 0 for the first page, and `next` is 0 on
+   * the last. Reading roster rows stops once the page has `enough` members.
    */
   ...request(
     'GROUP_MEMBERS',
@@ -70,9 +71,7 @@ export const groupKinds = {
     struct({ members: list(groupMember, groupLimits.listedMembers), next: uint() }),
     fromUsers
   ),
-  /**
-   * Which of the members who got a message have read it. A logic answers it using GROUP_READERS.
-   */
+  /** Lists which recipients of a message have read it. A logic answers it using GROUP_READERS. */
   ...request(
     'READ_BY',
     134,

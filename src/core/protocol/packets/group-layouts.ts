@@ -26,15 +26,15 @@ export const groupLimits = {
   titleBytes: 128,
   descriptionBytes: 1_024,
   inviteBytes: 64,
-  /** Shorter codes could be guessed. */
+  /** The minimum invitation code length. Shorter codes could be guessed. */
   inviteMinBytes: 16,
   /** No more roster rows are read once a page has this many members. */
   pageMembers: 500,
   /** A group that has ever exceeded this size is *large*: clients do not fetch all its members. */
   listedMembers: 5_000,
-  /** Periods of membership that are kept for one user in one group. */
+  /** Maximum membership periods kept per user and group. */
   intervals: 8,
-  /** Unread mentions that are counted for one member. */
+  /** Maximum unread mentions counted per member. */
   mentions: 256,
   /** Maximum group size for listing who has read a message. */
   readByMembers: 100,
@@ -44,7 +44,7 @@ export const groupLimits = {
   shownGroups: 32,
   /** A passive device further behind than this in a displayed large group gets a summary. */
   missedMessages: 1_000,
-  /** Unread mentions that a passive device gets when it catches up. */
+  /** Maximum unread mentions sent to a passive device when it catches up. */
   missedMentions: 20,
   /** Maximum items per INTEREST. */
   reportedInterests: 1_000
@@ -58,8 +58,8 @@ export const inviteCode = text(groupLimits.inviteBytes)
 
 /**
  * The `owner` of a group whose owner has lost that role in a replay of revocations. Such a group is
- * archived until a back end assigns an owner. The empty owner would mean that it is dissolved, and
- * a name of this form cannot receive a group in any other way.
+ * archived until a back end assigns an owner. An empty owner would mean that the group is
+ * dissolved. A uid of this form cannot become an owner in any other way.
  */
 export const noOwner = 'no-owner:bot'
 
@@ -68,12 +68,12 @@ export const groupRoles = ['member', 'admin', 'owner'] as const
 export type GroupRole = (typeof groupRoles)[number]
 export const groupRole = oneOf(groupRoles, 'member')
 
-/** The relation of a user to a group. `requested`: a request to join waits for approval. */
+/** A user's membership state. `requested` means that a join request is awaiting approval. */
 export const memberStates = ['none', 'member', 'left', 'removed', 'requested'] as const
 export type MemberState = (typeof memberStates)[number]
 export const memberState = oneOf(memberStates, 'none')
 
-/** The settings that change. */
+/** The settings to change. */
 export type SettingsPatch = { [K in keyof GroupSettings]?: GroupSettings[K] | undefined }
 
 const allowedTo = oneOf(['members', 'admins'])
@@ -168,7 +168,7 @@ const changeFields = {
   uids: list(uid, groupLimits.changeUsers + 1),
   settings: settingsPatch,
   role: groupRole,
-  /** Wall clock. For `invite`, 0 means no expiry. */
+  /** A wall-clock expiry time. For `invite`, 0 means no expiry. */
   untilMs: uint()
 }
 
@@ -204,9 +204,9 @@ export const blankChange: Omit<GroupChange, 'action'> = {
 
 /**
  * The body of a `membership` message. Its sender made the change; the sender is empty for a back
- * end. `uids` and `settings` have only what has changed. `owner` and `title` are those after the
- * change: the group passes to another member when its owner leaves, and has no owner after it is
- * dissolved.
+ * end. `uids` and `settings` contain only what changed. `owner` and `title` are the values after
+ * the change: the group passes to another member when its owner leaves, and has no owner after it
+ * is dissolved.
  */
 export const groupEvent = record(
   { action: oneOf(groupActions, 'update'), ...changeFields, owner: uid, title },
@@ -214,7 +214,7 @@ export const groupEvent = record(
 )
 export type GroupEvent = ValueOf<typeof groupEvent>
 
-/** @param isLarge the group is large after the event. One byte after the record records this. */
+/** @param isLarge whether the group is large after the event. Encoded as a trailing byte. */
 export function encodeGroupEvent(event: GroupEvent, isLarge = false): Buffer {
   const writer = new ByteWriter(256)
   groupEvent.write(writer, event)
@@ -228,7 +228,7 @@ export function isEventOfLargeGroup(body: Buffer): boolean {
   return reader.remaining > 0 && reader.u8() === 1
 }
 
-/** Throws BAD_PACKET. */
+/** Decodes the body of a `membership` message. Throws BAD_PACKET. */
 export function decodeGroupEvent(body: Buffer): GroupEvent {
   return groupEvent.read(new ByteReader(body))
 }
@@ -244,13 +244,16 @@ export function memberCountChange(event: {
 }
 
 /**
- * A connection's subscription level for a large group. `all`: each message. The others are for
- * passive devices, depending on whether they show the group.
+ * A connection's subscription level for a large group. `all` delivers every message. The other
+ * levels are for passive devices, depending on whether they show the group.
  */
 export const interest = oneOf(['all', 'shown', 'hidden'], 'all')
 export type Interest = ValueOf<typeof interest>
 
-/** `sinceMs`: time of the join. `mutedUntilMs`: wall clock; 0 or past if the member may write. */
+/**
+ * `sinceMs` is when the member joined. `mutedUntilMs` is a wall-clock time, which is 0 or in the
+ * past unless the member is muted.
+ */
 export const groupMember = record(
   { uid, role: groupRole, sinceMs: uint(), mutedUntilMs: uint() },
   'groupMember'
@@ -260,10 +263,7 @@ export type GroupMember = ValueOf<typeof groupMember>
 /** `admins` includes the owner. */
 export const memberClasses = ['all', 'admins', 'bots'] as const
 
-/**
- * Selects members. `prefix`: a uid prefix, case-insensitive. `uids`: only these, unless it is
- * empty.
- */
+/** Filters members by a case-insensitive uid `prefix`, and by `uids` if that list is not empty. */
 export const memberFilter = record(
   { prefix: uid, uids: list(uid, groupLimits.changeUsers), only: oneOf(memberClasses) },
   'memberFilter'
@@ -273,9 +273,9 @@ export type MemberFilter = ValueOf<typeof memberFilter>
 export const anyMember: MemberFilter = { prefix: '', uids: [], only: 'all' }
 
 /**
- * A group as one user sees it. `version`: msgid of its newest event. Users who are not members get
- * only the settings and the number of members. `requests` are only for admins, and `invite` only
- * for those who may add users.
+ * A group as one user sees it. `version` is the msgid of its newest event. Users who are not
+ * members get only the settings and the number of members. `requests` are only for admins, and
+ * `invite` only for those who may add users.
  */
 export const groupInfo = record(
   {
@@ -297,8 +297,8 @@ export const groupInfo = record(
 export type GroupInfo = ValueOf<typeof groupInfo>
 
 /**
- * A group in the conversation list. A former member gets the last title, and neither the count nor
- * `joining`.
+ * A group in the conversation list. A former member gets the last title, but not the member count
+ * or `joining`.
  */
 export const groupSummary = record(
   {
@@ -313,6 +313,6 @@ export const groupSummary = record(
 )
 export type GroupSummary = ValueOf<typeof groupSummary>
 
-/** Messages `from` to `to`, both included. */
+/** An inclusive range of msgids. */
 export const msgidRange = record({ from: uint(), to: uint() }, 'msgidRange')
 export type MsgidRange = ValueOf<typeof msgidRange>

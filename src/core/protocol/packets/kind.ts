@@ -2,22 +2,25 @@ import type { Field, RecordField } from '#base/fields.ts'
 
 /** One packet kind. */
 export interface Kind<T> {
-  /** Its number on the wire. */
+  /** The kind's number on the wire. */
   readonly number: number
   readonly payload: Field<T>
-  /** For requests to router groups. */
+  /** Set only for requests to router groups. */
   readonly rules?: RequestRules
 }
 
 /** Rules for a request to a router group. */
 export interface RequestRules {
-  /** Logic clients may send it. They know the cluster's secret, but belong to no node. */
+  /**
+   * Whether logic clients may send the request. They know the cluster's secret, but belong to no
+   * node.
+   */
   readonly clients: boolean
-  /** Gateways send it to a logic, which checks it and forwards it. It has a `uid`. */
+  /** Whether gateways send the request to a logic to check and forward. If so, it has a `uid`. */
   readonly gateways: boolean
-  /** Chat clients may send it to their gateway, with their own `uid`. */
+  /** Whether chat clients may send the request to their gateway, with their own `uid`. */
   readonly users: boolean
-  /** During an election it waits for the next leader; otherwise it is refused immediately. */
+  /** If true, the request waits for a new leader during an election instead of being refused. */
   readonly waits: boolean
 }
 
@@ -34,10 +37,7 @@ export function kind<T>(number: number, payload: Field<T>): Kind<T> {
   return { number, payload: bodyOf(payload) }
 }
 
-/**
- * A request to a router group, and its response: `NAME` and `NAME_OK`, whose number is the next
- * one.
- */
+/** Declares a request to a router group, `NAME`, and its response, `NAME_OK`, at `number + 1`. */
 export function request<N extends string, T, A, const R extends RequestRules>(
   name: N,
   number: number,

@@ -73,7 +73,7 @@ const token = text(1_024)
 const empty = struct({})
 const eviction = { reason: oneOf(evictionReasons, 'kicked'), by: optional(device) }
 const endpoints = list(record({ index: u8(), id: name }), 255)
-/** Client addresses of gateways. */
+/** A list of gateway addresses for clients. */
 const addresses = list(text(256), 64)
 const cursors = list(cursor, hardLimits.listItems)
 const watched = list(uid, hardLimits.watchedUsers)
@@ -99,11 +99,11 @@ const ack = struct(
 /** The sessions that the cursors cover: see share.ts. */
 const share = uintTo(shareMax)
 
-/** Fingerprints of the cluster secrets that a node accepts, the signing one first. */
+/** Fingerprints of the cluster secrets that a node accepts, with the signing secret first. */
 const secretIds = list(text(16), 4)
 
 /**
- * All packet kinds: number on the wire (never re-used) and payload layout. The response to a
+ * All packet kinds, each with its wire number (never reused) and payload layout. The response to a
  * request is the kind with the suffix `_OK`, or ERROR; it echoes the request's (bootId, sequence).
  */
 export const kinds = {
@@ -124,16 +124,17 @@ export const kinds = {
   ),
   ERROR: kind(4, errorPayload),
   /**
-   * Requests the receiver's routing table. The table is attached to the TABLE answer, as to any
-   * packet.
+   * Requests the receiver's routing table. The table arrives as a regular attachment to the TABLE
+   * response.
    */
   TABLE_PULL: kind(5, empty),
   TABLE: kind(6, empty),
   LINK_PING: kind(7, empty),
   LINK_PONG: kind(8, empty),
   /**
-   * Tests a path to a peer port before HELLO; the node echoes it. `via`: the node that forwards the
-   * connection, or empty. The padding fills IP packets, because some paths lose only large ones.
+   * Tests a path to a peer port before HELLO; the node echoes it. `via` is the node that forwards
+   * the connection, or empty. The padding fills IP packets, because some paths lose only large
+   * ones.
    */
   LINK_PROBE: kind(9, struct({ via: text(hardLimits.nameBytes), padding: blob(8_192) })),
 
@@ -146,23 +147,23 @@ export const kinds = {
       class: oneOf(deviceClasses),
       sdkVersion: text(32),
       connSeq: uint(),
-      /** The client understands QUEUED. */
+      /** Whether the client understands QUEUED. */
       canWait: added(optional(bool()), undefined),
       highWaterMark,
-      /** A user is waiting for this connection, or the client has data to send. */
+      /** True if a user is waiting for this connection, or the client has data to send. */
       isUrgent: added(optional(bool()), undefined)
     })
   ),
   /**
-   * The client's sign-in is queued behind others. The next packet follows within this time.
-   * `mayHurry`: the gateway understands HURRY.
+   * Tells the client that its sign-in is queued. The next packet follows within `withinMs`.
+   * `mayHurry` is true if the gateway understands HURRY.
    */
   QUEUED: kind(36, struct({ withinMs: uint(), mayHurry: added(optional(bool()), undefined) })),
   /** Marks a queued sign-in as urgent. There is no response. */
   HURRY: kind(37, empty),
   /**
-   * `reconnectMs`: maximum reconnect backoff. `position`: initial position for a device that has
-   * none. `restoredEra`: 0 unless the cluster was restored.
+   * `reconnectMs` is the maximum reconnect backoff. `position` is the initial log position for a
+   * device that has none. `restoredEra` is 0 unless the cluster was restored.
    */
   CONNECTED: kind(
     17,
@@ -175,10 +176,10 @@ export const kinds = {
       reconnectMs: uint(),
       position,
       restoredEra: added(uint(), 0),
-      /** How long after sending a user may edit or recall a message; 0 or none: no limit. */
+      /** How long a user may edit or recall a sent message. There is no limit if 0 or absent. */
       editWindowMs: added(optional(uint()), undefined),
       isRolledBack,
-      /** The cluster accepts `deferred` in the header of a message. */
+      /** Whether the cluster accepts `deferred` in message headers. */
       takesDeferred: added(optional(bool()), undefined),
       /** The time of the backup from which the cluster was restored. */
       restoredToMs: added(optional(uint()), undefined)
@@ -190,10 +191,10 @@ export const kinds = {
   PUSH: kind(21, struct({ pages: list(page, hardLimits.listItems), mark: logMark })),
   PUSH_ACK: kind(22, struct({ cursors })),
   /**
-   * `intervalMs`: maximum time until the next PING. `share`: the sessions for which the cursor list
-   * is complete. `fromNewest`: for sessions without a cursor, or with cursor 0, the device needs
-   * only future messages. `position`: requests the changes since this position. `periodic`: this is
-   * a routine heartbeat, so its response may be delayed.
+   * The client's heartbeat. `intervalMs` is the maximum time until the next PING. `share` selects
+   * the sessions for which the cursor list is complete. With `fromNewest`, the device needs only
+   * future messages in sessions whose cursor is missing or 0. `position` requests the changes since
+   * that log position. `periodic` marks a routine heartbeat, whose response may be delayed.
    */
   PING: kind(
     23,
@@ -209,29 +210,29 @@ export const kinds = {
     })
   ),
   /**
-   * Ends the response to PING; missing messages came before it as PUSH. `more`: ask again, there
-   * are more messages than fit in one response.
+   * Completes the response to PING, after any missing messages were sent as PUSH. If `more` is set,
+   * not all messages fitted, and the client should ask again.
    */
   PONG: kind(24, struct({ serverTimeMs: uint(), more: bool(), ...changeFields, startMs })),
   HISTORY: kind(25, struct({ session, from: uint(), limit: uint() })),
   HISTORY_OK: kind(26, historyPage),
   /**
-   * `by`: the device that has replaced this one. `connSeq`: that of the device's newer connection,
-   * if it caused the refusal of CONNECT; otherwise 0.
+   * `by` is the device that replaced this one. If CONNECT was refused because the device has a
+   * newer connection, `connSeq` identifies that connection. Otherwise it is 0.
    */
   KICK: kind(27, struct({ ...eviction, reason: oneOf(kickReasons, 'kicked'), connSeq: uint() })),
-  /** `addresses`: other gateways, if any. */
+  /** Asks the client to reconnect. `addresses` lists alternative gateways, if any. */
   RECONNECT: kind(28, struct({ withinMs: uint(), addresses })),
-  /** The first packet to a relay: gateways that it may connect the client to, best first. */
+  /** The first packet to a relay. Lists the gateways that the relay may connect to, best first. */
   RELAY: kind(102, struct({ addresses })),
   /** All subsequent packets are relayed to and from this gateway. */
   RELAY_OK: kind(103, struct({ address: text(256) })),
-  /** The client closes the connection intentionally. */
+  /** Sent by a client before it closes the connection intentionally. */
   BYE: kind(29, empty),
   /**
-   * The gateways of the user's set: after CONNECTED, and with a PING after the list has changed.
-   * `reconnectMs` replaces that of CONNECTED. `idleReconnectMs`: a device whose sign-in is not
-   * urgent reconnects at a random point in this window.
+   * Lists the gateways of the user's set. Sent after CONNECTED, and in response to a PING if the
+   * list has changed. `reconnectMs` overrides the value in CONNECTED. A device whose sign-in is not
+   * urgent reconnects at a random time within `idleReconnectMs`.
    */
   GATEWAYS: kind(
     30,
@@ -241,9 +242,9 @@ export const kinds = {
       idleReconnectMs: added(optional(uint()), undefined)
     })
   ),
-  /** The connection is closed after this time unless a newer TOKEN has arrived. */
+  /** Warns that the connection will be closed after `withinMs` unless a newer TOKEN arrives. */
   TOKEN_EXPIRES: kind(31, struct({ withinMs: uint() })),
-  /** Not acknowledged. Anything a device misses is delivered before the next PONG. */
+  /** Notices are not acknowledged. Anything a device misses is delivered before the next PONG. */
   NOTICE: kind(32, notice),
   /**
    * Subscribes the connection to the presence of these users, and ends its previous subscription.
@@ -251,9 +252,9 @@ export const kinds = {
    */
   WATCH: kind(33, struct({ uids: watched })),
   WATCH_OK: kind(34, visibility),
-  /** All watched users that are online, after each WATCH and each change. */
+  /** Lists all watched users who are online. Sent after each WATCH and on each change. */
   PRESENCE: kind(35, struct({ online: watched })),
-  /** A newer token of the same user, for the same connection. */
+  /** Renews the connection's token. The new token must be for the same user. */
   TOKEN: kind(44, struct({ token })),
   TOKEN_OK: kind(45, empty),
 
@@ -274,7 +275,7 @@ export const kinds = {
   ...handlerKinds,
 
   // Router and transfer
-  /** `interest`: for a large group, the leader's view of these connections' interest. */
+  /** For a large group, `interest` is the leader's view of these connections' interest. */
   DELIVER: kind(
     88,
     struct({
@@ -300,7 +301,7 @@ export const kinds = {
       )
     })
   ),
-  /** Devices of these users have all messages of the sessions up to `msgid`. */
+  /** Reports that these users' devices have received each session's messages up to `msgid`. */
   RECEIPTS: kind(
     91,
     struct({ items: list(record({ uid, session, msgid: uint() }), hardLimits.listItems) })
@@ -315,14 +316,12 @@ export const kinds = {
       )
     })
   ),
-  /** A newer connection replaced this one, or an operator closed it. */
+  /** Closes a connection that was replaced by a newer one, or evicted by an operator. */
   EVICT: kind(89, struct({ transferBootId: id48(), connId: uint(), ...eviction })),
 
   // Router and router, arbiter and arbiter
   RAFT: kind(96, struct({ data: blob(hardLimits.frameBytes) })),
-  /**
-   * Requests data of a moving slot; sent by the new set. `part`: see docs/internals/slot-moves.md.
-   */
+  /** Sent by the new set to read a moving slot. For `part`, see docs/internals/slot-moves.md. */
   SLOT_READ: kind(
     100,
     struct({
@@ -337,7 +336,7 @@ export const kinds = {
       slots: batchSlots
     })
   ),
-  /** `next`: where to continue, empty at the end. */
+  /** `next` is the cursor for the next read, or empty at the end. */
   SLOT_READ_OK: kind(
     101,
     struct({
@@ -360,7 +359,8 @@ export const kinds = {
       /** Base state sent ahead of the messages, for sessions whose requested messages expired. */
       bases: optional(list(record({ session, base }), hardLimits.listItems)),
       /**
-       * The slots that a response to `sizes` or `plain` covers. `isHeld`: the slot cannot move yet.
+       * The slots that a response to `sizes` or `plain` covers. `isHeld` means that the slot cannot
+       * move yet.
        */
       slots: optional(
         list(
@@ -390,13 +390,13 @@ export const kinds = {
       items: list(record({ session, message: storedMessage }), hardLimits.listItems),
       mark: senderMark,
       /**
-       * Present after a resumption of either set. `epoch`: see `channelEpoch`. A target that has
-       * had no batch of that epoch continues after the position `acked`.
+       * Present after either set was resumed. `epoch` is the `channelEpoch`. A target that has not
+       * yet received a batch with that epoch continues after position `acked`.
        */
       restart: optional(record({ epoch: uint(), acked: uint() }))
     })
   ),
-  /** Everything up to `position` is applied at the target. */
+  /** Acknowledges that the target has applied everything up to `position`. */
   CHANNEL_OK: kind(99, struct({ position: uint(), mark: senderMark })),
   ...witnessKinds,
 
@@ -417,9 +417,9 @@ export const kinds = {
   ),
   ANNOUNCE_OK: kind(113, empty),
   /**
-   * `imported`: the new set has all data. `stuck`: the old set has been sealed for too long.
-   * `clean`: not about a slot; the reporter's draining set is empty according to the table of
-   * `epoch`.
+   * Reports on a slot move. `imported` means that the new set has all data, and `stuck` that the
+   * old set has been sealed for too long. `clean` concerns no particular slot: it means that the
+   * sender's draining set is empty as of table `epoch`.
    */
   MOVE_REPORT: kind(
     114,
@@ -431,9 +431,12 @@ export const kinds = {
     })
   ),
   MOVE_REPORT_OK: kind(115, empty),
-  /** A related cluster owns a store. `knownEpoch`: the table's epoch before the store was read. */
+  /**
+   * Reports that a related cluster owns a store. `knownEpoch` is the table epoch from before the
+   * store was read.
+   */
   TAKEOVER_REPORT: kind(148, struct({ knownEpoch: uint() })),
-  /** The node of this observer is in a drained zone, but the table does not list it there. */
+  /** Reports that the observer's node is in a drained zone, but not listed there in the table. */
   ZONE_REPORT: kind(219, struct({ zone: text(64) })),
   NEWEST_EPOCH: kind(54, empty),
   NEWEST_EPOCH_OK: kind(55, struct({ epoch: uint() })),
@@ -483,7 +486,7 @@ const requestNames = (Object.keys(kinds) as KindName[]).filter(
   (name): name is RequestKind => 'rules' in kinds[name]
 )
 
-/** The kind that answers a request. */
+/** Maps each request kind to its response kind. */
 export const answerTo = Object.fromEntries(
   requestNames.map(name => [name, `${name}_OK`])
 ) as Readonly<Record<RequestKind, KindName>>

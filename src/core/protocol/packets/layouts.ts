@@ -34,7 +34,7 @@ export const hardLimits = {
   sendersBytes: 1_024,
   rowKeyBytes: 2_048,
   listItems: 10_000,
-  /** Users whose presence one connection may watch. */
+  /** Maximum users whose presence one connection may watch. */
   watchedUsers: 200,
   /** Maximum users per ONLINE request. */
   onlineUsers: 500,
@@ -56,8 +56,9 @@ export const rewrittenBody = record({ type: u8(), body }, 'rewrittenBody')
 export const messageHeader = headerField(hardLimits.uidBytes)
 
 /**
- * One message of a timeline. `type`: 0 text (UTF-8), 1 custom bytes, 2 media URL, 3 break
- * (eras.ts), which only routers make, 4 structured content (MessagePack); 5–255 reserved.
+ * A message in a timeline. `type` is 0 for UTF-8 text, 1 for custom bytes, 2 for a media URL, 3 for
+ * a break (created only by routers: see eras.ts), and 4 for structured content (MessagePack). Types
+ * 5–255 are reserved.
  */
 export const message = struct(
   {
@@ -66,7 +67,7 @@ export const message = struct(
     deviceId,
     clientMsgId: uint(),
     type: u8(),
-    /** Wall clock of the home set's leader when it accepted the message; ms since 1970. */
+    /** When the home set's leader accepted the message, in milliseconds since 1970. */
     atMs: uint(),
     header: messageHeader,
     body
@@ -79,7 +80,7 @@ export type Message = ValueOf<typeof message>
 export const storedMessage: Field<Buffer> = { ...message, ...storedMessageCodec }
 
 /**
- * The connection of one device of a user. `transferId`, `transferBootId`, `connId` and `connSeq`
+ * The connection of a user's device. `transferId`, `transferBootId`, `connId` and `connSeq`
  * identify it.
  */
 export const route = record(
@@ -101,9 +102,8 @@ export const cursor = record({ session, msgid: uint() }, 'cursor', cursorCodec(h
 export type Cursor = ValueOf<typeof cursor>
 
 /**
- * A position in the log of a user's set: the ownership epoch of the user's slot, which identifies
- * the log, an index in it, and the branch that has this index (ADR 246). Clients treat it as
- * opaque.
+ * A position in the log of a user's set. It consists of the slot epoch, which identifies the log, a
+ * log index, and the branch that contains that index (ADR 246). Clients treat it as opaque.
  */
 export const position = record(
   { slotEpoch: uint(), index: uint(), branch: added(optional(id48()), undefined) },
@@ -114,15 +114,15 @@ export type LogPosition = ValueOf<typeof position>
 /** The furthest position from which a device may have messages. See "Rollbacks" in protocol.md. */
 export const highWaterMark = added(optional(position), undefined)
 
-/** How far the log of a set was applied when a message left its leader. */
+/** How much of its log a set's leader had applied when it sent a message. */
 const logMarkRecord = record({ index: uint(), branch: id48() }, 'logMark')
 export type LogMark = ValueOf<typeof logMarkRecord>
-/** A gateway remembers its last registration in each of this many branches of its set's log. */
+/** The number of log branches for which a gateway remembers its last registration. */
 export const registrationsKept = 4
 export const registrations = added(optional(list(logMarkRecord, registrationsKept)), undefined)
 export const logMark = added(optional(logMarkRecord), undefined)
 
-/** The log of the set does not contain the `highWaterMark` of the device. */
+/** True if the set's log does not contain the device's `highWaterMark`. */
 export const isRolledBack = added(optional(bool()), undefined)
 
 const messages = list(message, hardLimits.listItems)
@@ -150,9 +150,9 @@ const historyFields = {
 const archivedTo = added(optional(uint()), undefined)
 
 /**
- * The response to a read. `stale`: it comes from a copy, which may lack the newest messages.
- * `readable`: for a member of a group, the messages that the member may read, in ascending order.
- * The page omits the others. `archivedTo`: a read of the messages up to this one needs the archive.
+ * The response to a history read. `stale` is true if it comes from a copy, which may be missing the
+ * newest messages. For a group member, `readable` lists the readable ranges in ascending order, and
+ * the page omits all other messages. Messages up to `archivedTo` must be read from the archive.
  */
 export const historyPage = record({ ...historyFields, archivedTo }, 'historyPage')
 export type HistoryPage = ValueOf<typeof historyPage>
@@ -161,8 +161,8 @@ export type HistoryPage = ValueOf<typeof historyPage>
 export const base = blob(hardLimits.frameBytes)
 
 /**
- * The base of a large group is sent in pieces. The copy has those before the bucket `next` of the
- * base that ends before the msgid `first`, and asks for about `sizeBytes` more.
+ * A cursor into a large group's base, which is sent in pieces. The base ends before msgid `first`.
+ * The copy already has the buckets before `next`, and requests about `sizeBytes` more.
  */
 const baseCursor = record({ first: uint(), next: uint(), sizeBytes: uint() })
 export type BaseCursor = ValueOf<typeof baseCursor>
@@ -180,8 +180,8 @@ export const leaderHint = record({ setId: name, replicaId: u8(), term: uint() },
 export type LeaderHint = ValueOf<typeof leaderHint>
 
 /**
- * A session as one of its members sees it. `unread`: number of messages from others above `readTo`,
- * up to `latest`. `mentions`: in a group, how many of them mention the user.
+ * A session as one of its members sees it. `unread` counts the messages from others above `readTo`,
+ * up to `latest`. In a group, `mentions` counts those that mention the user.
  */
 export const readState = record(
   {
@@ -196,7 +196,7 @@ export const readState = record(
     settings: added(optional(conversationSettings), undefined),
     /** True if the other member started the session and the user has not accepted it yet. */
     isRequest: added(optional(bool()), undefined),
-    /** Changes when the user's threads in a group change, except by an additional reply. */
+    /** Changes whenever the user's threads in a group change, other than by a new reply. */
     threadsVersion: added(optional(uint()), undefined),
     /** Undefined until the user sets a default notification level. */
     userLevel: added(optional(userLevel), undefined)
@@ -222,19 +222,23 @@ export const changeFields = {
 }
 
 /**
- * Wall clock. The device does not want the messages up to this time. 0: the device has no start
- * time yet, but can store one. See "Starting at the newest messages" in docs/reference/protocol.md.
+ * The wall-clock time up to which the device does not want messages. 0 means that the device has no
+ * start time yet, but can store one. See "Starting at the newest messages" in
+ * docs/reference/protocol.md.
  */
 export const startMs = added(optional(uint()), undefined)
 
-/** Present if the device is passive: the groups that it shows. See "Passive devices" there. */
+/**
+ * The groups that a passive device displays. Absent for other devices. See "Passive devices" in
+ * docs/reference/protocol.md.
+ */
 export const shown = added(optional(list(session, groupLimits.shownGroups)), undefined)
 
 export const signalPieceBytes = 1_024
 
 /**
- * A part of a streamed message. `offset`: the UTF-16 code units before it. Without `text`, the
- * stream has ended. Only the server API and entry points send it.
+ * A part of a streamed message. `offset` is its position in UTF-16 code units. If `text` is absent,
+ * the stream has ended. Only the server API and entry points send it.
  */
 export const piece = added(
   optional(
@@ -253,8 +257,8 @@ const signal = record({ session, from: uid, name: text(hardLimits.signalNameByte
 export type Signal = ValueOf<typeof signal>
 
 /**
- * What has changed for a user's devices. `reads`: the whole state of each session, so that an
- * earlier notice is not needed.
+ * Reports changes to a user's devices. `reads` holds each session's complete state, so it does not
+ * depend on earlier notices.
  */
 export const notice = record(
   {
@@ -272,9 +276,9 @@ export const conversation = record(
 )
 
 /**
- * What a set stores about one member of a session: how many content messages the member has sent,
- * and the newest of them; `readTo`, the msgid up to which the member has read everything; how many
- * content messages of the other member that includes; and the newest msgid that a device has.
+ * What a set stores about one session member: the number of content messages that the member sent,
+ * and the newest one's msgid; the read cursor `readTo`, and how many of the other member's content
+ * messages it covers; and the newest msgid delivered to any of the member's devices.
  */
 const memberState = record({
   sent: uint(),
@@ -285,8 +289,8 @@ const memberState = record({
 })
 
 /**
- * `preview`: the msgid of the newest content message or break, and `atMs` its time. `ordinal`: the
- * number of content messages. `members`: in the order of the session id.
+ * `preview` and `atMs` are the msgid and time of the newest content message or break. `ordinal` is
+ * the number of content messages. `members` is ordered as in the session id.
  */
 export const sessionState = record(
   { preview: uint(), atMs: uint(), ordinal: uint(), members: list(memberState, 2) },
@@ -294,7 +298,7 @@ export const sessionState = record(
 )
 export type SessionState = ValueOf<typeof sessionState>
 
-/** Messages `from` to `to` of a session, both included. */
+/** An inclusive range of a session's messages. */
 export const sessionRange = record({ session, from: uint(), to: uint(), staged: stagedBase })
 export type SessionRange = ValueOf<typeof sessionRange>
 
@@ -303,9 +307,9 @@ export const device = record({ deviceId, class: reportedClass }, 'device')
 export type Device = ValueOf<typeof device>
 
 /**
- * Why a router closes a connection. `same-device`: the device has a newer one · `device-limit`:
- * newer devices of its class are connected, and their number is limited · `kicked`, `banned`,
- * `signed-out`: by an operator.
+ * Why a router closes a connection. `same-device` means that the device has a newer connection.
+ * `device-limit` means that newer devices of the same class have filled the limit. `kicked`,
+ * `banned` and `signed-out` are operator actions.
  */
 export const kickReasons = [
   'same-device',
@@ -334,8 +338,8 @@ export const signInLimits = {
 export const signInIds = list(uint(), signInLimits.endedAtOnce)
 
 /**
- * `kick`: closes all connections · `sign-out`: also revokes the tokens issued so far · `ban`: also
- * refuses later ones · `unban`.
+ * `kick` closes all of a user's connections. `sign-out` also revokes the tokens issued so far, and
+ * `ban` refuses future tokens too, until `unban`.
  */
 const userChanges = ['kick', 'ban', 'unban', 'sign-out'] as const
 export type UserChange = (typeof userChanges)[number]
@@ -345,9 +349,10 @@ export const allUserChanges = [...userChanges, 'tenant-ban', 'tenant-unban'] as 
 export type AnyUserChange = (typeof allUserChanges)[number]
 
 /**
- * `sessions`: the list of sessions with their latest msgids · `messages`: those of `ranges` ·
- * `rows`: all other data, once the slot is sealed · `seal` · `journal`: its full blocks ·
- * `drop`: drop the copy of the first range's session, which conflicts with its home from `from` on.
+ * The parts that SLOT_READ can request. `sessions` lists the sessions with their latest msgids.
+ * `messages` reads the messages in `ranges`, `journal` the full journal blocks, and `rows` all
+ * other data once the slot is sealed (`seal`). `drop` discards the copy of the first range's
+ * session, which conflicts with its home starting at `from`.
  */
 export const slotParts = [
   'sessions',
@@ -369,5 +374,5 @@ export const batchSlots = optional(list(u16(), 0xffff))
  */
 export const hookMs = added(optional(uint()), undefined)
 
-/** The clientMsgId stands for a key that the application chose, and that it may replay later. */
+/** True if the clientMsgId stands for an idempotency key that the application may replay later. */
 export const hasKey = added(optional(bool()), undefined)

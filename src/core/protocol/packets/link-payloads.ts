@@ -12,8 +12,8 @@ const errorFields = struct({
 })
 
 /**
- * ERROR. On the wire it begins with a general code that has the same outcome and the same rule for
- * retries. A receiver that does not know `code` reads that one instead.
+ * The ERROR payload. On the wire, it starts with a generic fallback code that has the same outcome
+ * and retry rule. A receiver that does not know `code` uses the fallback.
  */
 export const errorPayload: Field<ValueOf<typeof errorFields>> = {
   ...errorFields,

@@ -7,7 +7,7 @@ import { kinds } from './kinds.ts'
 import { cursor, message, page, storedMessage } from './layouts.ts'
 import * as handwritten from './message-codecs.ts'
 
-/** Values of a layout. It reads them from a source that answers each read with random data. */
+/** Generates sample values for a layout by decoding from a fake reader that returns random data. */
 function valuesOf<T>(layout: Codec<T>): T[] {
   const random = new Prng(1)
   const number = () => 1 + random.below(20)
@@ -68,7 +68,7 @@ describe('handwritten codecs', () => {
 
   it('are all tested here', () => {
     const tested = new Set([...layouts.map(([, { read }]) => read), storedMessage.read])
-    // Two are in message-order.ts.
+    // Two more handwritten codecs are in message-order.ts.
     expect(tested.size).toBe(Object.keys(handwritten).length + 2)
   })
 })

@@ -66,25 +66,28 @@ export interface MessageHeader {
   readonly target: number
   /** The uids of mentioned users. */
   readonly mentions: readonly string[]
-  /** Only routers see it: the other member had blocked the sender, and gets a placeholder. */
+  /**
+   * True if the other member had blocked the sender, and so gets a placeholder instead. Only
+   * routers see this field.
+   */
   readonly withheld?: boolean | undefined
   /**
-   * Added by routers to a content message that has amendments. In a reaction that a passive device
-   * gets, `reactions` has the counts of the target.
+   * Added by routers to a content message that has amendments. In a reaction sent to a passive
+   * device, `reactions` holds the target message's counts.
    */
   readonly status?: MessageStatus | undefined
   /**
-   * A system notice. Only back ends can send, edit and recall it. In a recall, it also
-   * erases a message without a sender, or of a dissolved group.
+   * Marks a system notice, which only back ends can send, edit and recall. On a recall, it also
+   * allows erasing a message that has no sender or belongs to a dissolved group.
    */
   readonly notice?: boolean | undefined
-  /** A hook has changed the body that the user sent. */
+  /** True if a hook changed the body that the user sent. */
   readonly rewritten?: boolean | undefined
-  /** The ids of the files and thumbnails of a content message. */
+  /** The ids of a content message's files and thumbnails. */
   readonly files?: readonly string[] | undefined
   /**
-   * Added by routers to an amendment of a message that only the archive has. A recall lists the
-   * msgids of the edits that it erases on the routers.
+   * Added by routers to an amendment of a message that exists only in the archive. A recall lists
+   * the msgids of the edits that it erases on the routers.
    */
   readonly late?: readonly number[] | undefined
   /** Set on a thread reply. Routers also add it to the recall of a reply. */
@@ -93,7 +96,7 @@ export interface MessageHeader {
   readonly replies?: ReplySummary | undefined
   /** Whether the message mentions all group members. */
   readonly mentionsAll?: boolean | undefined
-  /** Set by routers: copies add the message to the lists of mentions. */
+  /** Set by routers to make copies add the message to their mention lists. */
   readonly indexed?: boolean | undefined
   /** When the message was imported. Its `atMs` is the original send time. */
   readonly importedAtMs?: number | undefined
@@ -108,16 +111,16 @@ export interface MessageHeader {
    * member needs permission to write, and the message counts toward that member's storage.
    */
   readonly onBehalfOf?: string | undefined
-  /** A notice that completes an earlier one, such as the end of a call. */
+  /** Marks a notice that completes an earlier one, such as the end of a call. */
   readonly uncounted?: boolean | undefined
   /**
-   * The content was written some time before it was sent, so it does not show that its sender has
-   * read the earlier messages.
+   * True if the message was composed some time before it was sent. It then does not imply that its
+   * sender has read the earlier messages.
    */
   readonly deferred?: boolean | undefined
   /** The home set stores the message only if it can consume this permit (ADR 380). */
   readonly permit?: number | undefined
-  /** A notice in a user's own notes that is unread for that user. */
+  /** Marks a notice in a user's own notes that counts as unread for that user. */
   readonly reminder?: boolean | undefined
   /**
    * Set by the home set for disappearing messages, which expire this long after `atMs`. Devices use
@@ -131,7 +134,7 @@ export interface MessageHeader {
 /** Default values for omitted header fields. */
 export const plainHeader: MessageHeader = { ordinalOffset: 0, kind: 0, target: 0, mentions: [] }
 
-/** The fields after the first four. A decoded header lacks those that have default values. */
+/** The fields after the first four. A decoded header omits those that have default values. */
 const rareFields = {
   withheld: bool(),
   status: optional(messageStatus),
@@ -158,8 +161,8 @@ const isSet = (name: string, value: unknown): boolean =>
   Boolean(name === 'files' ? (value as string[] | undefined)?.length : value)
 
 /**
- * A length, then the fields in their order. Fields at the end are omitted if they have their
- * default, so a plain message encodes to a single zero byte, and its decoded header is undefined.
+ * Encodes a header as a length followed by its fields. Trailing fields with default values are
+ * omitted, so a plain message encodes to a single zero byte, and its decoded header is undefined.
  */
 export function headerField(uidBytes: number): Field<MessageHeader | undefined> {
   const mentions = list(text(uidBytes), headerLimits.mentions)
@@ -238,7 +241,7 @@ export function isThreadOnly({ header }: { readonly header?: MessageHeader | und
   return header?.kind === messageKinds.content && header.thread?.broadcast === false
 }
 
-/** Whether the unread count of the main timeline omits a content message. */
+/** Whether a content message is excluded from the main timeline's unread count. */
 export function isUncounted(message: { readonly header?: MessageHeader | undefined }): boolean {
   return message.header?.uncounted === true || isThreadOnly(message)
 }

@@ -9,27 +9,27 @@ export const noSlot = 0xffff
  * see docs/reference/protocol.md.
  */
 export interface PacketHeader {
-  /** Number of hops between routers; more than 3 are refused. */
+  /** The number of hops between routers. Packets with more than 3 are refused. */
   hop: number
   /** From 0 (most urgent) to 15. */
   priority: number
   /**
-   * With `sequence`: the idempotency id. Retries do not change it, and a response repeats that of
-   * its request. 0 when no response is expected.
+   * Together with `sequence`, forms the idempotency id. Retries keep the id, and a response echoes
+   * its request's id. It is 0 if no response is expected.
    */
   bootId: number
   sequence: number
   /**
-   * Remaining time of the request in ms, at most 65,535; 0 = none given. A response has no
+   * The request's remaining time in ms, at most 65,535, or 0 for no deadline. A response has no
    * deadline, and reports its work in this field: see `workOf`.
    */
   deadlineMs: number
   /**
-   * Low 16 bits of the cluster id: a cheap check of each packet, because only the handshake
-   * compares the whole id. 0 = unknown.
+   * The low 16 bits of the cluster id, or 0 if unknown. This is a cheap per-packet check; only the
+   * handshake compares the full id.
    */
   clusterTag: number
-  /** Epoch of the sender's routing table; 0 = it has none. Filled in by the link. */
+  /** The epoch of the sender's routing table, or 0 if it has none. Filled in by the link. */
   epoch: number
   /** Slot that determines the route of this packet, or `noSlot`. */
   slot: number
@@ -47,8 +47,8 @@ export type Packet<K extends KindName = KindName> = K extends KindName
   : never
 
 /**
- * `urgent` is used only for RAFT, see `isUrgent`. `low`: the packet is dropped first when a queue
- * grows. `unhurried`: see `mayWait`.
+ * `urgent` is used only for RAFT: see `isUrgent`. `low` packets are dropped first when a queue
+ * grows. For `unhurried`, see `mayWait`.
  */
 export const priorities = { urgent: 0, normal: 8, unhurried: 12, low: 15 } as const
 
@@ -63,7 +63,7 @@ export function mayWait({ kind, priority }: Packet): boolean {
 
 const plain: Partial<PacketHeader> = {}
 
-/** A packet with the given header fields, and defaults for the others. */
+/** Creates a packet with the given header fields, and defaults for the others. */
 export function packet<K extends KindName>(
   kind: K,
   payload: PayloadOf<K>,
@@ -95,7 +95,10 @@ export function workOf({ deadlineMs }: PacketHeader): number {
   return deadlineMs * workUnitBytes
 }
 
-/** The response to `request`: same idempotency id, same slot. @param workBytes see `workOf`. */
+/**
+ * Creates the response to `request`, with the same idempotency id and slot.
+ * @param workBytes the work that the request caused: see `workOf`.
+ */
 export function answer<K extends KindName>(
   request: PacketHeader,
   kind: K,
@@ -121,9 +124,9 @@ export function answer<K extends KindName>(
 }
 
 /**
- * Packets for elections, leases and health, and for finding endpoints. When a connection is
- * congested, they are sent before all others. RAFT packets are urgent if the sender sets priority
- * 0. Logic clients and other clients may not send any of these.
+ * Whether a packet serves elections, leases, health checks or endpoint discovery. On a congested
+ * connection, such packets are sent before all others. RAFT packets are urgent if the sender sets
+ * priority 0. Logic clients and other clients may not send any of these.
  */
 export function isUrgent({ kind, priority }: Packet): boolean {
   switch (kind) {
@@ -144,7 +147,7 @@ export function isUrgent({ kind, priority }: Packet): boolean {
   }
 }
 
-/** The payload of an ERROR without a hint. The default text is the summary of the code. */
+/** Creates an ERROR payload without a leader hint. The text defaults to the code's summary. */
 export function errorPayload(code: ErrorCode, text?: string, retryAfterMs = 0): PayloadOf<'ERROR'> {
   const { number, summary } = errorCodes[code]
   return { code: number, text: text ?? summary, retryAfterMs, hint: undefined }

@@ -21,7 +21,7 @@ export const recordLimits = {
   /** Maximum key size, including the collection name, after escaping by `recordKey`. */
   keyBytes: 1_024,
   valueBytes: 4_096,
-  /** The default quota: records of one user in one collection. */
+  /** The default quota of records per user and collection. */
   ofUser: 10_000,
   /** Maximum changes per write. */
   changes: 64,
@@ -29,18 +29,15 @@ export const recordLimits = {
   page: 200
 } as const
 
-/**
- * Whether the records of a collection are deleted when their owner, a user, is erased (`user`), or
- * not (`shared`).
- */
+/** `user` records are deleted when the user who owns them is erased. `shared` records are not. */
 export type RecordScope = 'user' | 'shared'
 
 /** The common prefix of all keys in a scope. */
 export const scopePrefix = (scope: RecordScope): string => `${scope[0]}/`
 
 /**
- * The key of a record in packets and rows. It has only printable ASCII, so that all stores agree on
- * the order. A prefix of `key` gives a prefix of the result.
+ * The key of a record in packets and rows. It contains only printable ASCII, so that all stores
+ * sort it the same way. A prefix of `key` gives a prefix of the result.
  */
 export function recordKey(scope: RecordScope, collection: string, key: string): string {
   const escaped = key
@@ -49,7 +46,7 @@ export function recordKey(scope: RecordScope, collection: string, key: string): 
   return `${scopePrefix(scope)}${collection}/${escaped}`
 }
 
-/** The collection and the key that `recordKey` was given. */
+/** The inverse of `recordKey`: returns the collection and the unescaped key. */
 export function parseRecordKey(stored: string): { collection: string; key: string } {
   const at = stored.indexOf('/', 2)
   const key = stored.slice(at + 1).replace(/~(.{4})/g, (escaped, digits) => {
@@ -59,7 +56,7 @@ export function parseRecordKey(stored: string): { collection: string; key: strin
   return { collection: stored.slice(2, at), key }
 }
 
-/** Whether a record can be looked up within its set without its owner: see RECORDS_FIND. */
+/** Whether a record can be looked up within its set without knowing its owner: see RECORDS_FIND. */
 export const isLocalKey = (stored: string): boolean => stored.startsWith('local-', 2)
 
 /** The task that a finished erasure leaves for the entry points. Its owner is the user. */
@@ -70,7 +67,7 @@ const key = text(recordLimits.keyBytes)
 const limit = uintTo(recordLimits.page)
 
 /**
- * `dueAtMs`: a wall-clock time, or 0 for never. A due record is deleted; if it `isTask`, an entry
+ * `dueAtMs` is a wall-clock time, or 0 for never. A due record is deleted; if it `isTask`, an entry
  * point first runs the handler of its collection.
  */
 const content = { value: blob(recordLimits.valueBytes), dueAtMs: uint(), isTask: bool() }
@@ -82,8 +79,8 @@ const stored = record({ owner: recordOwner, key, version: id48(), ...content })
 export type StoredRecord = ValueOf<typeof stored>
 
 /**
- * `version`: the expected version; 0 if the record must not exist; absent to skip the check.
- * `content`: absent to delete the record.
+ * `version` is the expected version: 0 if the record must not exist, or absent to skip the check.
+ * Omit `content` to delete the record.
  */
 const change = record({ key, version: optional(id48()), content: optional(record(content)) })
 export type RecordChange = ValueOf<typeof change>
@@ -109,8 +106,8 @@ const fromServices = { clients: true, gateways: false, users: false, waits: true
 /** The key-value store used by services: see docs/internals/records.md. */
 export const recordKinds = {
   /**
-   * With `limit` 0, the record with this key. Otherwise the records whose keys begin with `key` and
-   * follow `after`, ascending. `more`: further ones may follow.
+   * If `limit` is 0, reads the record with exactly this key. Otherwise lists the records with the
+   * prefix `key` that sort after `after`, in ascending order. `more` is true if more may follow.
    */
   ...request(
     'RECORDS_READ',
@@ -120,8 +117,8 @@ export const recordKinds = {
     fromServices
   ),
   /**
-   * Like a list of RECORDS_READ, over all owners in a set, for keys with `isLocalKey`. `next`:
-   * `after` of the next request; empty at the end.
+   * Lists records like RECORDS_READ, but across all owners in a set. Works only for keys that
+   * satisfy `isLocalKey`. Pass `next` as `after` to continue; it is empty on the last page.
    */
   ...request(
     'RECORDS_FIND',
@@ -133,7 +130,10 @@ export const recordKinds = {
       clients: false
     }
   ),
-  /** Applies all changes, or none if a version differs. `isHousekeeping`: no user requested it. */
+  /**
+   * Applies all changes atomically, or none if any version check fails. `isHousekeeping` marks a
+   * write that no user requested.
+   */
   ...request(
     'RECORDS_WRITE',
     140,
@@ -142,8 +142,8 @@ export const recordKinds = {
     fromServices
   ),
   /**
-   * Examines the next records of a set, and returns those whose keys begin with `key`, of any
-   * owner. It has no index, so it is only for rare checks. `next`: as in RECORDS_DUE.
+   * Scans the next batch of a set's records, and returns those with the prefix `key`, whatever
+   * their owner. It uses no index, so it suits only rare checks. Paginated like RECORDS_DUE.
    */
   ...request(
     'RECORDS_SCAN',
@@ -153,8 +153,8 @@ export const recordKinds = {
     { ...fromServices, clients: false }
   ),
   /**
-   * The due records of a set, the earliest first. `next`: `after` of the next request; empty at the
-   * end. `wallMs`: the caller's clock.
+   * Lists a set's due records, earliest first. `wallMs` is the caller's clock. Pass `next` as
+   * `after` to continue; it is empty on the last page.
    */
   ...request(
     'RECORDS_DUE',
@@ -166,8 +166,8 @@ export const recordKinds = {
   /**
    * Stores messages with their original timestamps, and writes records of the session's routing
    * key, atomically. Nothing happens unless the messages follow `latest` and the records match
-   * their expected versions. `refused`: stored as a placeholder, or for a reply, outside its
-   * thread.
+   * their expected versions. A `refused` message is stored as a placeholder or, if it is a reply,
+   * outside its thread.
    */
   ...request(
     'IMPORT',

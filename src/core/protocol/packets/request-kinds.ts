@@ -79,14 +79,14 @@ const users = list(
     endedSignIns: added(optional(list(uint(), signInLimits.ended)), undefined),
     routeSignIns: added(optional(list(uint(), 1_000)), undefined),
     guest: guestStatus,
-    /** Only if the request names one user. */
+    /** Present only if the request names a single user. */
     accountId,
     isTenantBan: added(optional(bool()), undefined)
   }),
   1_000
 )
 const connection = struct({ uid, route })
-/** `issuedAtMs` and `accountId` are those of the connect token. */
+/** `issuedAtMs` and `accountId` come from the connect token. */
 const registration = struct({ uid, route, issuedAtMs: uint(), highWaterMark, accountId })
 const cursors = list(cursor, hardLimits.listItems)
 const watched = list(uid, hardLimits.watchedUsers)
@@ -112,16 +112,16 @@ const append = struct(
   appendCodec(hardLimits, messageHeader, counted)
 )
 /**
- * `newerConnSeq`: if nonzero, nothing was registered, because the device has a connection with this
- * higher connSeq. `position`: the position of the log entry.
+ * If `newerConnSeq` is nonzero, nothing was registered, because the device already has a connection
+ * with that higher connSeq. `position` is the position of the log entry.
  */
 const registered = struct({ newerConnSeq: uint(), position, isRolledBack, guest: guestStatus })
 /** Set by a logic if a hook has changed the message. */
 export const rewritten = added(optional(rewrittenBody), undefined)
 const appended = struct({ msgid: uint(), duplicate: bool(), atMs: uint(), rewritten, hookMs })
 /**
- * `copy`: read the copy in the set of `uid`; otherwise the session's home. `received`: read only
- * the periods of membership, as SYNC does.
+ * With `copy`, reads the copy in `uid`'s set instead of the session's home. With `received`, reads
+ * only the periods in which the user was a member, as SYNC does.
  */
 const historyRange = struct({
   uid,
@@ -148,9 +148,9 @@ const syncRequest = struct({
   shown
 })
 /**
- * Only the first part has the changes since the position. `next`: `skip` of the next part; 0 = all
- * sessions were examined, or the pages are full. `costBytes`: the work of this part; gateways use
- * `workOf` instead.
+ * Only the first part contains the changes since the log position. `next` is the `skip` value for
+ * the next part, or 0 if all sessions were examined or the pages are full. `costBytes` is the work
+ * done for this part; gateways use `workOf` instead.
  */
 const syncAnswer = struct({
   pages: list(page, hardLimits.listItems),
@@ -164,13 +164,14 @@ const syncAnswer = struct({
 /** Requests to the router group that owns a slot. */
 export const requestKinds = {
   // Client → gateway → logic → router
-  /** Moves the read cursor of a user forward. The response contains the resulting cursor. */
+  /** Advances a user's read cursor. The response contains the resulting cursor. */
   ...request('READ', 46, struct({ uid, session, msgid: uint() }), readState, fromUsers),
   /**
-   * The sessions of a user, the one with the newest message first. `after`, `next`: where the page
-   * begins and where the next one does, empty at the beginning and the end. `total`: the number of
-   * all sessions of the user. With `sessions`, the page has those of them that are in the list, in
-   * their order. `next` is then the first one that did not fit, and `total` is 0.
+   * Lists a user's sessions, most recently active first. `after` is empty for the first page, and
+   * `next` is empty on the last. `total` is the user's number of sessions.
+   *
+   * If `sessions` is given, returns only those that are in the user's list, in the order given.
+   * `next` is then the first session that did not fit, and `total` is 0.
    */
   ...request(
     'CONVERSATIONS',
@@ -185,8 +186,8 @@ export const requestKinds = {
     fromUsers
   ),
   /**
-   * Changes whether contacts see the user online. Has no effect if `changes` is not the current
-   * number. The response contains the resulting state.
+   * Changes whether contacts see the user online. Has no effect if `changes` does not match the
+   * current change count. The response contains the resulting state.
    */
   ...request(
     'VISIBILITY',
@@ -201,8 +202,8 @@ export const requestKinds = {
   ...request('REGISTER', 66, registration, registered, fromGateways),
   ...request('UNREGISTER', 68, connection, struct({ removed: bool() }), fromGateways),
   /**
-   * `bannedSinceMs`: wall clock; 0 for a user who may connect. `changes`: how often operators have
-   * changed the access of the user.
+   * `bannedSinceMs` is a wall-clock time, or 0 if the user is not banned. `changes` counts how many
+   * times operators have changed the user's access.
    */
   ...request('LOOKUP', 70, struct({ uids: list(uid, 1_000) }), struct({ users }), fromClients),
   ...request(
@@ -222,9 +223,9 @@ export const requestKinds = {
     fromClients
   ),
   /**
-   * `contacts`: those of `uids` who have ever written to the user. `excluded`: those who have
-   * blocked the user, and do not become contacts by a message. `issuedAtMs`: a connect token's
-   * issue time. If that is revoked, the request is refused with TOKEN_REVOKED.
+   * `contacts` lists the `uids` who have ever written to the user. `excluded` lists those who have
+   * blocked the user, and whom a message does not turn into contacts. `issuedAtMs` is a connect
+   * token's issue time; if that token is revoked, the request fails with TOKEN_REVOKED.
    */
   ...request(
     'CONTACTS',
@@ -238,7 +239,10 @@ export const requestKinds = {
     }),
     fromGateways
   ),
-  /** Which of `uid` and `others`, all of one set, are online and visible to their contacts. */
+  /**
+   * Returns which of `uid` and `others` are online and visible to their contacts. All must belong
+   * to the same set.
+   */
   ...request(
     'ONLINE',
     86,
@@ -247,8 +251,8 @@ export const requestKinds = {
     fromGateways
   ),
   /**
-   * Changes the access of a user. `changed`: false if the access was already as requested.
-   * `connections`: the number of closed connections.
+   * Changes a user's access. `changed` is false if it was already as requested. `connections` is
+   * the number of connections that were closed.
    */
   ...request(
     'USER_CHANGE',
@@ -266,8 +270,8 @@ export const requestKinds = {
     fromClients
   ),
   /**
-   * A gateway's lease; kept in the leader's memory, not logged. `partitions` has the connections of
-   * users who are signed in, by `partitionOf`.
+   * Renews a gateway's lease, which the leader keeps in memory rather than in the log. `partitions`
+   * counts the signed-in connections, grouped by `partitionOf`.
    */
   ...request(
     'RENEW',

@@ -62,8 +62,8 @@ const fromAll = { clients: true, gateways: true, users: true, waits: true } as c
 /** Requests about retention: see docs/operate/retention.md. */
 export const retentionKinds = {
   /**
-   * Reads the policy of a conversation, and replaces it by `policy` if `version` is the current
-   * one. `inherited`: the policy of the cluster or the tenant. `uid` is empty for a back end.
+   * Reads a conversation's retention policy, and replaces it with `policy` if `version` is current.
+   * `inherited` is the cluster's or tenant's policy. `uid` is empty for a back end.
    */
   ...request(
     'RETENTION',
@@ -76,11 +76,11 @@ export const retentionKinds = {
   CLOCK: kind(154, struct({})),
   CLOCK_OK: kind(155, struct({ wallMs: uint() })),
   /**
-   * A session's home has all its messages from `first` to `sharedTo`, which is the last one before
-   * a break. Those before `first` have expired.
+   * Asks which messages a session's home stores. It has all messages from `first` to `sharedTo`,
+   * the last msgid before a break. Those before `first` have expired.
    */
   ...request('EXTENT', 212, struct({ session }), sessionExtent, fromNodes),
-  /** The size of the stored messages of a user, and its limit; 0 = none. */
+  /** Returns the size of a user's stored messages, and the user's limit (0 if unlimited). */
   ...request(
     'STORAGE',
     232,
@@ -88,7 +88,7 @@ export const retentionKinds = {
     struct({ usedBytes: uint(), quotaBytes: uint() }),
     fromAll
   ),
-  /** Between routers: the size of the data that a set stores for the tenant with this prefix. */
+  /** Asks another router how much data its set stores for the tenant with this prefix. */
   TENANT_STORAGE: kind(242, struct({ prefix: uid })),
   TENANT_STORAGE_OK: kind(243, struct({ usedBytes: uint() }))
 } as const

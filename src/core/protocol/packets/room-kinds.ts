@@ -19,7 +19,7 @@ import { body, hardLimits, hookMs, uid } from './layouts.ts'
 /** Limits on rooms that several roles apply. */
 export const roomLimits = {
   bodyBytes: 4 * 1024,
-  /** Messages that a room can keep. */
+  /** Maximum messages that a room can keep. */
   keptMessages: 100,
   /** A joining client receives the newest kept messages up to this size. */
   keptBytes: 128 * 1024,
@@ -45,7 +45,7 @@ export const roomSettings = record(
 )
 export type RoomSettings = ValueOf<typeof roomSettings>
 
-/** `nonce` is random, and the same in each attempt of a request. */
+/** `nonce` is random, and stays the same across retries. */
 const identity = { room: roomName, nonce: id48() }
 /** Larger bodies are refused with BODY_TOO_LARGE, not as malformed packets. */
 const content = { ...identity, type: u8(), body }
@@ -72,17 +72,17 @@ export const roomKinds = {
   /** The response contains the kept messages with an id above `after`. */
   ROOM_JOIN: kind(180, struct({ room: roomName, after: uint() })),
   ROOM_JOIN_OK: kind(181, update),
-  /** There is no response. */
+  /** Leaves a room. There is no response. */
   ROOM_LEAVE: kind(182, room),
-  /** The connection is no longer in the room. `code`: an error number. */
+  /** Tells the client that it is no longer in the room. `code` is an error number. */
   ROOM_LEFT: kind(183, struct({ room: roomName, code: u16() })),
   ROOM_SEND: kind(184, struct(content)),
   ROOM_SEND_OK: kind(185, accepted),
-  /** Not acknowledged, and dropped for a connection that reads slowly. */
+  /** Delivers room updates. It is not acknowledged, and is dropped for slow readers. */
   ROOM_PUSH: kind(186, update),
 
   // Gateway and the leader of the room's home set
-  /** `banned`: empty unless the settings have just changed. */
+  /** `banned` is empty unless the settings have just changed. */
   ROOM_BROADCAST: kind(
     187,
     struct({ room: roomName, listeners: uint(), settingsId: uint(), banned: users, messages })
@@ -90,8 +90,8 @@ export const roomKinds = {
   /**
    * Subscribes a gateway to a room, or ends the subscription if it has no `listeners`. The response
    * contains the listeners of all gateways and the kept messages above `after`. If `settingsId` is
-   * not current, it has the settings and all kept messages. `leaseId` changes when the leader has
-   * lost the subscriptions of the gateway.
+   * not current, the response contains the settings and all kept messages. `leaseId` changes when
+   * the leader has lost the subscriptions of the gateway.
    */
   ...request(
     'ROOM_LEASE',

@@ -27,14 +27,14 @@ export const searchLimits = {
   textLength: 16_384
 } as const
 
-/** Users or groups in one NAMES. */
+/** Maximum users or groups per NAMES response. */
 export const namesPage = 100
 
-/** The router also scans its next slots, and answers with `scanned`: see `EmptySlots`. */
+/** If true, the router also scans its next slots, and returns `scanned`: see `EmptySlots`. */
 const scansAhead = added(optional(bool()), undefined)
 const scanned = optional(list(record({ slot: u16(), isEmpty: bool() }), 0xffff))
 
-/** Conversations in one USER_DATA. */
+/** Maximum conversations per USER_DATA response. */
 export const userDataPage = 100
 
 const fromBackEnds = { clients: true, gateways: false, users: false, waits: true } as const
@@ -45,8 +45,9 @@ const place = text(hardLimits.sessionBytes + 40)
 const rowKey = text(hardLimits.rowKeyBytes)
 
 /**
- * `conversations`: how many of them are done. `finishedAtMs`: when the last erasure finished; 0 for
- * none. `isPartial`: the rooms of a set that was down are left.
+ * An erasure's progress. `conversations` counts those already processed. `finishedAtMs` is when the
+ * last erasure finished, or 0. `isPartial` is true if rooms were skipped because their set was
+ * down.
  */
 const erasure = record({
   isRunning: bool(),
@@ -58,11 +59,13 @@ const erasure = record({
 /** Requests that find, export and erase a user's data: see docs/operate/user-data.md. */
 export const userDataKinds = {
   /**
-   * The messages that the user may read and that contain all words, the newest first. `session`:
-   * empty for all. `after`, `next`: as in CONVERSATIONS; a response may have `next` and no message.
-   * `prefix`: only the conversations whose group, or both users, have it. `from`: only this sender.
-   * With it or with `hasFiles`, `words` may be empty. `isPartial`: the archive was not searched.
-   * `costBytes`: as in SYNC.
+   * Finds the messages that contain all `words` and that the user may read, newest first. An empty
+   * `session` searches all conversations. `prefix` limits the search to conversations whose group,
+   * or both users, have that prefix. `from` limits it to one sender. `words` may be empty if `from`
+   * or `hasFiles` is set.
+   *
+   * Paginated like CONVERSATIONS, and an empty page may still have a `next`. `isPartial` is true if
+   * the archive was not searched. For `costBytes`, see SYNC.
    */
   ...request(
     'SEARCH',
@@ -87,7 +90,7 @@ export const userDataKinds = {
   ),
   /**
    * Like SEARCH, over the listed groups that are homed in one set and whose history the user could
-   * read by joining. `others`: the groups of other sets.
+   * read by joining. `others` lists the groups that are homed in other sets.
    */
   ...request(
     'SEARCH_OPEN',
@@ -111,8 +114,8 @@ export const userDataKinds = {
     fromUsers
   ),
   /**
-   * The settings of a user, and a page of the groups or of the other conversations, in an order
-   * that never changes. `role`: in a group, while the user is a member.
+   * Returns a user's settings, and a page of either groups or other conversations, in a stable
+   * order. `role` is set for groups that the user is currently a member of.
    */
   ...request(
     'USER_DATA',
@@ -130,9 +133,12 @@ export const userDataKinds = {
     fromBackEnds
   ),
   /**
-   * Without a session: bans the user and begins the erasure. `from` is then `after` of USER_CHANGE.
-   * With one, from the user's set to the home: erases the user's messages from this msgid on, in
-   * the routers or in the archive. `next`: where to continue; 0 at the end.
+   * Without a session, bans the user and starts the erasure. `from` then works like `after` in
+   * USER_CHANGE.
+   *
+   * With a session, it is sent by the user's set to the session's home, and erases the user's
+   * messages starting at msgid `from`, in the routers or the archive. `next` is the msgid to
+   * continue from, or 0 when done.
    */
   ...request(
     'ERASE',
@@ -141,7 +147,7 @@ export const userDataKinds = {
     struct({ next: uint(), latest: uint() }),
     fromBackEnds
   ),
-  /** Finds or erases the messages of a user that the rooms of a slot keep. */
+  /** Finds or erases a user's messages in a slot's rooms. */
   ...request(
     'USER_ROOMS',
     252,
@@ -153,7 +159,7 @@ export const userDataKinds = {
     }),
     fromBackEnds
   ),
-  /** A page of the users or the groups of a slot. `next`: empty at the end. */
+  /** Lists a page of a slot's users or groups. `next` is empty on the last page. */
   ...request(
     'NAMES',
     244,

@@ -4,12 +4,12 @@ import { featureLevels, hasLevel } from '../table/feature-level.ts'
 import { nodesInUse, type RoutingTable } from '../table/table.ts'
 import type { PathState } from './path-selector.ts'
 
-/** A search tries no more forwarding nodes than this. */
+/** The maximum number of forwarding nodes that a detour search tries. */
 const candidatesMax = 8
 
 const addressesOfTables = new WeakMap<RoutingTable, ReadonlyMap<string, string>>()
 
-/** Node id → `host:port` of its peer port, for the nodes that are in use. */
+/** Maps the id of each node in use to its peer address, as `host:port`. */
 export function peerAddresses(table: RoutingTable): ReadonlyMap<string, string> {
   if (!addressesOfTables.has(table)) addressesOfTables.set(table, nodesInUse(table))
   return addressesOfTables.get(table)!
@@ -34,7 +34,7 @@ export function onOtherMachines<T extends Place>(own: Place, places: readonly T[
   return far.length > 0 ? far : others
 }
 
-/** Whether all nodes can forward detours, and there may be a node to do it. */
+/** Whether all nodes support detours, and there are enough nodes for one to be possible. */
 export function allowsDetours(table: RoutingTable | undefined): table is RoutingTable {
   if (table === undefined || !hasLevel(table, featureLevels.detours)) return false
   return peerAddresses(table).size > 1
@@ -44,7 +44,8 @@ export function allowsDetours(table: RoutingTable | undefined): table is Routing
  * The nodes through which `ownId` may reach `peerId`, best first. Links break between machines, so
  * the list starts with one node from each machine other than those two. Nodes with a working link
  * precede others.
- * @param stateOf the state of the path to a node; undefined if this process may not connect to it.
+ * @param stateOf returns the state of the path to a node, or undefined if this process may not
+ *   connect to it.
  */
 export function detourCandidates(
   table: RoutingTable,

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { PathSelector, type PathState } from './path-selector.ts'
 
-/** A selector whose paths have scripted round trips. The direct path has the name ''. */
+/** A selector with scripted round-trip times. The direct path is named ''. */
 class Paths {
   nowMs = 0
   state: PathState = 'stalled'
@@ -47,7 +47,7 @@ class Paths {
     }
   }
 
-  /** Returns the time that it took. */
+  /** Runs until the path reaches `state`, and returns the elapsed time. */
   runUntil(state: PathState): number {
     const fromMs = this.nowMs
     while (this.state !== state && this.nowMs < fromMs + 600_000) this.run(10)

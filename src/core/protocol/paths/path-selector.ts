@@ -26,12 +26,18 @@ const missingMs = 500
 /** The interval between trials is half the age of the search, within these bounds. */
 const searchMinMs = 250
 const searchMaxMs = 4_000
-/** A refused connection usually means a crash, and rarely a firewall, so that search is slower. */
+/**
+ * The minimum interval between trials after a refused connection. It is longer, because a refusal
+ * usually means a crash and only rarely a firewall.
+ */
 const refusedSearchMs = 2_000
 /** The timeout of a trial's handshakes and of each echo. A detour needs about five round trips. */
 const trialTimeoutMs = 4_000
 const headStartMs = 200
-/** More round trips, and more turns of the peer's event loop, than a direct trial needs. */
+/**
+ * The echoes that a detour needs to win the race. This takes more round trips, and more turns of
+ * the peer's event loop, than a direct trial needs.
+ */
 const raceEchoes = 6
 const returnProbeMs = 250
 const returnRetryMs = 1_000
@@ -41,9 +47,9 @@ const holdDownMaxMs = 160_000
 const holdDownResetMs = 600_000
 
 /**
- * `direct`: the direct link makes progress · `stalled`: a ping on it is overdue · `detour`: the
- * link uses a detour · `missing`: a link is needed, but none is open · `refused`: the same, and the
- * port refuses connections · `unused`: none is open or needed.
+ * The state of the path to a node. A link is `direct` while it makes progress, `stalled` if a ping
+ * on it is overdue, or on a `detour`. Without an open link, the state is `unused` if none is
+ * needed, `refused` if the port refuses connections, and otherwise `missing`.
  */
 export type PathState = 'direct' | 'stalled' | 'detour' | 'missing' | 'refused' | 'unused'
 
@@ -51,7 +57,7 @@ export type PathState = 'direct' | 'stalled' | 'detour' | 'missing' | 'refused' 
 export interface Trial {
   /** Sends another probe. The first one is sent as soon as the connection is open. */
   probe(): void
-  /** Makes this connection the link. */
+  /** Promotes this connection to be the link. */
   adopt(): void
   close(): void
 }
@@ -64,7 +70,7 @@ export interface TrialEvents {
 
 export interface PathPorts {
   nowMs(): number
-  /** The longer `RecurringLag` of the two processes. */
+  /** The larger of the two processes' `RecurringLag` values. */
   lagMs(): number
   /** The nodes that may forward a detour, best first: see `detourCandidates`. */
   candidates(): readonly string[]
@@ -94,7 +100,7 @@ export class PathSelector {
   #trials = 0
   /** The detour that races against the direct path. */
   #racer: Attempt | undefined
-  /** The detours since the link was last stable for `holdDownResetMs`. */
+  /** The number of detours since the link was last stable for `holdDownResetMs`. */
   #detours = 0
   #detouredAtMs = 0
 
@@ -112,7 +118,7 @@ export class PathSelector {
     return this.#phase === 'return' && ![...this.#attempts].some(({ echoes }) => echoes > 0)
   }
 
-  /** Call it about ten times per second. */
+  /** Advances the selector. Call it about ten times per second. */
   tick(state: PathState): void {
     const nowMs = this.#ports.nowMs()
     this.#follow(state, nowMs)

@@ -18,11 +18,11 @@ import { deviceId, session, uid } from '../packets/layouts.ts'
 export const notificationLimits = {
   /** Maximum size of a push service request, including encryption overhead. */
   payloadBytes: 4_096,
-  /** Notifications in one WEB_PUSH, and sessions in one UNACKNOWLEDGED. */
+  /** Maximum notifications per WEB_PUSH, and sessions per UNACKNOWLEDGED. */
   items: 1_000
 } as const
 
-/** A device, and the message of which it is notified. */
+/** Identifies a device, and the message that it is notified about. */
 export const notificationFields = { uid, deviceId, session, msgid: uint() }
 const notificationRef = struct(notificationFields)
 export type NotificationRef = ValueOf<typeof notificationRef>
@@ -60,7 +60,7 @@ export type Notification = ValueOf<typeof notification>
 export const notificationKinds = {
   /** Sent by a leader to a push sender, which responds once it has queued the notifications. */
   WEB_PUSH: kind(202, struct({ items: list(notification, notificationLimits.items) })),
-  /** `backlog`: notifications queued for healthy push services. */
+  /** `backlog` is the number of notifications queued for healthy push services. */
   WEB_PUSH_OK: kind(203, struct({ backlog: uint() })),
   /** Refreshes a delayed notification. Returns none if it is no longer wanted. */
   ...request(
@@ -70,7 +70,7 @@ export const notificationKinds = {
     struct({ notification: optional(notification) }),
     { clients: false, gateways: false, users: false, waits: true }
   ),
-  /** From a gateway: these devices have not acknowledged the messages from `msgid` on. */
+  /** Sent by a gateway when these devices have not acknowledged the messages from `msgid` on. */
   UNACKNOWLEDGED: kind(
     206,
     struct({ items: list(record(notificationFields), notificationLimits.items) })

@@ -1,13 +1,13 @@
 import { groupLimits } from '../packets/group-layouts.ts'
 
 /**
- * What causes a badge, a sound and a push notification.
- * `mentions`: mentions of the user, and the replies in threads that the user follows.
+ * Which messages trigger a badge, a sound and a push notification. `mentions` covers mentions of
+ * the user, and replies in threads that the user follows.
  */
 export const notifyLevels = ['all', 'mentions', 'nothing'] as const
 export type NotifyLevel = (typeof notifyLevels)[number]
 
-/** Whether the default level of a group is at most `mentions`. */
+/** Whether a group is so large that its default level is capped at `mentions`. */
 export const isCrowded = (memberCount: number): boolean => memberCount > groupLimits.listedMembers
 
 /** A conversation's effective notification level, from its own setting and the user's default. */

@@ -1,6 +1,6 @@
-/** The JSON of a notification. It replaces the previous one of its session. */
+/** A notification's JSON payload. It replaces the previous notification for the same session. */
 export interface PushPayload {
-  /** `withdrawn`: the message of the previous notification was recalled, or has disappeared. */
+  /** `withdrawn` means that the previous notification's message was recalled or disappeared. */
   readonly type: 'message' | 'withdrawn' | 'test'
   /** The user who is notified. */
   readonly uid: string
@@ -8,7 +8,7 @@ export interface PushPayload {
   readonly session: string
   readonly msgid: number
   readonly atMs: number
-  /** Unread messages of the conversation and its followed threads that its level includes. */
+  /** The unread count of the conversation and its followed threads, at its notification level. */
   readonly unread: number
   /** The group's title, if it has one. */
   readonly title?: string | undefined
@@ -17,7 +17,10 @@ export interface PushPayload {
   readonly fromName?: string | undefined
   /** The thread root, if the message appears only in its thread. */
   readonly thread?: number | undefined
-  /** Set for a call invitation. `over` comes with `withdrawn`: it was answered or declined. */
+  /**
+   * Set for a call invitation. `over` is sent with `withdrawn` when the call was answered or
+   * declined.
+   */
   readonly call?: 'ringing' | 'over' | undefined
   readonly mentioned?: boolean | undefined
   /** The content of a text or URL message, ending with … if truncated. */

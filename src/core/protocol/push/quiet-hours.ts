@@ -3,14 +3,17 @@ export type Weekday = (typeof weekdays)[number]
 
 /** The periods in which a user gets no notifications. */
 export interface QuietHours {
-  /** Such as `22:00`. If `to` is earlier, it is on the next day. If equal, only `days` count. */
+  /**
+   * The start time, such as `22:00`. If `to` is earlier, the period ends on the next day. If the
+   * two are equal, only `days` applies.
+   */
   readonly from: string
   readonly to: string
   /** An IANA name, such as `Europe/Berlin`. */
   readonly timeZone: string
   /** Days that are quiet all day, such as `['sat', 'sun']`. */
   readonly days?: readonly Weekday[] | undefined
-  /** Unless it is set, the chat page replaces `timeZone` by that of the device in use. */
+  /** If not set, the chat page updates `timeZone` to match the device in use. */
   readonly keepsTimeZone?: boolean | undefined
 }
 
@@ -28,7 +31,7 @@ export function isQuiet({ from, to, timeZone, days }: QuietHours, atMs: number):
     if (!formats.has(timeZone))
       formats.set(timeZone, new Intl.DateTimeFormat('en-GB', { timeZone, ...shownParts }))
   } catch {
-    // The zone is newer than this runtime.
+    // This runtime is too old to know the time zone.
     return false
   }
   const parts = formats.get(timeZone)!.formatToParts(atMs)

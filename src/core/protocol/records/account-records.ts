@@ -46,7 +46,7 @@ export type Passkey = z.output<typeof passkey>
 
 const account = z.looseObject({
   /**
-   * A random id. Tokens and renewal secrets carry it, so a new one invalidates them. See
+   * A random id. Tokens and renewal secrets carry it, so changing it invalidates them. See
    * `noAccountId`.
    */
   id: z.string().optional(),
@@ -61,13 +61,13 @@ const account = z.looseObject({
   /** Set while the account has a factor. */
   factorSecrets: factorSecrets.optional(),
   /**
-   * The latest link was issued to an API key that cannot assign roles. Its holder may know the
-   * password.
+   * True if the latest link was issued to an API key that cannot assign roles. Whoever has that key
+   * may know the password.
    */
   isOfNarrowKey: z.boolean().optional(),
-  /** The uid had no conversations at its first invitation. */
+  /** True if the uid had no conversations when it was first invited. */
   isOfNewUser: z.boolean().optional(),
-  /** The name of the administrator who has sent the invitation, until it is accepted. */
+  /** The name of the inviting administrator, kept until the invitation is accepted. */
   inviter: z.string().optional(),
   /** The link with which the user can choose a password. */
   link: z
@@ -76,7 +76,9 @@ const account = z.looseObject({
       createdAtMs: z.number().optional(),
       expiresAtMs: z.number(),
       isReset: z.boolean(),
-      /** The link works only while this administrator or this API key could create it. */
+      /**
+       * The link's creator. The link works only while its creator is still allowed to create it.
+       */
       creatorUid: z.string().optional(),
       keyHash: z.string().optional(),
       /** The team link that created this link. Revoking it also revokes this one. */
@@ -94,7 +96,7 @@ const ticketFacts = z.object({
   /** The ticket is valid only while the password has this hash. */
   passwordHash: z.string(),
   issuedAtMs: z.number(),
-  /** Set if the user is signed in, and only changes the factors. */
+  /** Set if the user is already signed in, and is only changing their factors. */
   signInId: z.number().optional(),
   deviceName: z.string().optional(),
   deviceKey: z.string().optional()
@@ -104,18 +106,19 @@ export type TicketFacts = z.output<typeof ticketFacts>
 
 const ticket = ticketFacts.extend({
   /**
-   * The account's factor epoch once proved. Until then, a random value that a first factor adopts.
+   * The account's factor epoch, once a factor is verified. Until then, it is a random value, which
+   * becomes the epoch if the user adds a first factor.
    */
   epoch: z.string(),
   challenge: z.string(),
-  /** For a new authenticator app. */
+  /** The secret for enrolling a new authenticator app. */
   totpSecret: z.string(),
   /**
    * The hash of the `attempt` that has signed in with this ticket. Only that attempt can use it
    * again.
    */
   finishedBy: z.string().optional(),
-  /** The id of the sign-in that this attempt has begun. A retry always gets the same sign-in. */
+  /** The id of the sign-in that this attempt started. A retry always gets the same sign-in. */
   finishedAs: z.number().optional()
 })
 
@@ -140,7 +143,7 @@ const signIn = z.object({
 
 export type StoredSignIn = z.output<typeof signIn>
 
-/** The newest first. Devices and names are hashes. */
+/** Each list is ordered newest first. Devices and names are stored as hashes. */
 const knownSources = z.looseObject({
   devices: z.array(z.string()),
   networks: z.array(z.string()),
@@ -200,7 +203,7 @@ export const accountRecords = {
     erasure: 'owner',
     export: 'operational'
   }),
-  /** The epoch of the factors that each sign-in has proved. */
+  /** The factor epoch at which each sign-in passed its second factor. */
   factorProof: collection({
     name: 'factor-proof',
     schema: z.string(),
@@ -222,7 +225,7 @@ export const accountRecords = {
     erasure: 'service',
     export: 'operational'
   }),
-  /** One record: the devices and networks from which the user has signed in. */
+  /** A single record that lists the devices and networks from which the user has signed in. */
   knownSource: collection({
     name: 'known-source',
     schema: knownSources,
@@ -233,7 +236,7 @@ export const accountRecords = {
       json: records => records.flatMap(({ value }) => value.networks)
     }
   }),
-  /** The uid of each user name that the operator's service has accepted. */
+  /** Maps each user name that the operator's service has accepted to its uid. */
   knownName: collection({
     name: 'known-name',
     schema: z.string(),

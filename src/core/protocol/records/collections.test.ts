@@ -3,7 +3,7 @@ import { collections, mayUseRecord, quotaOf } from './collections.ts'
 import { exporters, keyIn } from './declaration.ts'
 import { featureCollections } from './feature-collections.gen.ts'
 
-/** test/tidy/features.test.ts checks the keys of the others. */
+/** test/tidy/features.test.ts checks the keys of the features' collections. */
 const ofCore = collections.filter(({ name }) =>
   featureCollections.every(other => other.name !== name)
 )

@@ -41,7 +41,10 @@ export const collections = [
 
 const byName = new Map(collections.map(collection => [collection.name, collection]))
 
-/** A prefix that ends within the name of a collection would list others too. */
+/**
+ * Finds a key's collection. A partial collection name does not match, because such a prefix would
+ * list other collections too.
+ */
 const collectionOf = (key: string): Declaration<unknown> | undefined =>
   byName.get(/^[su]\/([^/]+)\//.exec(key)?.[1] ?? '')
 

@@ -4,26 +4,26 @@ import { type RecordScope, recordKey, recordLimits } from '../packets/record-kin
 /** How the records of a collection are stored. */
 export interface CollectionFormat<T> {
   /**
-   * Unique in the cluster: lower-case letters and hyphens. It is part of the stored keys. If it
-   * begins with `local-`, the collection has `find`.
+   * The collection's name, which is part of the stored keys. It must be unique in the cluster, and
+   * consist of lower-case letters and hyphens. Collections named `local-…` support `find`.
    */
   readonly name: string
   readonly scope: RecordScope
   /** Checks stored values. It should accept unknown fields, which a later version may add. */
   readonly schema: { parse(value: unknown): T }
   /**
-   * The due records are tasks for a handler (`Records.onDue`), and can be read until it succeeds.
-   * Otherwise `dueAtMs` is an expiry: a due record is no longer returned.
+   * If true, due records are tasks for a handler (`Records.onDue`), and can be read until it
+   * succeeds. Otherwise `dueAtMs` is an expiry: a due record is no longer returned.
    */
   readonly hasTasks?: boolean
 }
 
-/** The records of the exported user in one collection, ascending by key. */
+/** The exported user's records in one collection, sorted by key. */
 export type ExportedRecords<T> = readonly { readonly key: string; readonly value: T }[]
 
 /**
- * What happens to a write by a tenant that is at its storage quota. Content is `refused`. What its
- * administration needs, such as a new profile or a change of roles, is `rationed` to a low rate.
+ * What happens to a write by a tenant that is at its storage quota. Content is `refused`.
+ * Administrative writes, such as a new profile or a role change, are `rationed` to a low rate.
  */
 export type AtQuota = 'refused' | 'rationed'
 
@@ -36,7 +36,7 @@ export interface CredentialRule {
    * `text`. Accounts have rules of their own.
    */
   readonly deletes?: 'record' | 'field' | 'text'
-  /** If revocations may be missing, the plan lists those that still work. */
+  /** If true, the plan lists the secrets that still work whenever revocations may be missing. */
   readonly isListed?: boolean
 }
 
@@ -56,7 +56,7 @@ export interface Declaration<T> extends CollectionFormat<T> {
   readonly quota?: number
   /**
    * What happens to a new record while the owner's tenant is at its storage quota. Omit it for
-   * records that each sign-in, a revocation or a deletion needs.
+   * records that sign-ins, revocations or deletions depend on.
    */
   readonly atQuota?: AtQuota
   /**
@@ -64,11 +64,11 @@ export interface Declaration<T> extends CollectionFormat<T> {
    * deletes such a secret is a revocation, which a restore or a recovery replays.
    */
   readonly credentials?: Readonly<Record<string, CredentialRule>>
-  /** Who may use it besides the nodes, by the role in the certificate. By default, no one. */
+  /** The certificate roles, other than `node`, that may use the collection. Default: none. */
   readonly access?: {
     readonly read: readonly string[]
     readonly write?: readonly string[]
-    /** If set, these readers get only these fields. */
+    /** If set, readers other than nodes see only these fields. */
     readonly fields?: readonly string[]
   }
   /**
@@ -84,13 +84,13 @@ export interface Declaration<T> extends CollectionFormat<T> {
     | 'operational'
     | {
         readonly field: string
-        /** Default: an object with the value of each record by its key. A feature cannot set it. */
+        /** Formats the export. The default maps each key to its value. Features cannot set this. */
         json?(records: ExportedRecords<T>, tools: ExportTools): unknown
       }
 }
 
 export interface ExportTools {
-  /** ISO 8601, or null for 0. */
+  /** Formats a time as ISO 8601. Returns null for 0. */
   timeOf(atMs: number): string | null
   /** The user's records in another collection that `exporters` may read. */
   recordsOf<T>(collection: Declaration<T>): ExportedRecords<T>
@@ -110,13 +110,13 @@ export function collection<T>(rules: Omit<Declaration<T>, 'scope'>): Declaration
   return { quota: recordLimits.ofUser, ...rules, scope: 'user' }
 }
 
-/** The stored key of a record. Without `key`, also the prefix of all keys of the collection. */
+/** Returns a record's stored key or, if `key` is omitted, the collection's key prefix. */
 export const keyIn = ({ scope, name }: CollectionFormat<unknown>, key = ''): string =>
   recordKey(scope, name, key)
 
 export const encodeValue = (value: unknown): Buffer => platformBytes.encode(JSON.stringify(value))
 
-/** Undefined if the value does not match the schema. */
+/** Decodes a stored value. Returns undefined if it does not match the schema. */
 export function decodeValue<T>({ schema }: CollectionFormat<T>, value: Buffer): T | undefined {
   try {
     return schema.parse(JSON.parse(value.toString()))

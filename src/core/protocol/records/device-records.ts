@@ -13,18 +13,23 @@ const mqttSubscription = z.object({
 export type MqttSubscription = z.infer<typeof mqttSubscription>
 
 const mqttSession = z.object({
-  /** Random for each session. The keys of its cursors begin with it. */
+  /** A random session id, which prefixes the keys of the session's cursors. */
   id: z.number(),
-  /** Random for each connection. Only the newest one may write. */
+  /** A random id of the newest connection, which is the only one that may write. */
   writer: z.number(),
-  /** 0 while the cursors are incomplete. The record's due time is postponed by its task. */
+  /**
+   * When the session expires, or 0 while its cursors are incomplete. The record's task postpones
+   * its due time.
+   */
   expiresAtMs: z.number(),
   subscriptions: z.array(mqttSubscription),
-  /** Signs the positions of an HTTP client. */
+  /** The secret that signs an HTTP client's sync positions. */
   secret: z.string().optional(),
-  /** The cluster in which the client has last resumed this session. A backup keeps the old id. */
+  /** The cluster in which the client last resumed this session. A backup keeps the old id. */
   clusterId: z.number().optional(),
-  /** Identifies the positions that an HTTP client has confirmed: their number and their hash. */
+  /**
+   * Identifies the sync positions that an HTTP client has acknowledged, by a counter and a hash.
+   */
   revision: z.object({ count: z.number(), digest: z.string() }).optional(),
   /** After a reset, the HTTP client may already have the messages up to this time. */
   skipToMs: z.number().optional(),
@@ -39,11 +44,11 @@ const chunkSchema = z.array(z.tuple([z.string(), z.number()]))
 /** The push destination for one signed-in device: see docs/reference/rules.md. */
 const subscription = z.object({
   deviceId: z.string(),
-  /** `web`: Web Push or UnifiedPush. */
+  /** `web` covers both Web Push and UnifiedPush. */
   service: z.enum(['web', 'apns', 'fcm']),
-  /** The endpoint, or the token of APNs or FCM. */
+  /** The push endpoint, or the APNs or FCM token. */
   address: z.string(),
-  /** For `web`: the keys of RFC 8291. */
+  /** The RFC 8291 encryption keys. Used only for `web`. */
   keys: z.object({ p256dh: z.string(), auth: z.string() }).optional(),
   showsText: z.boolean(),
   /** When the user was authenticated. A later sign-out or ban ends the subscription. */
@@ -52,11 +57,11 @@ const subscription = z.object({
 })
 export type Subscription = z.output<typeof subscription>
 
-/** The subscriptions of devices. Leaders read them to decide whom to notify. */
+/** The devices' push subscriptions. Leaders read them to decide whom to notify. */
 export const pushRecords = {
   /**
-   * One record: the devices that may have a subscription. As a task, a list that has expired can be
-   * read, with its version, until it is deleted.
+   * A single record that lists the devices that may have a subscription. It is a task, so that an
+   * expired list and its version remain readable until it is deleted.
    */
   list: collection({
     name: 'push-devices',
@@ -75,7 +80,7 @@ export const pushRecords = {
   })
 }
 
-/** The collections of stored sessions: of MQTT clients, and of the devices of `Sync`. */
+/** The collections that store the sessions of MQTT clients and `Sync` devices. */
 export const storedSessionRecords = {
   /** Keyed by device. */
   session: collection({
@@ -85,10 +90,10 @@ export const storedSessionRecords = {
     erasure: 'owner',
     export: 'operational'
   }),
-  /** The positions of a session in its conversations, in chunks. */
+  /** A session's position in each of its conversations, stored in chunks. */
   cursors: collection({
     name: 'mqtt-cursors',
-    // These records are bounded by the conversations of a limited number of sessions.
+    // No quota is needed: sessions are limited, and each has one cursor per conversation.
     quota: noQuota,
     schema: chunkSchema,
     erasure: 'owner',

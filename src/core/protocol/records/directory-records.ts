@@ -16,10 +16,7 @@ export interface StoredProfile {
   /** This field is only a label. The record `teamRecords.guest` decides who is a guest. */
   isGuest?: boolean | undefined
   picture?: { id: string; type: string; parts: number } | undefined
-  /**
-   * What the last sign-in has provided, unless the user has replaced it: the name, and a hash of
-   * the picture URL.
-   */
+  /** The name and picture URL hash supplied by the last sign-in, unless the user overrode them. */
   provided: { name?: string | undefined; picture?: string | undefined }
 }
 
@@ -86,7 +83,10 @@ export const directoryRecords = {
     erasure: 'service',
     export: 'derived'
   }),
-  /** A task: the user was `given` a handle because the set of the `wanted` one was down. */
+  /**
+   * A task for a user who was `given` a fallback handle because the set that owns the `wanted`
+   * handle was down.
+   */
   wantedHandle: collection({
     name: 'wanted-handle',
     schema: z.object({ wanted: z.string(), given: z.string() }),

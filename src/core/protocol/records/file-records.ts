@@ -3,21 +3,21 @@ import { collection, noQuota } from './declaration.ts'
 
 const fileRecord = z.looseObject({
   session: z.string(),
-  /** The user who has uploaded the file. */
+  /** The user who uploaded the file. */
   uid: z.string(),
-  /** `cancelled`: the transfer may continue, but the file will be deleted. */
+  /** In state `cancelled`, the transfer may continue, but the file will be deleted. */
   state: z.enum(['reserved', 'uploading', 'cancelled', 'ready', 'attached', 'deleting']),
-  /** The message that the file is attached to; 0 until then. */
+  /** The msgid of the message that the file is attached to, or 0 if it is not attached yet. */
   msgid: z.int(),
   name: z.string(),
   sizeBytes: z.int(),
   /** The media type declared by the uploader. */
   type: z.string(),
-  /** The type with which browsers may show the file; empty if they must save it. */
+  /** The media type for inline display in browsers, or empty to force a download. */
   inlineType: z.string(),
   /**
-   * An operator has accepted that the file is missing from the store, so backups succeed without
-   * it.
+   * True if an operator has accepted that the file is missing from the store, so backups succeed
+   * without it.
    */
   isLost: z.boolean().optional()
 })
@@ -34,8 +34,8 @@ export const isStored = ({ state }: Pick<FileRecord, 'state'>): boolean =>
   state === 'ready' || state === 'attached'
 
 /**
- * The collections of files. Commands of the routers also change the first four (ADR 119). Their
- * owner is the routing key of the conversation, so they are in its home slot.
+ * The file collections. Router commands also modify the first four (ADR 119). Their owner is the
+ * routing key of the conversation, so they are in its home slot.
  */
 export const fileRecords = {
   /** A user's contribution to the set's total file size. Written by routers. */
@@ -77,7 +77,7 @@ export const fileRecords = {
     erasure: 'kept',
     export: 'operational'
   }),
-  /** Keyed by id: the files that count towards the quota of the user. */
+  /** The files that count towards the user's quota, keyed by id. */
   own: collection({
     name: 'own-file',
     // Bounded by the byte quota, which every file counts toward.
@@ -87,8 +87,8 @@ export const fileRecords = {
     erasure: 'owner',
     export: 'derived'
   }),
-  /** One record: the bytes of those files. */
+  /** A single record with the total size of the user's files. */
   usage: collection({ name: 'file-usage', schema: z.int(), erasure: 'owner', export: 'derived' }),
-  /** For each store that the cluster has owned, its last term. */
+  /** The last ownership term of each store that the cluster has owned. */
   store: collection({ name: 'file-store', schema: z.int(), erasure: 'kept', export: 'operational' })
 }

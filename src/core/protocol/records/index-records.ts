@@ -3,7 +3,7 @@ import { collection } from './declaration.ts'
 
 /** The collections that keep indexes usable while a set is down (ADR 176). */
 export const indexRecords = {
-  /** The user's copy of an entry of an index, by its collection, owner and key. */
+  /** The user's copy of an index entry, keyed by the entry's collection, owner and key. */
   copy: collection({
     name: 'local-entry',
     schema: z.unknown(),

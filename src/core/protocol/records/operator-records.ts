@@ -2,14 +2,14 @@ import * as z from 'zod'
 import { collection } from './declaration.ts'
 
 const storedAlert = z.object({
-  /** The code of its health check. */
+  /** The code of the health check that raised the alert. */
   name: z.string(),
   subject: z.string(),
   severity: z.enum(['warning', 'critical']),
   text: z.string(),
   remedy: z.string(),
   beganAtMs: z.number(),
-  /** False while its condition has not lasted long enough. */
+  /** False until the alert's condition has lasted long enough. */
   firing: z.boolean(),
   endedAtMs: z.number().optional()
 })
@@ -17,22 +17,22 @@ const storedAlert = z.object({
 export type Alert = Readonly<z.output<typeof storedAlert>>
 
 const entrySchema = z.object({
-  /** Its key. Later entries sort first. */
+  /** The entry's key. Newer entries sort first. */
   id: z.string(),
   atMs: z.number(),
   /** The last heartbeat of a running action. */
   updatedAtMs: z.number(),
   actor: z.string(),
   via: z.enum(['console', 'control', 'api']),
-  /** The node that has run it. */
+  /** The node that ran the action. */
   node: z.string(),
   title: z.string(),
   state: z.enum(['running', 'done', 'failed', 'stopped']),
-  /** What it waits for, or its result. */
+  /** What the action is waiting for, or its result. */
   text: z.string(),
   /** Progress from 0 to 1, if known. */
   share: z.number().optional(),
-  /** Version 3.0.0 copied the entry from an abandoned history. */
+  /** True if version 3.0.0 copied the entry from an abandoned history. */
   isAbandoned: z.boolean().optional(),
   /** Set for an action that can be paused and resumed. */
   action: z.unknown().optional()
@@ -58,7 +58,7 @@ export const operatorRecords = {
     erasure: 'kept',
     export: 'operational'
   }),
-  /** One record, written with each entry. */
+  /** A single record that is rewritten with every audit entry. */
   auditHead: collection({
     name: 'audit-head',
     schema: z.string(),
@@ -66,7 +66,8 @@ export const operatorRecords = {
     export: 'operational'
   }),
   /**
-   * Keyed by `record` of `events.webhooks`. Back ends and viewers can read settings, but not this.
+   * Webhook URLs and secrets, keyed by the `record` field in `events.webhooks`. Back ends and
+   * viewers can read settings, but not this collection.
    */
   webhook: collection({
     name: 'sink-webhook',
@@ -84,7 +85,7 @@ export const operatorRecords = {
     erasure: 'owner',
     export: 'operational'
   }),
-  /** Alerts whose condition holds. */
+  /** Alerts whose condition is currently true. */
   openAlert: collection({
     name: 'open-alert',
     schema: storedAlert,
@@ -98,7 +99,7 @@ export const operatorRecords = {
     erasure: 'kept',
     export: 'operational'
   }),
-  /** The key is the id of an action that another entry point asks to stop. */
+  /** Stop requests from other entry points, keyed by the id of the action to stop. */
   stoppedTask: collection({
     name: 'stopped-task',
     schema: z.boolean(),

@@ -39,7 +39,7 @@ export const personalRecords = {
         }))
     }
   }),
-  /** One record. Leaders read it before a push notification. */
+  /** A single record per user. Leaders read it before sending a push notification. */
   quietHours: collection({
     name: 'quiet-hours',
     schema: quietHours,

@@ -1,18 +1,21 @@
 /** How a user appears to others. */
 export interface Profile {
   readonly uid: string
-  /** Chosen freely, and not unique: show it together with the handle. */
+  /** The display name. It is not unique, so show it together with the handle. */
   readonly name: string
-  /** Unique, in lower case, without `@`. A handle from another tenant ends with `@TENANT`. */
+  /**
+   * A unique lower-case name, without the leading `@`. A handle from another tenant ends with
+   * `@TENANT`.
+   */
   readonly handle: string
   readonly status: string
-  /** Changes with the picture; empty without one. */
+  /** Changes whenever the picture changes. Empty if there is no picture. */
   readonly pictureId: string
-  /** `invited`: has not signed in yet. Missing for an active user. */
+  /** Absent for an active user. `invited` means that the user has not signed in yet. */
   readonly state?: 'invited' | 'deactivated' | undefined
-  /** A bot or an incoming webhook. Applications should show a label. */
+  /** True for a bot or an incoming webhook. Applications should show a label. */
   readonly isBot?: boolean | undefined
-  /** A guest, who sees only their own groups. Applications should show a label. */
+  /** True for a guest, who sees only their own groups. Applications should show a label. */
   readonly isGuest?: boolean | undefined
 }
 
@@ -36,11 +39,13 @@ export interface OwnProfile extends Profile {
   readonly canSearch: boolean
   /** Whether a message to a uid without a profile fails with USER_UNKNOWN. */
   readonly refusesUnknownUsers: boolean
-  /** The names of the user's groups and rooms must begin with it. Empty without isolation. */
+  /** The required prefix for the user's group and room names. Empty without tenant isolation. */
   readonly namePrefix: string
   /** Whether the user may invite people with `Team`. */
   readonly mayInvite?: boolean
-  /** The user may invite and change guests, with built-in accounts or an identity provider. */
+  /**
+   * Whether the user may invite and change guests, with built-in accounts or an identity provider.
+   */
   readonly mayManageGuests?: boolean
   /** `directory.teamName`, if it is set. */
   readonly teamName?: string

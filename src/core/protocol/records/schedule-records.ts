@@ -17,7 +17,7 @@ export const scheduleLimits = {
   aheadMs: 366 * 86_400_000,
   /** A message fails if it cannot be sent within this long after its scheduled time. */
   lateMs: 86_400_000,
-  /** The result of an item is remembered for this long. */
+  /** How long a finished item's result is kept. */
   endedMs: 86_400_000,
   /** How long a message's attachments are kept after its scheduled time. */
   filesMs: 7 * 86_400_000
@@ -25,34 +25,36 @@ export const scheduleLimits = {
 
 const item = z.looseObject({
   kind: z.enum(['message', 'reminder']),
-  /** A `failed` item keeps its content. A `sent` or `cancelled` one has ended, and has none. */
+  /** A `failed` item keeps its content. A `sent` or `cancelled` item is finished and has none. */
   state: z.enum(['waiting', 'failed', 'sent', 'cancelled']),
   atMs: z.number(),
-  /** The conversation of a message. A reminder goes to the notes of its user. */
+  /** The conversation to send to. A reminder goes to the user's own notes. */
   session: z.string(),
   /** The message to which a reminder refers. */
   about: z.object({ session: z.string(), msgid: z.int() }).optional(),
-  /** The content: its type, and the number and the common key of its parts. */
+  /** The content's message type, its number of parts, and the key that those parts share. */
   type: z.int(),
   parts: z.int(),
   revision: z.string(),
   /** The cluster in which the user last confirmed the item, and when. */
   clusterId: z.string(),
   writtenAtMs: z.number(),
-  /** The era of the last recovery of a set, and the epoch of the user's slot, at that time. */
+  /** The latest recovery era and the user's slot epoch when the item was last confirmed. */
   recoveryEra: z.int().optional(),
   slotEpoch: z.int().optional(),
-  /** The epoch of the last takeover then, or 0. Missing unless the cluster was in production. */
+  /** The latest takeover epoch at that time, or 0. Absent unless the cluster was in production. */
   takeoverEpoch: z.int().optional(),
   /** The sign-in that last confirmed the item. Absent if an API key or an operator confirmed it. */
   signInId: z.number().optional(),
   /** The account of that sign-in. */
   accountId: z.string().optional(),
-  /** The last of the earlier messages with the same conversation and time, and their number. */
+  /**
+   * The previous message with the same conversation and time, and how many such precede this one.
+   */
   after: z.object({ id: z.string(), count: z.int() }).optional(),
   /** The permit of the current attempt to send the item or, after a failure, its notice. */
   permit: z.int().optional(),
-  /** The code of the failure. */
+  /** The error code, if the item failed. */
   error: z.string().optional(),
   /** The msgid of the message that was sent. */
   msgid: z.int().optional()
@@ -63,7 +65,7 @@ export type ScheduledRecord = z.output<typeof item>
 export const partsPrefix = (id: string, { revision }: ScheduledRecord): string =>
   `${id}/${revision}/`
 
-/** Joins the parts of a content, given in the order of their keys. */
+/** Reassembles content from its parts, which must be in key order. */
 export function joinParts(type: number, parts: readonly string[]): Encoded {
   return { type, body: platformBytes.view(Buffer.from(parts.join(''), 'base64')) }
 }
@@ -117,7 +119,7 @@ export const scheduleRecords = {
   /**
    * The permit for one message. Its key is its number, and its owner is the routing key of the
    * conversation. The routers write `msgid` when they store the message. When a permit is due, it
-   * is deleted unless its item still has it.
+   * is deleted unless its item still refers to it.
    */
   permit: collection({
     name: 'permit',

@@ -8,14 +8,14 @@ const teamLink = z.looseObject({
   /** The tenant prefix for new users. */
   prefix: z.string(),
   /**
-   * The epoch of the routing table when the link was created. A later change of its tenant
+   * The epoch of the routing table when the link was created. A later change to its tenant
    * invalidates the link.
    */
   epoch: z.number().optional(),
   limit: z.number(),
   used: z.number(),
   createdBy: z.string(),
-  /** The link works only while this user or this API key could create it. */
+  /** The link's creator. The link works only while its creator is still allowed to create it. */
   creatorUid: z.string().optional(),
   keyHash: z.string().optional(),
   isOfNarrowKey: z.boolean().optional()
@@ -42,7 +42,9 @@ export const teamRecords = {
     erasure: 'owner',
     export: 'operational'
   }),
-  /** Owner and key are the name of an open group. Its home writes it with each change. */
+  /**
+   * The open group's name is both owner and key. The group's home set updates it on each change.
+   */
   openGroup: collection({
     name: 'local-open-group',
     schema: z.object({ title: z.string(), description: z.string() }),
@@ -57,16 +59,19 @@ export const teamRecords = {
     export: 'derived'
   }),
   /**
-   * The deactivation of a user. Its owner and key are the uid. `staysBanned`: the user also has a
-   * ban for another reason. `isExpiry`: it was caused only by a guest's expiry, so extending the
-   * guest's access lifts it.
+   * The deactivation of a user. Its owner and key are the uid. `staysBanned` is true if the user
+   * also has a ban for another reason. `isExpiry` is true if the deactivation was caused only by a
+   * guest's expiry, so extending the guest's access lifts it.
    */
   deactivation: collection({
     name: 'local-deactivation',
     schema: z.looseObject({
       sinceMs: z.number(),
       staysBanned: z.boolean(),
-      /** It began with a `tenant-ban`, so any other ban is the operator's. Missing before 4.0. */
+      /**
+       * Set if the deactivation began with a `tenant-ban`, so any other ban is the operator's.
+       * Missing before 4.0.
+       */
       hasTenantBan: z.literal(true).optional(),
       isExpiry: z.boolean().optional()
     }),
@@ -77,7 +82,7 @@ export const teamRecords = {
       json: ([record], { timeOf }) => timeOf(record?.value.sinceMs ?? 0)
     }
   }),
-  /** One record: its owner's uid is retired without an erasure, as that of a deleted bot is. */
+  /** Marks its owner's uid as retired without an erasure, as for a deleted bot. */
   tombstone: collection({
     name: 'retired-uid',
     schema: z.object({}),
@@ -93,8 +98,7 @@ export const teamRecords = {
     export: 'derived'
   }),
   /**
-   * Keyed by uid. The set that applies its write updates its `Deactivated` rows. It expires at
-   * once.
+   * Keyed by uid. Writing it makes the set update its `Deactivated` rows. It expires immediately.
    */
   deactivationNotice: collection({
     name: 'deactivation-notice',
@@ -103,8 +107,8 @@ export const teamRecords = {
     export: 'derived'
   }),
   /**
-   * A user is a guest while this record exists. Its owner and key are the uid. The set that applies
-   * its write updates the user's `Access` row. `untilMs`: wall clock; 0 for no expiry.
+   * A user is a guest while this record exists. Its owner and key are the uid. Writing it makes the
+   * set update the user's `Access` row. `untilMs` is a wall-clock time, or 0 for no expiry.
    */
   guest: collection({
     name: 'local-guest',
@@ -119,7 +123,7 @@ export const teamRecords = {
        * signs in with that address becomes a guest of these groups.
        */
       invitedTo: z.array(z.string()).optional(),
-      /** With `invitedTo`: the invitation works only while this user or key could create it. */
+      /** Set with `invitedTo`. The invitation works only while its creator may still create it. */
       creator: teamLink.pick({ creatorUid: true, keyHash: true }).strip().optional()
     }),
     access: { read: exporters },
@@ -148,7 +152,10 @@ export const teamRecords = {
     erasure: 'service',
     export: 'derived'
   }),
-  /** Keyed by set id: tasks have been created for users deactivated before the set had slots. */
+  /**
+   * Keyed by set id. Records that tasks were created for the users who were deactivated before that
+   * set had slots.
+   */
   informedSet: collection({
     name: 'informed-set',
     schema: z.object({}),
@@ -163,7 +170,7 @@ export const guestKey = (uid: string): string => keyIn(teamRecords.guest, uid)
 export function groupNameOwner(name: string, tenants: readonly Tenant[]): string {
   const prefixOf = (text: string): string => tenantOf(text, tenants)?.prefix ?? ''
   const prefix = prefixOf(name)
-  // The three steps also unify the forms of sigma and of the sharp s.
+  // The three case conversions also unify the forms of sigma and of the sharp s.
   const rest = name.slice(prefix.length).toLowerCase().toUpperCase().toLowerCase().normalize()
   return prefixOf(prefix + rest) === prefix ? prefix + rest : `#group/${rest}`
 }

@@ -95,7 +95,9 @@ function secretsAt(value: RecordFields, path: string): unknown[] {
   return [found].flat().filter(Boolean)
 }
 
-/** The subject of a `credential`. For a second factor, only the id and the time count. */
+/**
+ * Identifies a secret in a `credential` change. A second factor is identified by id and time only.
+ */
 export function subjectOfSecret({ key, path }: { key: string; path: string }, secret: unknown) {
   const { id, createdAtMs } = secret as NonNullable<RecordFields>
   return digestOf([key, path, id === undefined ? secret : [id, createdAtMs]])
@@ -117,7 +119,7 @@ export function permissionsIn(
   return found.map(permission => ({ ...permission, name }))
 }
 
-/** What one write of a record revokes and grants. */
+/** Returns the permissions that a record write revokes and grants. */
 export function recordChanges(
   at: RecordPlace,
   [before, after]: readonly [RecordFields, RecordFields],

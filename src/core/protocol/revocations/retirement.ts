@@ -13,12 +13,12 @@ import { isUid } from '../session.ts'
 import { type SlotSpace, slotOfKey } from '../table/slot-of.ts'
 
 /**
- * Maximum number of times a user name can be reused. A sign-in reads the tombstones of all earlier
- * holders.
+ * Maximum number of times a user name can be reused. A sign-in reads the tombstones of all previous
+ * owners.
  */
 export const successorsMax = 20
 
-/** What the set of a banned user has stored. Times are wall-clock times, and 0 means never. */
+/** What a set stores about a banned user. Times are wall-clock times, and 0 means never. */
 interface BanFacts {
   readonly bannedSinceMs: number
   readonly isBeingErased: boolean
@@ -38,8 +38,8 @@ export function isPermanentBan(facts: BanFacts): boolean {
 }
 
 /**
- * The uids that the holders of a user name get, in order. They all have the slot of the name, so a
- * sign-in needs only one set. The list is shorter if the name leaves no room for a suffix.
+ * Yields the uids for the successive owners of a user name. All are in the same slot as the name,
+ * so a sign-in needs only one set. The list is shorter if the name leaves no room for a suffix.
  *
  * Accounts are stored under these uids, so the results must never change.
  */

@@ -79,10 +79,10 @@ export const slotKinds = [
 export const revocationKinds = [...tableKinds, ...slotKinds] as const
 export type RevocationKind = (typeof revocationKinds)[number]
 
-/** The levels of a user in a group. Unlike an outsider, a removed user cannot join. */
+/** A user's permission levels in a group. Unlike an outsider, a removed user cannot join. */
 export const standings = ['removed', 'outsider', 'member', 'admin', 'owner'] as const
 
-/** The levels of the kind `guest` that are above any time of expiry. */
+/** Special levels for the `guest` kind, which rank above any expiry time. */
 export const guestLevels = { noExpiry: 2 ** 53 - 2, member: 2 ** 53 - 1 } as const
 
 export const accessChange = z.object({
@@ -98,11 +98,11 @@ export const accessChange = z.object({
   createdAtMs: z.number().optional(),
   /** For `credential`: where the secret is stored. */
   place: z.object({ collection: z.string(), key: z.string(), path: z.string() }).optional(),
-  /** For `recall`: the user whose erasure has caused it. */
+  /** For `recall`: the user whose erasure caused the recall. */
   erasureOf: z.string().optional(),
   /** For `renewal`: the new value of `StoredSignIn.used`. */
   used: generationSchema.optional(),
-  /** For `guest`. `isAddress`: the name is an invited e-mail address. */
+  /** Set for `guest` changes. `isAddress` is true if the name is an invited e-mail address. */
   guest: z.object({ invitedBy: z.string(), isAddress: z.boolean() }).optional()
 })
 
@@ -116,7 +116,7 @@ export const revocationRecord = accessChange.extend({
   sequence: z.number(),
   /** Random for each leader, so that the records of two histories differ. */
   branch: z.number(),
-  /** A recovery has copied the record, and the operator chose not to replay it. */
+  /** True if a recovery copied the record, but the operator chose not to replay it. */
   isDeclined: z.boolean().optional()
 })
 
@@ -148,7 +148,7 @@ export const permissionOf = (change: Omit<AccessChange, 'from' | 'to'>): string 
 export const recordIdOf = (record: RevocationRecord): string =>
   `${permissionOf(record)} ${record.sequence} ${record.branch}`
 
-/** The key of a permission's newest record. Permissions may share it without harm. */
+/** The key of a permission's newest record. Collisions between permissions are harmless. */
 export const newestKeyOf = (change: AccessChange): string =>
   `${change.kind}/${digestOf(permissionOf(change))}`
 
@@ -167,7 +167,7 @@ export type ListedItem = string | { readonly id: string; readonly record: string
 export const subjectOfItem = (item: ListedItem): string =>
   typeof item === 'string' ? item : `${item.id} (${item.record})`
 
-/** The changes of one write to a list in which each subject is a permission. */
+/** Returns the permission changes between two versions of a list of subjects. */
 export function listChanges(
   { kind, name }: Pick<AccessChange, 'kind' | 'name'>,
   before: readonly string[],

@@ -13,7 +13,7 @@ it('limits the runs of each character that normalisation reorders', () => {
   for (let code = 0x80; code < 0x2_0000; code++) {
     const character = String.fromCodePoint(code)
     const [first] = character.normalize('NFKD')
-    // These have the highest and the lowest combining class.
+    // These two marks have the highest and the lowest combining class.
     const probe = `\u0345${first}\u0334`
     if (probe.normalize('NFD') === probe) continue
     count++

@@ -1,6 +1,9 @@
 /** Matches every character whose decomposition begins with a combining mark. */
 const mark = '[\\p{M}\\uff9e\\uff9f]'
-/** No language has longer runs: see the Stream-Safe Text Format in UAX 15, section 13. */
+/**
+ * The maximum run of combining marks. No language needs more: see the Stream-Safe Text Format in
+ * UAX 15, section 13.
+ */
 const marksMax = 30
 const marks = new RegExp(`(${mark}{2,${marksMax}})${mark}*`, 'gu')
 

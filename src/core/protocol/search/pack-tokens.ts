@@ -14,7 +14,9 @@ function sized(bytes: Uint8Array, at: number, kind: Token['kind'], sizeBytes: nu
   return { kind, headBytes: 1 + sizeBytes, length }
 }
 
-/** The formats of the MessagePack specification; undefined for extensions and at the end. */
+/**
+ * Reads the MessagePack token at `at`. Returns undefined for extensions and at the end of input.
+ */
 export function tokenAt(bytes: Uint8Array, at: number): Token | undefined {
   const first = bytes[at]
   if (first === undefined || first === 0xc1) return undefined
@@ -36,7 +38,7 @@ export function stringAtKey(bytes: Uint8Array, key: string): Uint8Array | undefi
   return stringAt(bytes, valueAtKey(bytes, 0, key))
 }
 
-/** Like `stringAtKey`, for `field` of the first `count` maps in the array at `key`. */
+/** Like `stringAtKey`, but extracts `field` from the first `count` maps in the array at `key`. */
 export function stringsInList(
   bytes: Uint8Array,
   key: string,
@@ -56,7 +58,7 @@ export function stringsInList(
   return found
 }
 
-/** The offset of a value in the map that begins at `start`. */
+/** Returns the offset of `key`'s value in the map that begins at `start`. */
 function valueAtKey(bytes: Uint8Array, start: number, key: string): number | undefined {
   const map = tokenAt(bytes, start)
   if (map?.kind !== 'map') return undefined

@@ -7,7 +7,7 @@ export interface SearchPosition {
   readonly msgid: number
 }
 
-/** The order of results: the newest first. */
+/** Orders search results, newest first. */
 export function compare(a: SearchPosition, b: SearchPosition): number {
   if (a.atMs !== b.atMs) return b.atMs - a.atMs
   return a.session === b.session ? b.msgid - a.msgid : a.session < b.session ? -1 : 1

@@ -47,7 +47,7 @@ function folded(text: string): string {
   return composed.slice(0, searchLimits.textLength)
 }
 
-/** Words, and runs of the characters of an unspaced script. */
+/** Splits text into terms: words, or runs of characters in an unspaced script. */
 const termsOf = (foldedText: string): string[] => foldedText.match(termPattern) ?? []
 
 /** Splits a directory name into words. In unspaced scripts, each character is a word. */
@@ -67,7 +67,7 @@ function fileNames({ type, body }: Body): string[] {
   return names.map(name => decoded(name, fileLimits.nameBytes))
 }
 
-/** The part of a body that is searched: the names of its files, and its text. Empty for bytes. */
+/** Returns a body's searchable text, including its file names. Empty for binary messages. */
 export function searchedText({ type, body }: Body): string {
   const isText = type === messageTypes.text || type === messageTypes.url
   const bytes = isText ? body : type === messageTypes.structured && stringAtKey(body, 'text')
@@ -102,7 +102,7 @@ const filterTokens = (from: string, hasFiles: boolean): string[] => [
   ...(hasFiles ? ['has files'] : [])
 ]
 
-/** The keys under which an archive indexes a message. None if it has nothing to search. */
+/** Returns the keys under which an archive indexes a message, or none if it has no text. */
 export function messageKeys(message: Searched): number[] {
   const text = searchedText(message)
   if (text === '') return []
@@ -142,12 +142,12 @@ const workOf = { scan: 1, unpack: 12, foldUnicode: 16, splitAscii: 8, splitUnico
 /** The pairs of quotation marks that keyboards and phones produce. */
 const quotation = /["“”„«»「『]([^"“”„«»「」『』]*)["“”«»」』]/g
 
-/** The phrases in quotation marks, as `matches` looks for them among the terms of a text. */
+/** Extracts the quoted phrases, in the form that `matches` looks for in a text's terms. */
 function phrasesOf(foldedWords: string): string[] {
   return [...foldedWords.matchAll(quotation)].flatMap(([, quoted]) => {
     const terms = termsOf(quoted!)
     if (terms.length === 0) return []
-    // A run may begin and end within a longer one.
+    // A run in an unspaced script may match inside a longer run.
     const [before, after] = [terms[0]!, terms.at(-1)!].map(term =>
       runPattern.test(term) ? '' : ' '
     )
@@ -167,7 +167,7 @@ export class SearchQuery {
   readonly #hasFiles: boolean
   #work = 0
 
-  /** Throws BAD_SEARCH. */
+  /** Parses a query. Throws BAD_SEARCH. */
   constructor(words: string, { from = '', hasFiles = false }: Filters = {}) {
     this.#from = from
     this.#hasFiles = hasFiles
@@ -178,7 +178,10 @@ export class SearchQuery {
     this.#phrases = phrasesOf(folded(words))
   }
 
-  /** Keys in the `messageKeys` of every matching message. False positives are possible. */
+  /**
+   * Returns keys that are in the `messageKeys` of every matching message. False positives are
+   * possible.
+   */
   keys(): number[] {
     const tokens = this.#terms.flatMap(term => {
       const pairs = runPattern.test(term) ? pairsOf(term) : []
@@ -187,7 +190,7 @@ export class SearchQuery {
     return keysOf([...tokens, ...filterTokens(this.#from, this.#hasFiles)])
   }
 
-  /** Whether a message passes the filters, and `matches`. */
+  /** Whether a message passes the filters and its text matches the query. */
   finds(message: Searched): boolean {
     if (this.#from !== '' && message.from !== this.#from) return false
     if (message.type === messageTypes.structured) this.#work += message.body.length * workOf.unpack
@@ -196,7 +199,7 @@ export class SearchQuery {
     return text !== '' && this.matches(text)
   }
 
-  /** The work of the comparisons since the last call: see `workOf`. */
+  /** Returns the cost of the comparisons since the last call: see `workOf`. */
   takeWork(): number {
     const work = this.#work
     this.#work = 0

@@ -7,12 +7,13 @@ import type { UserSketch } from './user-sketch.ts'
 /** Days since 1 January 1970, in UTC. */
 export const dayOf = (wallMs: number): number => Math.floor(wallMs / timeUnits.d)
 
-/** A router keeps statistics for this many of its most recent days with activity. */
+/** The number of recent active days for which a router keeps statistics. */
 export const countedDays = 3
 
 /**
- * The prefix that determines a name's slots: that of a tenant, even a removed one, or the empty
- * one. Unlike the tenant of a name, it is derived from the log alone, and only a split changes it.
+ * Returns the prefix that determines a name's slots: the prefix of a current or removed tenant, or
+ * else the empty string. Unlike the name's tenant, it is derived from the log alone, and only a
+ * split changes it.
  */
 export function partitionOf(name: string, { splits, tenants }: SlotSpace): string {
   const split = splits?.findLast(({ prefix }) => name.startsWith(prefix))
@@ -44,14 +45,14 @@ export interface GatewayReport {
 
 /** The statistics of one set, as seen by one of its replicas. */
 export interface SetStats {
-  /** The counts of each day. They are exact, and the same on all replicas. */
+  /** The daily counts. They are exact, and the same on all replicas. */
   counts(partition: string): readonly DayCounts[]
-  /**
-   * The active users by day. A sketch has those that this process has seen, which may not be all.
-   */
+  /** The active users by day. A sketch covers only the users that this process has seen. */
   activeUsers(partition: string): ReadonlyMap<number, UserSketch>
   /** Total size of the files that count toward user quotas. */
   fileBytes(partition: string): number
-  /** The last report of each gateway instance. The map is empty unless the replica leads. */
+  /**
+   * The last report of each gateway instance. The map is empty unless the replica is the leader.
+   */
   gateways(): ReadonlyMap<string, GatewayReport>
 }

@@ -15,8 +15,8 @@ const rankSalt = 0x9e3779b9
 export const sketchError = 1.04 / Math.sqrt(registerCount)
 
 /**
- * Estimates the number of distinct users, without their uids: a HyperLogLog (Flajolet, Fusy,
- * Gandouet and Meunier 2007). Adding a user again, or merging a sketch again, has no effect.
+ * Estimates the number of distinct users without storing their uids, using HyperLogLog (Flajolet,
+ * Fusy, Gandouet and Meunier 2007). Adding a user again, or merging a sketch again, has no effect.
  */
 export class UserSketch {
   readonly #registers = new Uint8Array(registerCount)
@@ -45,7 +45,7 @@ export class UserSketch {
     if (rank > this.#registers[at]!) this.#registers[at] = rank
   }
 
-  /** Adds the users of another sketch to this one, and returns this one. */
+  /** Merges another sketch into this sketch, and returns `this`. */
   merge(other: UserSketch): this {
     const [own, others] = [this.#registers, other.#registers]
     for (let i = 0; i < registerCount; i++) if (others[i]! > own[i]!) own[i] = others[i]!
@@ -53,9 +53,9 @@ export class UserSketch {
   }
 
   /**
-   * The number of users, by the improved estimator of Ertl 2017 ("New cardinality estimation
-   * algorithms for HyperLogLog sketches"). Its correction for full registers is omitted, because
-   * it matters only above a billion users.
+   * Estimates the number of users with the improved estimator of Ertl 2017 ("New cardinality
+   * estimation algorithms for HyperLogLog sketches"). Its correction for full registers is omitted,
+   * because it matters only above a billion users.
    */
   estimate(): number {
     const counts = new Uint32Array(rankMax + 1)
@@ -78,7 +78,10 @@ export class UserSketch {
   }
 }
 
-/** The series x + Σ x^(2^k) · 2^(k−1), for k from 1. @param share from 0 to less than 1. */
+/**
+ * The series x + Σ x^(2^k) · 2^(k−1), for k from 1.
+ * @param share the value of x, in [0, 1).
+ */
 function sigma(share: number): number {
   let sum = share
   for (let power = share ** 2, weight = 1; power > 0; power **= 2, weight *= 2) {

@@ -6,13 +6,13 @@ export interface ApiKey {
   /** SHA-256 of the key, as 64 hex digits. */
   readonly hash: string
   readonly scopes: readonly string[]
-  /** A tenant's id; empty if the key may use all names. */
+  /** The id of the tenant that the key is restricted to, or empty if it is unrestricted. */
   readonly tenant: string
-  /** Milliseconds since 1970. */
+  /** When the key was created, in milliseconds since 1970. */
   readonly createdAtMs: number
   /** When the key expires, in milliseconds since 1970; 0 = never. */
   readonly expiresAtMs: number
-  /** The key's rate limit; 0 = that of the `api.callsPerSecond` setting. */
+  /** The key's rate limit, or 0 to use the `api.callsPerSecond` setting. */
   readonly callsPerSecond: number
 }
 
@@ -63,7 +63,7 @@ export const mayHandle = (scopes: readonly string[], name: string): boolean =>
     scope => scope === handlersScope || `${handlersScope}:${name}.`.startsWith(`${scope}.`)
   )
 
-/** The scopes of `--scope all`. */
+/** The scopes that `--scope all` grants. */
 export const usualScopes = Object.keys(apiScopes).filter(
   scope => ![rolesScope, dialScope, smsScope, handlersScope].some(named => named === scope)
 )
@@ -83,7 +83,7 @@ export const apiKeyField = struct({
 
 const wordPattern = /^[A-Za-z0-9][A-Za-z0-9._:-]{0,63}$/
 
-/** Checks the form only: replicas of different releases know different scopes. */
+/** Checks only the syntax, because replicas of different releases know different scopes. */
 export function validApiKey({ name, hash, scopes, tenant, ...numbers }: ApiKey): boolean {
   return (
     [name, ...scopes, tenant || name].every(one => wordPattern.test(one)) &&
@@ -93,7 +93,7 @@ export function validApiKey({ name, hash, scopes, tenant, ...numbers }: ApiKey):
   )
 }
 
-/** The scopes that the key with this hash has now: none if it is revoked or has expired. */
+/** Returns the current scopes of the key with this hash, or none if it is revoked or expired. */
 export function scopesOfKey(
   keys: readonly ApiKey[] | undefined,
   hash: string,

@@ -17,7 +17,7 @@ const takenBy = (percent: number, version = '0.2.0', of = users) => {
   return of.filter(uid => rules.of(uid) !== undefined)
 }
 
-/** Six standard deviations of a share of `count` users. */
+/** The tolerance when sampling `percent` of `count` users: six standard deviations. */
 const spread = (percent: number, count: number) =>
   6 * Math.sqrt((percent / 100) * (1 - percent / 100) * count) + 1
 

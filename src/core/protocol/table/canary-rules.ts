@@ -18,7 +18,7 @@ interface Share {
   readonly salt: number
 }
 
-/** Shares are in hundredths of a percent. */
+/** The number of hash buckets. Each is a hundredth of a percent. */
 const buckets = 10_000
 
 /**
@@ -31,7 +31,7 @@ export class CanaryRules {
   readonly none: boolean
   readonly #versions: ReadonlySet<string>
   readonly #uids = new Map<string, CanaryMatch>()
-  /** Longest first. */
+  /** The prefix rules, longest prefix first. */
   readonly #prefixes: { readonly prefix: string; readonly match: CanaryMatch }[] = []
   readonly #shares: Share[] = []
 
@@ -52,7 +52,7 @@ export class CanaryRules {
     this.#prefixes.sort((a, b) => b.prefix.length - a.prefix.length)
   }
 
-  /** Undefined when no rule matches the user. */
+  /** Returns the rule that matches the user, or undefined if there is none. */
   of(uid: string): CanaryMatch | undefined {
     if (this.none) return undefined
     const named = this.#uids.get(uid)

@@ -39,7 +39,7 @@ class CompiledTable implements TableView {
   readonly clusterTag: number
   readonly contentHash: number
   readonly encoded: Buffer
-  /** Index of the run of each slot. */
+  /** Maps each slot to the index of its run. */
   readonly #runOf: Uint16Array
   readonly #sets: ReadonlyMap<string, SetEntry>
   readonly #moves: ReadonlyMap<number, SlotMove>

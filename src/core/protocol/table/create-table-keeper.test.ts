@@ -128,7 +128,7 @@ describe('updates', () => {
       const update = source.updateFrom(seenEpoch)
       const whole = source.view().encoded
       if (epoch > 1) expect(update.length).toBeLessThan(whole.length)
-      // One in three is lost.
+      // Drop every third update.
       if (epoch % 3 !== 0) expect(reader.adopt(update)).toBe('adopted')
     }
     expect(source.adopt(reader.view().encoded)).toBe('older')

@@ -24,14 +24,14 @@ import type { TableView } from './table-view.ts'
 export interface TableKeeperOptions {
   /**
    * Called for a violation of E-3: `refused` has the epoch of the current table but different
-   * content. The current table stays.
+   * content. The current table is kept.
    */
   readonly onConflict?: (inForce: TableView, refused: TableLabel) => void
-  /** Default: no sharing between keepers. */
+  /** The table decoder. By default, nothing is shared between keepers. */
   readonly work?: TableWork
 }
 
-/** Decoding of tables. Keepers of one process may share it. */
+/** Decodes tables. The keepers in one process may share an instance. */
 export interface TableWork {
   /** Decodes and compiles a table. The view must not refer to `encoded`. Throws BAD_PACKET. */
   compile(encoded: Buffer, earlier?: TableView): TableView
@@ -110,7 +110,7 @@ class Keeper implements TableKeeper {
     return 'adopted'
   }
 
-  /** The table that results from a delta, or the reason why there is none. */
+  /** Applies a delta. Returns the resulting table, or the reason why it cannot be applied. */
   #expanded(delta: Buffer): Buffer | Adoption {
     const label = unlessMalformed(() => peekDelta(delta))
     if (label === undefined) return 'malformed'
@@ -138,8 +138,8 @@ class Keeper implements TableKeeper {
     if (delta !== undefined) this.#updates.set(peekDelta(delta).baseEpoch, delta)
     this.#view = view
     for (const listener of this.#listeners) {
-      // A listener has adopted a newer table, and all listeners have received it. They must not
-      // receive this one afterwards.
+      // Stop if a listener adopted a newer table. All listeners have received that table, and must
+      // not get this older one afterwards.
       if (this.#view !== view) return
       listener(view)
     }

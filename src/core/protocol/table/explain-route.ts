@@ -12,11 +12,11 @@ export interface RouteExplanation {
   readonly slotEpoch: number
   /** The current owner of the slot. */
   readonly setId: string
-  /** The set of the slot's pin; undefined without a pin. */
+  /** The set that the slot is pinned to, if any. */
   readonly pinnedTo: string | undefined
   /** The uids whose pins hold the slot. */
   readonly pinnedBy: readonly string[]
-  /** The tenant whose prefix the uid has; undefined without a tenant. */
+  /** The tenant whose prefix matches the uid, if any. */
   readonly tenant: Tenant | undefined
   /** Whether a pin of that tenant holds the slot. */
   readonly tenantPinned: boolean
@@ -26,13 +26,13 @@ export interface RouteExplanation {
   readonly grey: CanaryMatch | undefined
   /** Logic services of the set that are up and serve the uid. */
   readonly logics: readonly ProcessEntry[]
-  /** False when no logic service of the version in the rule is up, and others serve the user. */
+  /** False if no logic with the rule's version is up, so that other logics serve the user. */
   readonly asRuled: boolean
   /** The explanation, as one or two sentences without a full stop. */
   readonly why: string
 }
 
-/** The set and the logic services of a uid, with the reasons. Throws NO_TABLE without a table. */
+/** Explains which set and logics serve a uid, and why. Throws NO_TABLE without a table. */
 export function explainRoute(view: TableView, uid: string): RouteExplanation {
   const slot = view.slotOf(uid)
   const owner = view.owner(slot)

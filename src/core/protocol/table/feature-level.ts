@@ -1,7 +1,7 @@
 import { RingsetError } from '#base/errors.ts'
 import type { RoutingTable } from './table.ts'
 
-/** The level of a finalized version 3.0.0, the oldest cluster that this program serves. */
+/** The feature level of a finalized 3.0.0 cluster, the oldest that this program supports. */
 export const oldestLevel = 8
 
 /**
@@ -23,7 +23,7 @@ export const featureLevels = {
   detours: 9,
   /** The log marks background writes of records, and a second arbiter skips epochs. */
   housekeeping: 9,
-  /** Routers keep the idempotency keys of messages for a time, not only the last 255. */
+  /** Routers keep message idempotency keys for a set time, instead of only the last 255. */
   keptKeys: 9,
   /** An upload URL is bound to the API key that created it, and is revoked with that key. */
   keyedUploads: 9,
@@ -56,12 +56,12 @@ export function clusterVersionOf(level: number): string {
   return clusterVersions[level] ?? 'unknown'
 }
 
-/** Whether all nodes can process what `level` has introduced. */
+/** Whether all nodes support the features introduced at `level`. */
 export function hasLevel(table: Pick<RoutingTable, 'level'> | undefined, level: number): boolean {
   return level <= (table?.level ?? oldestLevel)
 }
 
-/** The fatal error for a node that supports `knownLevel` and cannot serve `level`. */
+/** Returns a fatal error if a node that supports up to `knownLevel` cannot run at `level`. */
 export function levelFault(level: number, knownLevel: number): RingsetError | undefined {
   if (level < oldestLevel) {
     const text = 'the cluster version of this data is older than 3.0'

@@ -35,7 +35,7 @@ export const chosenHistory = { setId: text(64), replicaId: u8(), bootId: id48(),
 
 export const resumptionsField = optional(list(struct({ ...chosenHistory, epoch: uint() })))
 
-/** The last resumption of a set; undefined if it has had none. */
+/** Returns a set's last resumption, or undefined if it was never resumed. */
 export function resumptionOf(
   table: RoutingTable | undefined,
   setId: string
@@ -50,7 +50,7 @@ export const incarnationsField = optional(
 /**
  * The epoch at which a set was added after a recovery of the arbiters; otherwise 0. Recovered
  * arbiters may not know that an earlier set had the same name, while other sets still store the
- * marks and channel positions of that one.
+ * earlier set's marks and channel positions.
  */
 export function incarnationOf(table: RoutingTable | undefined, setId: string): number {
   return table?.incarnations?.find(one => one.setId === setId)?.epoch ?? 0
@@ -88,7 +88,7 @@ export function isProduction(
   return table !== undefined && modeOf(table) === 'production' && !isClosed(table)
 }
 
-/** The ids of the clusters from which this one descends by restores, the oldest first. */
+/** The ids of the chain of clusters that this cluster was restored from, oldest first. */
 export function ancestorsOf(table: Pick<RoutingTable, 'lineage'>): readonly string[] {
   return table.lineage?.ancestors ?? []
 }
@@ -109,7 +109,7 @@ export function mustBeProduction(table: Pick<RoutingTable, 'lineage'> | undefine
   if (mode !== 'production') throw new RingsetError('NOT_IN_PRODUCTION', modeTexts[mode], { mode })
 }
 
-/** The ids of a cluster's ancestors, and its own. Clusters that share one of them are related. */
+/** Returns the ids of a cluster and its ancestors. Two clusters that share any id are related. */
 export function familyOf(table: Pick<RoutingTable, 'lineage' | 'clusterId'>): string[] {
   return [...ancestorsOf(table), table.clusterId]
 }

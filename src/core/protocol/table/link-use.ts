@@ -1,10 +1,10 @@
 import type { RoutingTable } from './table.ts'
 import type { TableView } from './table-view.ts'
 
-/** A link sends keepalives for this long after its last packet, and expects them for half of it. */
+/** A link sends keepalives for this long after its last packet, and expects them half as long. */
 export const idleAfterMs = 10_000
 
-/** For each table and node: the nodes with which it shares a set. */
+/** Caches, per table and node, the other nodes that share a set with it. */
 const neighbours = new WeakMap<RoutingTable, Map<string, ReadonlySet<string>>>()
 
 function neighboursOf(table: RoutingTable, own: string): ReadonlySet<string> {
@@ -35,14 +35,14 @@ export class LinkUse {
     this.#usedAtMs = nowMs
   }
 
-  /** A packet other than LINK_PONG was sent or received. */
+  /** Records that a packet other than LINK_PONG was sent or received. */
   used(nowMs: number): void {
     this.#usedAtMs = nowMs
   }
 
   /**
-   * Records that a keepalive has carried this epoch. Even an idle link sends one for each new
-   * table, so that tables spread without the arbiters.
+   * Records that a keepalive carried this epoch. Even an idle link sends one for each new table, so
+   * that tables spread without the arbiters.
    */
   shown({ epoch }: TableView): void {
     this.#shownEpoch = epoch

@@ -10,9 +10,8 @@ const slotsOfPins = new WeakMap<
 >()
 
 /**
- * The set of each pinned slot. A pin of a uid holds the whole slot of the uid, a pin of a tenant
- * all slots of the tenant. If two pins name different sets for a slot, the first pin in the table
- * is used.
+ * Maps each pinned slot to its set. A uid pin applies to the uid's whole slot, and a tenant pin to
+ * all of the tenant's slots. If pins conflict, the first in the table wins.
  */
 export function pinnedSlots(table: Pinned): ReadonlyMap<number, string> {
   const known = slotsOfPins.get(table.pins)

@@ -1,7 +1,7 @@
 import { assert } from '#base/errors.ts'
 import type { SlotRun } from './table.ts'
 
-/** Compresses owner and ownership epoch of each slot (index = slot) into the fewest runs. */
+/** Run-length encodes the slots' owners and ownership epochs. Both arrays are indexed by slot. */
 export function runsOf(owners: readonly string[], slotEpochs: readonly number[]): SlotRun[] {
   assert(owners.length === slotEpochs.length, 'every slot has an owner and an epoch')
   const runs: SlotRun[] = []
@@ -46,14 +46,14 @@ export function appendRuns(runs: readonly SlotRun[], further: readonly SlotRun[]
   return all
 }
 
-/** The owner of each slot, index = slot. */
+/** Returns each slot's owner, indexed by slot. */
 export function ownersOf(runs: readonly SlotRun[]): string[] {
   const owners: string[] = []
   for (const run of runs) for (let i = 0; i < run.count; i++) owners.push(run.setId)
   return owners
 }
 
-/** The ownership epoch of each slot, index = slot. */
+/** Returns each slot's ownership epoch, indexed by slot. */
 export function slotEpochsOf(runs: readonly SlotRun[]): number[] {
   const slotEpochs: number[] = []
   for (const run of runs) for (let i = 0; i < run.count; i++) slotEpochs.push(run.slotEpoch)

@@ -4,8 +4,8 @@ import { applyDelta } from './table-delta.ts'
 import type { TableView } from './table-view.ts'
 
 /**
- * Lets the keepers of one process share the views of tables. Decoding a table takes up to a
- * millisecond of CPU time, which otherwise each of a thousand clients would need for every change.
+ * Lets the keepers in one process share decoded tables. Decoding takes up to a millisecond of CPU
+ * time, which a thousand clients would otherwise each spend on every change.
  */
 export class SharedTables implements TableWork {
   readonly #max: number
@@ -14,7 +14,7 @@ export class SharedTables implements TableWork {
   /** The most recently used updates, newest first. */
   readonly #updates: { readonly base: Buffer; readonly delta: Buffer; readonly next: Buffer }[] = []
 
-  /** @param max number of views that are kept without being in use. */
+  /** @param max the maximum number of views to cache. */
   constructor(max = 4) {
     this.#max = max
   }

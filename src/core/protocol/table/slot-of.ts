@@ -41,22 +41,28 @@ function originalSlotOf(key: string, { slotCount, tenants }: SlotSpace): number 
   return hash % (tenants.find(({ first }) => first < slotCount)?.first ?? slotCount)
 }
 
-/** The number of the last split whose prefix a key has, from 1; 0 if there is none. */
+/** Returns the 1-based number of the last split whose prefix matches the key, or 0 if none does. */
 const layerOf = (key: string, splits: readonly Split[]): number =>
   splits.findLastIndex(({ prefix }) => key.startsWith(prefix)) + 1
 
-/** The number of all slots: the original ones, and those of the splits. */
+/** The total number of slots, including those created by splits. */
 export function slotTotal({ slotCount, splits }: Omit<SlotSpace, 'tenants'>): number {
   return slotCount * (1 + (splits?.length ?? 0))
 }
 
-/** The slot from which this one was split. @param slot must not be an original slot. */
+/**
+ * Returns the slot that `slot` was split from.
+ * @param slot a slot created by a split, not an original slot.
+ */
 export function parentSlot(slot: number, { slotCount, splits = [] }: SlotSpace): number {
   const index = Math.floor(slot / slotCount) - 1
   return (slot % slotCount) + slotCount * layerOf(splits[index]!.prefix, splits.slice(0, index))
 }
 
-/** An original slot and all slots that were split off it, ascending. @param slot any of them. */
+/**
+ * Returns an original slot and all slots split from it, in ascending order.
+ * @param slot any slot in the family.
+ */
 export function slotFamily(slot: number, { slotCount, splits = [] }: SlotSpace): number[] {
   return Array.from({ length: 1 + splits.length }, (_, i) => (slot % slotCount) + i * slotCount)
 }
@@ -70,8 +76,8 @@ export function declaredTenants<T extends SlotRange>(space: {
 }
 
 /**
- * The tenant whose prefix a key has.
- * @param tenants sorted by prefix; no prefix begins with another one.
+ * Returns the tenant whose prefix matches the key.
+ * @param tenants must be sorted by prefix, and no prefix may start with another.
  */
 export function tenantOf<T extends SlotRange>(key: string, tenants: readonly T[]): T | undefined {
   if (tenants.length === 0) return undefined
@@ -88,7 +94,7 @@ export function slotsOfRange({ first, count }: SlotRange): number[] {
 
 /**
  * Assigns slots to each prefix from the end of the slot space, in the order of the table.
- * @param slotCount number of original slots, more than the assigned ones.
+ * @param slotCount the number of original slots. It must exceed the number reserved.
  */
 export function reserveSlots<T extends { readonly prefix: string; readonly slots: number }>(
   slotCount: number,

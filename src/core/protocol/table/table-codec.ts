@@ -41,10 +41,10 @@ import type { RoutingTable, SlotRun } from './table.ts'
 import { tableFault, tableLimits } from './table-rules.ts'
 import { type Additions, joinAdditions, separateAdditions } from './tenants/additions.ts'
 
-/** A set, the runs or the pins of a decoded table. */
+/** A reusable part of a decoded table: one set, the runs, or the pins. */
 interface TablePart {
   readonly bytes: Buffer
-  /** The strings that occur here for the first time. */
+  /** The pooled strings that first occur in this part. */
   readonly texts: readonly string[]
   /**
    * The part refers to pooled strings by number. It can be reused only if this many strings at the
@@ -54,9 +54,9 @@ interface TablePart {
   readonly value: unknown
 }
 
-/** What a later table can share with a decoded one. */
+/** The parts of a decoded table that a later table can reuse. */
 interface DecodedParts {
-  /** By the name of a part, followed by its position among the parts of that name. */
+  /** Keyed by the part's name, followed by its index among the parts with that name. */
   readonly parts: ReadonlyMap<string, TablePart>
   readonly texts: readonly string[]
 }
@@ -64,8 +64,8 @@ interface DecodedParts {
 const partsOf = new WeakMap<RoutingTable, DecodedParts>()
 
 /**
- * The string pool of one table. Each distinct string is written once: 0 and the string the first
- * time, then its number (1 = the first string). Node ids, addresses and versions repeat for the
+ * The string pool of one table. A string's first occurrence is written as 0 followed by the string,
+ * and later occurrences as its 1-based number. Node ids, addresses and versions repeat for the
  * processes of a node.
  */
 class StringPool implements DecodedParts {
@@ -137,7 +137,7 @@ class StringPool implements DecodedParts {
 
   /**
    * A string field that is deduplicated through this pool.
-   * @param limitBytes a longer text causes BAD_PACKET where it first occurs.
+   * @param limitBytes the maximum length. A longer string throws BAD_PACKET where it first occurs.
    */
   text(limitBytes: number): Field<string> {
     const plain = text(limitBytes)
@@ -162,7 +162,7 @@ class StringPool implements DecodedParts {
   }
 }
 
-/** First byte of an encoded table. Others are rejected. */
+/** The format number in an encoded table's first byte. Any other value is rejected. */
 const format = 2
 const hashBytes = 8
 
@@ -298,8 +298,8 @@ function runsField(field: Field<Omit<SlotRun, 'first'>[]>): Field<SlotRun[]> {
 }
 
 /**
- * The canonical bytes of a table: equal content has equal bytes. The last 8 bytes are the hash of
- * all previous bytes. The table must satisfy the rules of `tableFault`.
+ * Encodes a table canonically, so that equal content produces equal bytes. The last 8 bytes are the
+ * hash of all previous bytes. The table must satisfy the rules of `tableFault`.
  */
 export function encodeTable(table: RoutingTable): Buffer {
   const fault = tableFault(table)
@@ -313,9 +313,10 @@ export function encodeTable(table: RoutingTable): Buffer {
 
 /**
  * Throws BAD_PACKET unless `encoded` is the canonical form of a valid table. Keeps no reference to
- * `encoded`. The fields of unknown feature levels are skipped: forward the received bytes.
+ * `encoded`. The fields of unknown feature levels are skipped, so forward the received bytes rather
+ * than re-encoding.
  *
- * @param earlier a result of this function. The new one shares its unchanged sets, runs and pins.
+ * @param earlier a previously decoded table, whose unchanged sets, runs and pins are reused.
  */
 export function decodeTable(encoded: Buffer, earlier?: RoutingTable): RoutingTable {
   const label = peekTable(encoded)
@@ -371,7 +372,7 @@ function readHead(reader: ByteReader): Pick<RoutingTable, 'clusterId' | 'epoch'>
   return { clusterId: reader.u48().toString(16).padStart(12, '0'), epoch: reader.varint() }
 }
 
-/** All bytes except the hash. */
+/** Writes everything except the trailing hash. */
 function write(table: RoutingTable, pool = new StringPool()): ByteWriter {
   const writer = new ByteWriter(4_096)
   writer.u8(format)
@@ -407,7 +408,7 @@ function write(table: RoutingTable, pool = new StringPool()): ByteWriter {
   return writer
 }
 
-/** Fields have mutable values, but writing does not change them. */
+/** Strips `readonly`. Field codecs are typed with mutable values, but never modify them. */
 type Mutable<T> = T extends object ? { -readonly [K in keyof T]: Mutable<T[K]> } : T
 
 function read(reader: ByteReader, pool: StringPool): RoutingTable {

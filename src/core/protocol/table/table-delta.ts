@@ -24,8 +24,8 @@ export function isDelta(bytes: Buffer): boolean {
 }
 
 /**
- * The difference between two encoded tables: copies of ranges of the old bytes, and new bytes
- * between them. It does not depend on the format of tables.
+ * Encodes the difference between two encoded tables, as ranges to copy from the old bytes with
+ * literal new bytes in between. It is independent of the table format.
  */
 export function makeDelta(
   base: { readonly epoch: number; readonly encoded: Buffer },
@@ -42,14 +42,14 @@ export function makeDelta(
   return writer.copy()
 }
 
-/** Throws BAD_PACKET without a valid header. */
+/** Reads a delta's header. Throws BAD_PACKET if it is invalid. */
 export function peekDelta(delta: Buffer): DeltaLabel {
   return readLabel(new ByteReader(delta))
 }
 
 /**
- * The bytes of the newer table, not verified yet. Undefined when the delta has a different base.
- * Throws BAD_PACKET.
+ * Applies a delta, and returns the newer table's unverified bytes. Returns undefined if the delta
+ * has a different base. Throws BAD_PACKET.
  */
 export function applyDelta(base: Buffer, delta: Buffer): Buffer | undefined {
   const reader = new ByteReader(delta)

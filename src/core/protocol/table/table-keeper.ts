@@ -23,10 +23,10 @@ export interface TableKeeper {
    */
   adopt(encoded: Buffer): Adoption
   /**
-   * The bytes that update a process with an older epoch to the current table: a delta if its base
-   * is known and it is shorter, otherwise the table.
+   * Returns the update for a process at an older epoch. This is a delta if that epoch's table is
+   * known and the delta is shorter, and otherwise the full table.
    */
   updateFrom(epoch: number): Buffer
-  /** Called inside `adopt`, when the new table is in use. */
+  /** Registers a listener that is called inside `adopt`, once the new table is current. */
   onAdopted(listener: (view: TableView) => void): void
 }

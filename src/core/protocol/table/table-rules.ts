@@ -32,7 +32,7 @@ import type {
 export const tableLimits = {
   /** Slot numbers have 16 bits, and the highest one means "no slot". */
   slotCount: 32_768,
-  /** The original slots and those of all splits. */
+  /** Maximum total slots, including those created by splits. */
   slotTotal: 0xffff,
   /** Epochs have 32 bits. */
   epoch: 0xffff_ffff,
@@ -40,7 +40,7 @@ export const tableLimits = {
   sets: 1_000,
   setWeight: 100,
   processWeight: 1_000,
-  /** Gateways, logic services and routers of all sets together. */
+  /** Maximum gateways, logics and routers, summed over all sets. */
   processes: 4_096,
   /**
    * The total size of one process's strings. With the other limits, this keeps every table within
@@ -54,16 +54,16 @@ export const tableLimits = {
   /** Maximum slots per declared tenant, because a pin moves all of them at once. */
   tenantSlots: 1_024,
   tenantPrefixBytes: 32,
-  /** The moves in the first section of an encoded table. See also `movesMax`. */
+  /** Maximum moves in the first section of an encoded table. See also `movesMax`. */
   moves: 1_024,
   /** Maximum number of canary rules. */
   canaryRules: 16,
-  /** Users and prefixes of one rule, together. */
+  /** Maximum uids and prefixes, combined, per canary rule. */
   canaryNames: 256,
-  /** Handlers whose stable version is stored. */
+  /** Maximum handlers with a stored stable version. */
   stableVersions: 4_096,
   rejectedVersions: 256,
-  /** Names and values of all cluster-wide settings together. */
+  /** Maximum total size of the names and values of all cluster-wide settings. */
   settingsBytes: 32 * 1024,
   arbiters: 255,
   idBytes: 64,
@@ -103,7 +103,7 @@ function validText(text: string, limitBytes: number): boolean {
  * The first violated rule, or undefined for a valid table. Checks limits, order, references, and
  * that runs have no gaps and are minimal, so that equal content has equal bytes.
  *
- * @param valid an earlier table. Sets and runs that both share are not checked again.
+ * @param valid a table known to be valid. Sets and runs shared with it are not checked again.
  */
 export function tableFault(table: RoutingTable, valid?: RoutingTable): string | undefined {
   if (!clusterIdPattern.test(table.clusterId)) return 'the cluster id is not 12 hex digits'
@@ -150,7 +150,7 @@ function setsFault(table: RoutingTable, valid?: RoutingTable): string | undefine
   return undefined
 }
 
-/** Gateways, logic services and routers together. */
+/** Counts the gateways, logics and routers in these sets. */
 export function processCount(sets: readonly SetEntry[]): number {
   return sets.reduce(
     (sum, set) => sum + set.transfers.length + set.logics.length + set.routers.length,
@@ -401,7 +401,7 @@ function settingsFault({ settings }: RoutingTable): string | undefined {
   return settings === undefined || validSettings(settings) ? undefined : 'a setting is malformed'
 }
 
-/** Checks the form only. The nodes check names and values against their schema. */
+/** Checks only the syntax. The nodes check names and values against their schema. */
 export function validSettings({ version, values }: Settings): boolean {
   const texts = values.map(({ name, json }) => `${name}=${json}`)
   return (

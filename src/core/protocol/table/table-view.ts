@@ -1,6 +1,6 @@
 import type { RoutingTable, SetEntry, SlotMove } from './table.ts'
 
-/** Owner of a slot, and the epoch of the last change of the owner. */
+/** A slot's owner, and the epoch at which its ownership last changed. */
 export interface SlotOwner {
   readonly setId: string
   readonly slotEpoch: number
@@ -8,9 +8,9 @@ export interface SlotOwner {
 
 /** A table prepared for look-ups on the hot path. */
 export interface TableView {
-  /** Undefined without a table. */
+  /** The table, or undefined if none is known yet. */
   readonly table: RoutingTable | undefined
-  /** 0 without a table. */
+  /** The table's epoch, or 0 if there is no table. */
   readonly epoch: number
   readonly clusterTag: number
   readonly contentHash: number
@@ -24,6 +24,6 @@ export interface TableView {
   set(setId: string): SetEntry | undefined
   /** Undefined when the slot is not moving. */
   move(slot: number): SlotMove | undefined
-  /** The encoded table, encoded once. */
+  /** The table's cached encoding. */
   readonly encoded: Buffer
 }

@@ -26,13 +26,16 @@ import type { ApiKey } from './api-keys.ts'
 /** One version of the routing table. */
 export interface RoutingTable {
   /**
-   * 12 lowercase hex digits (48 bits), generated with the cluster. Only a change of this id permits
-   * a lower epoch.
+   * 12 lowercase hex digits (48 bits), generated with the cluster. The epoch can decrease only if
+   * this id changes.
    */
   readonly clusterId: string
-  /** The version number of the table, from 1. */
+  /** The table's version number, starting at 1. */
   readonly epoch: number
-  /** Feature level, from 1: every node knows it. It never decreases. See feature-level.ts. */
+  /**
+   * The feature level, which all nodes support. It starts at 1 and never decreases. See
+   * feature-level.ts.
+   */
   readonly level: number
   /** The number of original slots: a power of two that never changes. See also `splits`. */
   readonly slotCount: number
@@ -42,7 +45,7 @@ export interface RoutingTable {
   readonly pins: readonly Pin[]
   /** The tenants, sorted by prefix. Those in the original slots never change. */
   readonly tenants: readonly Tenant[]
-  /** The splits, in the order of their creation; missing before the first. None is ever removed. */
+  /** The splits in creation order; missing if there are none. Splits are never removed. */
   readonly splits?: readonly TenantSplit[] | undefined
   /** The placements, sorted by tenant; missing if there are none. */
   readonly placements?: readonly Placement[] | undefined
@@ -65,15 +68,15 @@ export interface RoutingTable {
   /** The cluster's mode and ancestors; missing until it is restored or replaced. */
   readonly lineage?: Lineage | undefined
   /**
-   * For each ancestor in `lineage`, the time (wall clock) after which its sign-ins are invalid
-   * here: that of the backup. Version 2.2.0 stored that of the takeover instead.
+   * For each ancestor in `lineage`, the wall-clock time after which its sign-ins are invalid here.
+   * This is the backup time. Version 2.2.0 stored the takeover time instead.
    */
   readonly replacedAtMs?: readonly number[] | undefined
   /** The drained zones, sorted by name; missing if there are none. */
   readonly drainedZones?: readonly DrainedZone[] | undefined
   /** The last recovery of lost sets; missing until a set is declared lost. */
   readonly recovery?: LastRecovery | undefined
-  /** The last resumption of each set that has had one, sorted by set; missing if there is none. */
+  /** The last resumption of each resumed set, sorted by set; missing if there are none. */
   readonly resumptions?: readonly Resumption[] | undefined
   /** See `incarnationOf`; missing if no set has one. */
   readonly incarnations?: readonly { readonly setId: string; readonly epoch: number }[] | undefined
@@ -83,7 +86,7 @@ export interface RoutingTable {
   readonly cutoffs?: readonly Cutoff[] | undefined
   /** The suspended tenants; missing if there are none. */
   readonly suspended?: readonly Pick<Tenant, 'id' | 'prefix'>[] | undefined
-  /** The rejected versions of handlers, the oldest one first; missing if there are none. */
+  /** The rejected handler versions, oldest first; missing if there are none. */
   readonly rejectedVersions?: readonly RejectedVersion[] | undefined
   /** The stable versions of handlers, sorted by tenant and name; missing if there are none. */
   readonly stableVersions?: readonly StableVersion[] | undefined
@@ -94,7 +97,7 @@ export interface RoutingTable {
  * stored in the table so that all gateways agree on it, even after a restart.
  */
 export interface StableVersion {
-  /** The tenant of the instances; empty for those that serve all users. */
+  /** The tenant that the instances serve, or empty if they serve all users. */
   readonly tenant: string
   readonly name: string
   readonly version: string
@@ -113,8 +116,8 @@ export interface RejectedVersion {
  */
 export interface LastRecovery {
   /**
-   * Recovered slots continue at least in this era. It increases with each lost set, because the
-   * survivor of a set may not know of an earlier recovery.
+   * The minimum era for recovered slots. It increases with each lost set, because the survivor of a
+   * set may not know of an earlier recovery.
    */
   readonly era: number
   /** The epoch of the table in which the recovery began. */
@@ -141,9 +144,9 @@ export interface Resumption {
 
 /** A subset of the slots that existed at a given time. */
 export interface SlotSet {
-  /** The number of all slots at that time. */
+  /** The total number of slots at that time. */
   readonly total: number
-  /** A bitmap in hex digits, four slots in each. */
+  /** A hex-encoded bitmap, with four slots per digit. */
   readonly bits: string
 }
 
@@ -154,7 +157,7 @@ export interface SlotSet {
 export interface Closure {
   /** Missing if the whole cluster is closed, which also keeps out API keys and back ends. */
   readonly slots?: SlotSet | undefined
-  /** Wall clock: the data lacks the changes since this time. Missing if the time is unknown. */
+  /** The wall-clock time after which changes were lost. Missing if it is unknown. */
   readonly sinceMs?: number | undefined
   /** The epoch of the table in which the closure last grew. */
   readonly epoch: number
@@ -162,7 +165,7 @@ export interface Closure {
 
 /** Revokes the sign-ins and tokens that were issued before a time. */
 export interface Cutoff {
-  /** The prefix of the affected uids. The empty one matches all. */
+  /** The prefix of the affected uids. An empty prefix matches all users. */
   readonly prefix: string
   /** If present, only the users in these slots are affected. */
   readonly slots?: SlotSet | undefined
@@ -192,15 +195,15 @@ export type ClusterMode = 'production' | 'trial' | 'replaced'
 /** A cluster's relationship to the clusters it was restored from or replaced by. */
 export interface Lineage {
   readonly mode: ClusterMode
-  /** The ids of the clusters from which it descends by restores, the oldest first. */
+  /** The ids of the chain of clusters that this cluster was restored from, oldest first. */
   readonly ancestors: readonly string[]
-  /** The epoch of the table with its last takeover. Missing before the first one. */
+  /** The table epoch of the cluster's last takeover. Missing if it has never taken over. */
   readonly takeoverEpoch?: number | undefined
 }
 
 /** The backup from which a cluster was restored. */
 export interface TableOrigin {
-  /** Id of the cluster of the backup. */
+  /** The id of the cluster that was backed up. */
   readonly clusterId: string
   /** Time of the backup, in milliseconds since 1970. */
   readonly backupAtMs: number
@@ -210,7 +213,7 @@ export interface TableOrigin {
 
 /** Values that override the configuration files of all nodes. */
 export interface Settings {
-  /** 1, 2, 3 …; a rollback also creates a new version. */
+  /** The version number, starting at 1. A rollback also creates a new version. */
   readonly version: number
   /** Sorted by name. */
   readonly values: readonly Setting[]
@@ -244,9 +247,9 @@ export interface SlotMove {
 }
 
 /**
- * Keys with a common prefix and separate slots. Tenants that were declared before the first start
- * have the last original slots, without gaps, in the order of the table. A tenant that was added
- * later has the slots of a `Split`.
+ * A tenant: the keys that share a prefix and have their own slots. Tenants that were declared
+ * before the first start have the last original slots, without gaps, in the order of the table. A
+ * tenant that was added later has the slots of a `Split`.
  */
 export interface Tenant extends SlotRange {
   readonly id: string
@@ -263,7 +266,7 @@ export interface Split {
   readonly epoch: number
 }
 
-/** A split, and the tenant for which it was made. It remains after the removal of the tenant. */
+/** A split, and the tenant for which it was made. It remains after the tenant is removed. */
 export interface TenantSplit extends Split {
   readonly tenant: string
   /**
@@ -282,7 +285,7 @@ export interface Placement {
   readonly isExclusive: boolean
 }
 
-/** The slots from `first` that only keys with `prefix` use. No prefix begins with another one. */
+/** A range of slots reserved for keys with `prefix`. No prefix may start with another. */
 export interface SlotRange {
   readonly prefix: string
   readonly first: number
@@ -300,7 +303,7 @@ export interface Pin {
   readonly setId: string
 }
 
-/** Routes requests of some users, and only of these, to logic services of one version. */
+/** Routes selected users, and only those users, to the logics of one version. */
 export interface CanaryRule {
   /** The version as announced by the logic services. Compared exactly. */
   readonly version: string
@@ -319,8 +322,9 @@ export interface SetEntry {
   readonly id: string
   readonly zone: string
   /**
-   * `draining`: moves its slots away and accepts none. `lost`: has lost its majority permanently.
-   * `routers` then contains only the replica whose data is read until the last slot has moved away.
+   * A `draining` set moves its slots away and accepts no new slots. A `lost` set has lost its
+   * majority permanently. `routers` then contains only the replica whose data is read until the
+   * last slot has moved away.
    */
   readonly state: 'active' | 'draining' | 'lost'
   /** Share of slots relative to the other sets: 0.01 to 100 in steps of 0.01. Default: 1. */
@@ -336,7 +340,7 @@ export interface ProcessEntry {
   readonly nodeId: string
   /** 0 until the process has announced itself. */
   readonly bootId: number
-  /** `host:port` of the peer port of its node; empty while unknown. */
+  /** The node's peer address as `host:port`, or empty if it is not known yet. */
   readonly address: string
   readonly state: 'up' | 'down' | 'draining'
   readonly version: string
@@ -362,9 +366,9 @@ export interface RouterEntry extends ReplicaEntry {
 }
 
 /**
- * Node id → peer address of the nodes that the cluster depends on. Replicas count even while they
- * are down. A gateway or logic stays in the table after its node was retired, so it counts only
- * while it is not down.
+ * Maps node ids to peer addresses, for the nodes that the cluster depends on. Replicas count even
+ * while they are down. A gateway or logic stays in the table after its node was retired, so it
+ * counts only while it is not down.
  */
 export function nodesInUse({ arbiters, sets }: RoutingTable): Map<string, string> {
   const routers = sets.flatMap(set => set.routers)

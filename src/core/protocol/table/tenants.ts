@@ -11,7 +11,7 @@ export const tenantRules = `a tenant or set name must be 1 to ${tableLimits.idBy
 /** Stands for the users without a tenant, as in `@ann@none`. A new tenant cannot have this name. */
 export const noTenant = 'none'
 
-/** Throws TENANT_UNKNOWN. */
+/** Returns the tenant with this id. Throws TENANT_UNKNOWN. */
 export function tenantNamed(table: Tenants, id: string): Tenant {
   const tenant = table.tenants.find(tenant => tenant.id === id)
   if (tenant === undefined) throw tenantUnknown(table, id)

@@ -22,8 +22,8 @@ export function isDrainedService(table: Drains, endpoint: string): boolean {
 }
 
 /**
- * Whether a replica is on a node of a drained zone.
- * @param setId undefined for the arbiters.
+ * Whether a replica's node is in a drained zone.
+ * @param setId the replica's set, or undefined for an arbiter.
  */
 export function isDrainedReplica(
   table: RoutingTable | undefined,
@@ -38,11 +38,11 @@ export function isDrainedReplica(
 }
 
 /**
- * The zone whose failure costs a group its majority although the voters could be spread better.
- * Undefined if there is none.
+ * Returns the zone whose failure would cost a Raft group its majority, provided that spreading the
+ * voters better could avoid this. Otherwise returns undefined.
  *
  * @param voters the zone of each voter.
- * @param zones number of zones.
+ * @param zones the number of available zones.
  */
 export function decisiveZone(voters: readonly string[], zones: number): string | undefined {
   const spare = Math.ceil(voters.length / 2) - 1

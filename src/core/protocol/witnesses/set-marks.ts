@@ -3,7 +3,7 @@ import { kind } from '../packets/kind.ts'
 import { incarnationOf } from '../table/lineage.ts'
 import type { RoutingTable } from '../table/table.ts'
 
-/** A witness keeps the marks of this many branches of a set. It is part of the storage format. */
+/** The number of branches per set for which a witness keeps marks. Part of the storage format. */
 const marksKept = 8
 
 /**
@@ -18,7 +18,7 @@ export const setMark = struct(
 )
 export type SetMark = ValueOf<typeof setMark>
 
-/** The mark of the sender, at the end of a packet between sets. */
+/** The sender's set mark, appended to packets between sets. */
 export const senderMark = optional(setMark)
 
 /**
@@ -30,8 +30,8 @@ export type WitnessedMarks = ValueOf<typeof witnessedMarks>
 
 export const witnessKinds = {
   /**
-   * The leader of a set asks the leader of the arbiters, or of another set, for its marks of the
-   * asking set. The arbiters also store `mark`.
+   * Sent by a set's leader to ask a witness which marks it holds for that set. The witness is the
+   * leader of the arbiters or of another set. The arbiters also store `mark`.
    */
   WITNESS: kind(104, struct({ mark: optional(setMark) })),
   WITNESS_OK: kind(105, struct({ marks: list(setMark, marksKept + 1) }))
@@ -56,8 +56,8 @@ export function covers(marks: readonly SetMark[], { branch, index }: SetMark): b
 }
 
 /**
- * Adds a mark to the stored ones. A mark never replaces that of another branch, because the set may
- * have lost that branch without knowing it yet.
+ * Adds a mark to the stored ones. A mark never replaces a mark from another branch, because the set
+ * may have lost that branch without knowing it yet.
  */
 export function withMark(
   stored: WitnessedMarks | undefined,

@@ -1,6 +1,6 @@
 /** Limits on the slots that move together. */
 export const batchLimits = {
-  /** The size of the rows of all slots in a batch. Users wait while these are copied. */
+  /** Maximum total size of the rows in a batch. Users wait while these rows are copied. */
   sizeBytes: 64 * 1024,
   /** A slot with more bytes than this is not measured further, and moves alone. */
   largeBytes: 32 * 1024,
@@ -11,8 +11,8 @@ export const batchLimits = {
 } as const
 
 /**
- * The share of a batch that a slot fills, from 0 to 1.
- * @param sizeBytes 0 for an empty slot; undefined if the size is unknown.
+ * Returns the fraction of a batch that a slot fills, from 0 to 1.
+ * @param sizeBytes the slot's size: 0 if it is empty, or undefined if it is unknown.
  */
 export function batchShare(sizeBytes: number | undefined): number {
   if (sizeBytes === undefined || sizeBytes >= batchLimits.largeBytes) return 1

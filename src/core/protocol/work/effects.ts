@@ -3,7 +3,7 @@ import { RingsetError } from '#base/errors.ts'
 import type { KindName, PayloadOf } from '../packets/kinds.ts'
 import type { Effect, WorkMeter } from './work.ts'
 
-/** The reads of a leader. PRIVACY and RETENTION can also carry a change. */
+/** The read requests that a leader serves. PRIVACY and RETENTION can also carry a change. */
 export const readKinds = [
   'LOOKUP',
   'LATEST',
@@ -48,7 +48,7 @@ const withoutEffect = new Set<KindName>([
   'QUOTA'
 ])
 
-/** These error codes say only that the cluster could not serve a step now. */
+/** The error codes that only mean that the cluster was temporarily unable to serve a step. */
 const unserved = new Set<ErrorCode>([
   'RATE_LIMITED',
   'OVERLOADED',
@@ -60,7 +60,7 @@ const unserved = new Set<ErrorCode>([
   'DISK_NEARLY_FULL'
 ])
 
-/** Records the effect of a request to a set that has succeeded. A new kind counts as a change. */
+/** Records the effect of a successful request to a set. Unlisted kinds count as changes. */
 export function noteEffect(meter: WorkMeter, kind: KindName, payload: unknown): void {
   if (kind === 'RECORDS_WRITE') meter.effect ??= 'records'
   else if (!withoutEffect.has(kind) || carriesChange(kind, payload)) meter.effect = 'data'

@@ -1,6 +1,6 @@
 import type { PayloadOf } from '../packets/kinds.ts'
 
-/** After a response without an empty slot, this many requests do not scan ahead. */
+/** The number of requests that skip scanning ahead after a scan found no empty slot. */
 const pauseRequests = 64
 
 /**

@@ -9,7 +9,7 @@ export const prices = {
   request: 512,
   /** Encoding or decoding one number, string, list or struct, excluding its bytes. */
   value: 32,
-  /** A value in a request that is not a packet. It is also checked and converted. */
+  /** A value in a non-packet request, which must also be validated and converted. */
   requestValue: 176,
   /** A row that is read from the store, and each of its bytes. */
   storedRow: 96,
@@ -25,21 +25,21 @@ export const prices = {
   step: 8,
   /** An archive query, excluding its result. */
   archiveQuery: 32 * 1024,
-  /** A value in the content of a message, which the ports of its readers convert later. */
+  /** A value in a message's content, which the readers' ports convert later. */
   contentValue: 128,
   /** A user named in a group change. The sets of all members process the change later. */
   namedMember: 4 * 1024,
-  /** A character of the title or description of a group, which searches split into words. */
+  /** A character in a group's title or description, which searches split into words. */
   searchedCharacter: 64,
   /** The copy of a message for an additional device of its sender. */
   ownDevice: 1024,
-  /** A cursor of a stored session that is resumed. The device builds its state from them. */
+  /** A cursor in a resumed stored session. The device rebuilds its state from these cursors. */
   resumedCursor: 128,
   /** An event that is written to a stream, with its position. */
   streamedEvent: 4 * 1024
 } as const
 
-/** What requests have changed: only records of services, or also other data. */
+/** What a series of requests changed: only service records, or other data too. */
 export type Effect = 'records' | 'data'
 
 /** Accumulates the cost of work. */
@@ -50,8 +50,9 @@ export interface WorkMeter {
 }
 
 /**
- * The work to decode or encode a value, such as the payload of a packet. It must have no cycle.
- * @param price the price of each value in it.
+ * Returns the cost of decoding or encoding a value, such as a packet's payload. The value must not
+ * contain cycles.
+ * @param price the price of each nested value.
  */
 export function workOfValue(value: unknown, price: number = prices.value): number {
   if (value === undefined) return 0

@@ -40,13 +40,16 @@ export interface GuardPorts {
   send(message: RaftMessage): void
   /** Called when the rivals change. The replica must persist them and halt while any exist. */
   onRivals(rivals: readonly ReplicaId[]): void
-  /** The log belongs to an abandoned history. The replica must wait for a leader to replace it. */
+  /**
+   * Called if the log belongs to an abandoned history. The replica must wait for a leader to
+   * replace it.
+   */
   onSuperseded(): void
   /** The replica must discard its log and rows, call `reset`, and wait for a leader to heal it. */
   onYield(leader: ReplicaId): void
 }
 
-/** A replica that knows of a fork asks its peers for their lineages at this interval. */
+/** How often a replica that knows of a fork asks its peers for their lineages. */
 const askEveryMs = 500
 
 /** Filters the messages of one replica by comparing its lineage with that of each peer. */
@@ -111,8 +114,8 @@ export class LineageGuard {
   }
 
   /**
-   * Compares the known lineages again, because a branch was committed here. A leader that was
-   * elected without the entries of a known peer thus halts before it serves.
+   * Compares the known lineages again, because a branch was committed here. This halts a leader
+   * that was elected without a known peer's entries, before it serves any request.
    */
   review(): void {
     for (const [peer, lineage] of [...this.#differing]) this.#updateRivals(peer, lineage)
@@ -177,7 +180,10 @@ export class LineageGuard {
     return jointVote(voters, outgoing, votes) === 'lost'
   }
 
-  /** Whether the sender leads another history, which has committed all changes of this log. */
+  /**
+   * Whether the sender is the leader of another history that has committed all of this log's
+   * changes.
+   */
   #yieldsTo(message: RaftMessage, other: LogLineage): boolean {
     const { own } = this.#ports
     if (!isFromLeader(message) || !this.rivals.includes(message.from)) return false

@@ -6,7 +6,10 @@ import { branchesKept, isIdle, type LogLineage, refoundingIndex, relationOf } fr
 const all = [1, 2, 3]
 
 class Group extends ReplicaGroup {
-  /** Stops all replicas. @returns a function that starts some from their current disks. */
+  /**
+   * Stops all replicas.
+   * @returns a function that restarts the given replicas from copies of their current disks.
+   */
   coldCopy(): (...ids: number[]) => void {
     this.pass(2_000)
     for (const id of all) this.crash(id, Number.POSITIVE_INFINITY)
@@ -29,7 +32,9 @@ class Group extends ReplicaGroup {
   }
 }
 
-/** Replica 3 has one history and is down. The others run another one, with the same terms. */
+/**
+ * Replica 3 has one history and is down. The others run a different history with the same terms.
+ */
 function forked(newestEntries: number, olderEntries: number) {
   const group = new Group()
   group.write(['common'])
@@ -168,7 +173,7 @@ it.each([0, 5])('an idle replica yields to a stale majority with %i changes', ch
 })
 
 describe('the relation of two logs', () => {
-  /** Each branch has ten entries, and its position as its term. */
+  /** Builds a lineage in which each branch has ten entries, and the nth branch has term n. */
   const log = (ids: number[], commit = 10 * ids.length): LogLineage => {
     const branches = ids.map((id, at) => ({ id, term: at + 1, firstIndex: 10 * at + 1 }))
     return {

@@ -13,10 +13,12 @@
  */
 import { added, id48, list, optional, struct, uint, type ValueOf } from '#base/fields.ts'
 
-/** A log remembers this many applied branches. It is part of the storage format. */
+/** The number of applied branches that a log remembers. It is part of the storage format. */
 export const branchesKept = 256
 
-/** A refounding skips at least this many indexes: more than an unreachable copy can be ahead. */
+/**
+ * The minimum number of indexes that a refounding skips. No unreachable copy can be this far ahead.
+ */
 const skippedIndexes = 1_000_000_000
 
 /** The branches of a log, oldest first. Each ends where the next one begins. */
@@ -75,7 +77,7 @@ export function isIdle(log: LogLineage, other: LogLineage): boolean {
   return isExact && log.lastChangeIndex !== undefined && log.lastChangeIndex <= index
 }
 
-/** The last common index of the last branch that both logs remember, if there is one. */
+/** Returns the last shared index in the newest branch that both logs remember, if any. */
 function forkOf(a: LogLineage, b: LogLineage): { index: number; isExact: boolean } {
   const positionsInB = new Map(b.branches.map(({ id }, at) => [id, at]))
   const inA = a.branches.findLastIndex(({ id }) => positionsInB.has(id))

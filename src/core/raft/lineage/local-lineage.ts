@@ -42,7 +42,7 @@ export class LocalLineage implements LogLineage {
   refoundedAt = 0
   /** The id of the last branch; 0 if there is none. */
   branch = 0
-  /** This is an upper bound, because entries compacted before startup are unknown. */
+  /** An upper bound on the last change's index. Entries compacted before startup are unknown. */
   lastChangeIndex = 0
   readonly #machine: StateMachine
 
@@ -64,7 +64,7 @@ export class LocalLineage implements LogLineage {
     }
   }
 
-  /** Tracks a write to the log. The entries replace any others from their first index on. */
+  /** Tracks a log write. The entries replace any existing entries at or after their first index. */
   append(entries: readonly LogEntry[]): void {
     for (const entry of entries) {
       const { index, term } = entry

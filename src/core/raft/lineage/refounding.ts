@@ -5,7 +5,7 @@ import { entryKinds, type LogEntry, type ReplicaId } from '../types.ts'
 export interface Refounding {
   /** The replicas that stay in the group. A snapshot replaces their logs. */
   readonly learners: readonly ReplicaId[]
-  /** The highest term of these replicas, as far as it is known. */
+  /** The highest known term among those replicas. */
   readonly term: number
   /** The log continues after this index: see `refoundingIndex`. */
   readonly index: number
@@ -16,7 +16,8 @@ export interface Refounding {
 }
 
 /**
- * The write that makes a replica the only voter of its group. Its entries count as committed.
+ * Builds the write that makes a replica the only voter of its group. Its entries count as
+ * committed.
  * @param branch the data of the entry that begins the new branch.
  */
 export function refoundingWrite(request: Refounding, status: RaftStatus, branch: Buffer) {

@@ -4,16 +4,17 @@ import type { ReplicaId } from '../types.ts'
 const stallTicksMax = 1_500
 
 interface CatchUp {
-  /** The follower has the log up to this index. */
+  /** The index up to which the follower has the log. */
   index: number
-  /** The end of the log when the follower had installed its snapshot. */
+  /** The leader's last index at the time when the follower installed its snapshot. */
   readonly untilIndex: number
   ticks: number
 }
 
 /**
- * Followers that have installed a snapshot and still lack the entries appended during its
- * transmission. Without those entries the follower would need another snapshot, and then another.
+ * Retains the log for followers that have installed a snapshot and still lack the entries appended
+ * during its transmission. Without those entries the follower would need another snapshot, and then
+ * another.
  */
 export class CatchUps {
   readonly #match: (peer: ReplicaId) => number
@@ -21,7 +22,7 @@ export class CatchUps {
 
   /**
    * Creates an empty tracker.
-   * @param match the index up to which a follower is known to hold the log.
+   * @param match returns the index up to which a follower is known to hold the log.
    */
   constructor(match: (peer: ReplicaId) => number) {
     this.#match = match

@@ -4,7 +4,7 @@ const factorMax = 32
 
 /**
  * Lengthens the election timeout of a replica whose synced writes are slow. Otherwise each election
- * would be abandoned before its votes are on disk. One long write changes nothing.
+ * would be abandoned before its votes are on disk. A single slow write has no effect.
  */
 export class DiskDelay {
   factor = 1

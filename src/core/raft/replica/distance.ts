@@ -35,8 +35,8 @@ export class Distance {
   }
 
   /**
-   * Recomputes `factor`. The replica calls this from `checkAtMs` on.
-   * @param queueMs see `LinkWindow.queueMs`.
+   * Recomputes `factor`. The replica calls this once `checkAtMs` is reached.
+   * @param queueMs the links' queueing delay: see `LinkWindow.queueMs`.
    */
   check(nowMs: number, voters: readonly ReplicaId[], queueMs = 0): void {
     this.checkAtMs = nowMs + checkEveryMs

@@ -7,9 +7,7 @@ import type { ReplicaStore, ReplicaWrite } from './store.ts'
 const keys = ['a', 'b', 'c']
 const membership: Membership = { voters: [1], outgoing: [], learners: [] }
 
-/**
- * A store, and a machine over it: one live row, rows that are added and deleted, immutable rows.
- */
+/** A store and a state machine that uses one live row, mutable rows and immutable rows. */
 class Harness {
   readonly stored = new Map<string, Buffer>()
   storedApplied = 0
@@ -41,7 +39,7 @@ class Harness {
     return new HeldRows(store as ReplicaStore, this.nowMs, this.storedApplied, () => this.wakes++)
   }
 
-  /** The decoded row; undefined deletes it. */
+  /** Sets a live row's decoded value. Undefined deletes the row. */
   live(key: string, value: string | undefined): void {
     if (value === undefined) this.#live.delete(key)
     else this.#live.set(key, value)
@@ -82,7 +80,10 @@ class Harness {
     return write
   }
 
-  /** The memory is lost. @returns the last entry that the rows include. */
+  /**
+   * Simulates a crash that loses all in-memory state.
+   * @returns the index of the last entry that the stored rows reflect.
+   */
   crash(): number {
     this.#live.clear()
     this.#writing = undefined
@@ -344,7 +345,7 @@ type Step =
   | { readonly op: 'add'; readonly at: number }
   | { readonly op: 'drop'; readonly at: number }
 
-/** An entry: its changes of the rows, and of a map as the model. */
+/** Creates an entry that applies the same change to the rows and to a model map. */
 function entryOf(step: Step, index: number) {
   return (harness: Harness, model: Map<string, string>): void => {
     if (step.op === 'put' || step.op === 'delete') {

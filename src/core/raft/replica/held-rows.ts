@@ -21,7 +21,7 @@ import { ReadAhead } from './read-ahead.ts'
 import type { LiveRow, Rows } from './state-machine.ts'
 import type { ReplicaStore, RowRange } from './store.ts'
 
-/** Immutable rows are written earlier if there are this many, so that each batch stays small. */
+/** The count and size at which immutable rows are flushed early, to keep each batch small. */
 const addedHeldMax = 128
 const addedHeldBytes = 256 * 1024
 /**
@@ -50,7 +50,7 @@ interface Reader {
   readonly range: RowRange | undefined
 }
 
-/** A write that the store is preparing. It contains all rows as of this index. */
+/** A write that the store is preparing. It contains all rows as of the index `applied`. */
 interface Prepared {
   readonly applied: number
   readonly readers: readonly Reader[]
@@ -67,7 +67,7 @@ export class HeldRows implements Rows {
   #changed = new Map<string, Buffer | LiveRow | undefined>()
   /** The rows of the write in progress. */
   #writing: ReadonlyMap<string, Buffer | undefined> | undefined
-  /** The write of `#writing` while the store prepares it; undefined at other times. */
+  /** Set only while the store is preparing the write of `#writing`. */
   #prepared: Prepared | undefined
   /** The changed rows that are not encoded yet, while a write of all rows is due. */
   #encoding: { readonly keys: string[]; readonly count: number } | undefined
@@ -125,9 +125,9 @@ export class HeldRows implements Rows {
   }
 
   /**
-   * Calls `read` as soon as the database has exactly the rows as of an applied index, which is not
-   * older than this call. Until `read` returns, that does not change.
-   * @param range only these rows are read. If none of them is held, nothing has to be written.
+   * Calls `read` as soon as the database holds exactly the rows as of some applied index, no older
+   * than the index at this call. The database does not change until `read` returns.
+   * @param range the rows that `read` needs. If none of them is buffered, no write is needed.
    */
   whenStored(read: () => void, range?: RowRange): void {
     this.#newReaders.push({ read, range })
@@ -135,10 +135,12 @@ export class HeldRows implements Rows {
 
   /**
    * Writes the rows that are due, unless a write is in progress.
-   * @param applied last entry that was applied.
-   * @param membership changed since the last write of all rows: they are written now.
-   * @param isTrimDue the log cannot be trimmed until all rows are written.
-   * @returns the index as of which all rows were written; undefined if none or only immutable ones.
+   * @param applied the index of the last applied entry.
+   * @param membership the new membership, if it has changed since the last full write. It forces a
+   *   full write now.
+   * @param isTrimDue whether log trimming is waiting for a full write.
+   * @returns the applied index of a full write, or undefined if at most immutable rows were
+   *   written.
    */
   write(
     nowMs: number,
@@ -178,7 +180,8 @@ export class HeldRows implements Rows {
 
   #holdsAny({ after, before, filter }: RowRange): boolean {
     const prefix = commonPrefix(after, before)
-    // Otherwise JavaScript may order a key and a bound differently than the database does.
+    // With these characters, JavaScript may compare a key and a bound differently from the
+    // database.
     const isComparable = !/[\ud800-\uffff]/.test(after + before)
     for (const rows of [this.#added, this.#changed, this.#writing]) {
       for (const key of rows?.keys() ?? []) {

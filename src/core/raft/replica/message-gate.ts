@@ -1,8 +1,6 @@
 import type { RaftMessage, ReplicaId } from '../types.ts'
 
-/**
- * The gate holds at most this many messages, and drops further ones. Raft tolerates lost messages.
- */
+/** The maximum number of held messages. Any more are dropped, which Raft tolerates. */
 const heldMax = 256
 
 /**

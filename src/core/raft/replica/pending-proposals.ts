@@ -41,7 +41,7 @@ export class PendingProposals {
 
   /**
    * Completes the pending proposals with an unknown outcome.
-   * @param but proposals from this term, in which the replica is leader, are kept.
+   * @param but the term in which this replica is the leader, if any. Its proposals are kept.
    */
   lose(but: number | undefined): void {
     for (const proposal of this.#proposals.values()) {

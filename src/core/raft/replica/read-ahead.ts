@@ -17,8 +17,8 @@ interface Waiting {
 export const ready: Readiness = { isReady: true }
 
 /**
- * A plan gets at most this many rounds of reads. It may need several, because the key of a row may
- * depend on another row, as that of a member's connections depends on the roster.
+ * The maximum rounds of reads per plan. A plan may need several, because one row's key may depend
+ * on another row. For example, the roster determines which members' connections are read.
  */
 const roundsMax = 4
 /** Maximum number of keys per round. Beyond it, callers read their rows synchronously. */
@@ -53,7 +53,7 @@ export class ReadAhead {
 
   /**
    * Creates an empty cache.
-   * @param wake reports that a round has ended, and that `submit` must be called soon.
+   * @param wake called when a round ends, to request a call to `submit` soon.
    */
   constructor(store: Store, wake: () => void) {
     this.#store = store
@@ -62,7 +62,7 @@ export class ReadAhead {
 
   /**
    * Reads a row from memory, or else from the store. The row must not have changed since the store
-   * has received it.
+   * received it.
    */
   get(key: string): Buffer | undefined {
     const row = this.#young.get(key) ?? this.#old.get(key)
@@ -110,7 +110,7 @@ export class ReadAhead {
       if (values !== undefined) this.#keep(keys, values)
       this.#reading = undefined
       for (const waiting of served) {
-        // If a row is unreadable, the code that needs it reports that.
+        // Ignore unreadable rows here. The code that needs such a row will report the error.
         const isOver = values === undefined || --waiting.roundsLeft === 0
         waiting.isReady = isOver || this.#tryPlan(waiting.plan)
         if (!waiting.isReady) this.#waiting.push(waiting)

@@ -5,7 +5,7 @@ type ReadCallback = (confirmed: boolean) => void
  * until the rows have caught up.
  */
 export class ReadQueue {
-  /** There are reads that wait for the next call of `ask`. */
+  /** Whether any reads are waiting for the next call to `ask`. */
   isDue = false
   #gathered: ReadCallback[] = []
   readonly #asked = new Map<number, ReadCallback[]>()
@@ -17,7 +17,10 @@ export class ReadQueue {
     this.isDue = true
   }
 
-  /** Starts one round for all waiting reads. @param ask returns false when the core refuses. */
+  /**
+   * Starts one round for all waiting reads.
+   * @param ask requests a ReadIndex from the Raft core, and returns false if it is refused.
+   */
   ask(ask: (token: number) => boolean): void {
     if (!this.isDue) return
     this.isDue = false
@@ -28,9 +31,7 @@ export class ReadQueue {
     else settle(callbacks, false)
   }
 
-  /**
-   * The round of `token` is confirmed: its reads may run once everything up to `index` is applied.
-   */
+  /** Confirms the round for `token`. Its reads run once all entries up to `index` are applied. */
   confirm(token: number, index: number, applied: number): void {
     const callbacks = this.#asked.get(token)
     if (callbacks === undefined) return

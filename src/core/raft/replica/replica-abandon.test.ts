@@ -2,7 +2,7 @@ import { MemoryDisk } from '@ringset/server/storage'
 import { ReplicaGroup } from '@ringset/test/support/replica-group.ts'
 import { describe, expect, it } from 'vitest'
 
-/** Only one replica remains. It has an entry and does not know that it was committed. */
+/** Leaves a single replica, which has an entry that it does not know to be committed. */
 function leftAlone() {
   const group = new ReplicaGroup()
   group.write(['known to all'])

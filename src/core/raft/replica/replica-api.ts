@@ -19,7 +19,7 @@ export interface ReplicaOptions {
   readonly tickMs: number
   readonly store: ReplicaStore
   readonly machine: StateMachine
-  /** Members of a group that has never run here. */
+  /** The initial membership, used if the group has never run on this node. */
   readonly bootstrap: Membership
   /**
    * The configured replicas that join the group after its founding: see `VouchingPorts`. Default:
@@ -27,7 +27,7 @@ export interface ReplicaOptions {
    */
   readonly joiners?: readonly ReplicaId[]
   readonly clock: Clock
-  /** Like `clock.nowMs`, but it also advances during a call. Default: that function. */
+  /** Like `clock.nowMs`, but it also advances during a call. Default: `clock.nowMs`. */
   runningMs?(): number
   readonly random: Random
   readonly log: Log
@@ -54,14 +54,13 @@ export interface ReplicaOptions {
    * this in every tick. Default: no limit.
    */
   readonly windowBytes?: (id: ReplicaId) => number
-  /** Whether files of its database are damaged; called in every tick. */
+  /** Whether any of the replica's database files are damaged; called in every tick. */
   damaged?(): boolean
-  /** Disk space that may be used, in bytes, without the reserve; unlimited by default. */
+  /** Returns the usable disk space in bytes, excluding the reserve. Default: unlimited. */
   spareBytes?(): number
   send(message: RaftMessage): void
   /**
-   * Asks the role to flush soon, because there is work that did not start with one of its calls,
-   * such as the end of a disk write.
+   * Asks the role to flush soon because of an asynchronous event, such as a completed disk write.
    */
   wake(): void
   /** Called when the replica starts or stops serving as leader (see `leading`). */
@@ -70,9 +69,9 @@ export interface ReplicaOptions {
 
 export interface LineageStatus extends LogLineage {
   readonly lastChangeIndex: number
-  /** The peers whose logs have diverged from this one, and that halt the replica. */
+  /** The peers whose logs have diverged from the local log. The replica halts while any exist. */
   readonly rivals: readonly ReplicaId[]
-  /** The replica may have lost data, and does not participate until a leader has healed it. */
+  /** True if the replica may have lost data. It does not participate until a leader heals it. */
   readonly needsHealing: boolean
 }
 
@@ -83,8 +82,8 @@ export interface LineageStatus extends LogLineage {
  */
 export interface ReplicaApi {
   /**
-   * Whether this replica leads and has applied an entry of its own term, so that it can serve
-   * requests.
+   * Whether this replica is the leader and has applied an entry of its own term, so that it can
+   * serve requests.
    */
   leading(): boolean
   /** The leader as far as this replica knows; 0 = unknown. */
@@ -96,8 +95,8 @@ export interface ReplicaApi {
   /** Reads a row, reflecting all entries applied so far. */
   getRow(key: string): Buffer | undefined
   /**
-   * A page of rows with everything applied before the call; `done` runs in a later turn, after
-   * which the role is flushed.
+   * Reads a page of rows that reflects all entries applied before the call. `done` runs in a later
+   * turn, after which the role is flushed.
    */
   readRows(range: RowRange, done: (page: RowPage) => void): void
   /**
@@ -105,12 +104,13 @@ export interface ReplicaApi {
    * role is flushed when the result has become ready.
    */
   readAhead(plan: ReadPlan): Readiness
-  /** Like `readAhead`, for a command that is proposed now. Its entry is applied afterwards. */
+  /** Like `readAhead`, for a command being proposed. Its entry is applied only after the reads. */
   readBeforeApply(plan: ReadPlan): void
   /**
-   * A frozen view of all rows, with everything applied before the call. `done` runs in a later
-   * turn, without a view unless the replica leads then. The caller closes the view.
-   * @param isLocal the replica need not lead.
+   * Opens a frozen view of all rows that reflects all entries applied before the call. `done` runs
+   * in a later turn, and gets undefined if this replica is not the leader by then. The caller must
+   * close the view.
+   * @param isLocal if true, the view is opened even if this replica is not the leader.
    */
   openSnapshot(done: (source: SnapshotSource | undefined) => void, isLocal?: boolean): void
   /**
@@ -124,16 +124,15 @@ export interface ReplicaApi {
    */
   read(done: (confirmed: boolean) => void): Refusal | undefined
   /**
-   * An append of this replica is being written to the disk. A proposal made now would wait for it,
-   * so a role can collect more commands first. The role is flushed again when the write is done.
+   * Whether this replica is writing an append to disk. A proposal made now would wait for it, so a
+   * role can collect more commands first. The role is flushed again when the write is done.
    */
   appending(): boolean
   /** The round trip to the farthest voter; 0 while it is unknown. */
   roundTripMs(): number
   /**
    * Starts transferring leadership to another voter.
-   * @param to by default the voter that lacks the fewest entries, preferably one that accepts
-   * leadership.
+   * @param to the target. Defaults to the most up-to-date voter, preferring those willing to lead.
    */
   handOverLeadership(to?: ReplicaId): Refusal | undefined
   /**
@@ -147,9 +146,9 @@ export interface ReplicaApi {
    */
   changeMembers(target: MembershipTarget): Refusal | undefined
   /**
-   * The group has lost its majority permanently and is abandoned. This replica applies all entries
-   * of its log and no longer participates. Once this returns true, its rows never change again.
-   * Call it repeatedly until then, and again after a restart.
+   * Abandons a group that has permanently lost its majority. This replica applies all entries of
+   * its log and no longer participates. Once this returns true, its rows never change again. Call
+   * it repeatedly until then, and again after a restart.
    */
   abandon(): boolean
   /**
@@ -160,11 +159,11 @@ export interface ReplicaApi {
   refound(refounding: Refounding, done: () => void): boolean
   step(message: RaftMessage): void
   tick(): void
-  /** The number of ticks until the next one that is needed, if there is no input until then. */
+  /** How many ticks remain until the replica next needs one, assuming no input. */
   ticksToNext(): number
   /**
-   * The process of a peer replica became reachable or unreachable; `refused` = it certainly
-   * stopped, so the election can start early.
+   * Reports that a peer became reachable or unreachable. `refused` means that its process has
+   * certainly stopped, so an election can start early.
    */
   peer(id: ReplicaId, up: boolean, refused: boolean): void
   flush(): void

@@ -7,7 +7,9 @@ class CrashRun {
   readonly group = new ReplicaGroup({ trim: { trailingEntries: 12, trailingBytes: 1 << 20 } })
   readonly acked: string[] = []
   readonly #applied = new Map<number, string>()
-  /** By replica: the newest term of its messages, and what it has acknowledged in that term. */
+  /**
+   * For each replica, the newest term that it has sent, and the index it acknowledged in that term.
+   */
   readonly #reported = [0, 0, 0, 0].map(() => ({ term: 0, index: 0 }))
   readonly #lastApplied = [0, 0, 0, 0]
   crashes = 0
@@ -45,7 +47,7 @@ class CrashRun {
   }
 
   /**
-   * The process crashes when its disk has completed `writes` more operations and has another one in
+   * Crashes the process when its disk has completed `writes` more operations and has another one in
    * progress.
    */
   crashAt(id: number, writes: number, keepUnsynced: number): void {
@@ -82,7 +84,7 @@ class CrashRun {
     return { recovered: store.recovered, lastIndex: store.lastIndex() }
   }
 
-  /** One proposal every 20 ms at the current leader. */
+  /** Sends the current leader one proposal every 20 ms. */
   load(steps: number): void {
     for (let i = 0; i < steps; i++) {
       const leader = this.group.nodes.find(({ replica }) => replica?.leading())
@@ -98,7 +100,7 @@ class CrashRun {
     for (const { id, replica } of this.group.nodes) if (replica === undefined) this.group.start(id)
   }
 
-  /** Checks that all replicas are equal and have everything acknowledged. */
+  /** Checks that all replicas are identical and have every acknowledged entry. */
   judge(): void {
     const { group } = this
     group.leader()
@@ -205,7 +207,7 @@ describe('a disk that hangs', () => {
     hang(voter)
     run.crash(old.id, 0)
     group.pass(5_000)
-    // Two of three are up, so the first needs the other's disk to win.
+    // Only two of three are up, so the candidate cannot win until the voter's write is durable.
     expect(other.replica!.leading()).toBe(false)
     expect(voter.replica!.term()).toBeGreaterThan(term)
     expect(words).toEqual([])

@@ -5,10 +5,7 @@ import { decodeRaftMessage } from '../codec.ts'
 
 const seeds = Array.from({ length: 20 }, (_, at) => at + 1)
 
-/**
- * From now on each write of a disk takes this long and includes everything that is pending when it
- * begins.
- */
+/** Makes each disk write take `writeMs`, and include everything that is pending when it begins. */
 function slowDown(group: ReplicaGroup, writeMs: number): void {
   for (const { disk } of group.nodes) {
     const complete = disk.complete.bind(disk)
@@ -26,10 +23,7 @@ function slowDown(group: ReplicaGroup, writeMs: number): void {
   }
 }
 
-/**
- * From now on messages wait for up to this time before their receiver reads them, as in a process
- * whose event loop is late. Their order is preserved.
- */
+/** Delays each message by up to `maxMs`, preserving order, to simulate event loop lag. */
 function delayReads(group: ReplicaGroup, maxMs: number, seed: number): void {
   const random = new Prng(seed, 'reads')
   const readAtMs = [0, 0, 0, 0]
@@ -163,8 +157,8 @@ describe('a follower whose disk is writing an append', () => {
 })
 
 /**
- * No vote arrives after the leader's crash until a replica has campaigned this many times.
- * @returns the times between its elections.
+ * Crashes the leader, and drops all votes until one replica has campaigned `elections` times.
+ * @returns the intervals between those elections.
  */
 function gapsOfFruitless(group: ReplicaGroup, elections: number): number[] {
   const { id } = group.leader()

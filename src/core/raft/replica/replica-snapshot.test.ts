@@ -10,7 +10,7 @@ const isChunk = (message: RaftMessage): message is Chunk => message.type === 'sn
 const texts = (count: number, prefix: string): string[] =>
   Array.from({ length: count }, (_, i) => `${prefix}/${i}`.padEnd(8 * 1024, '.'))
 
-/** Entries of 8 KiB and a short log: a snapshot takes several chunks. */
+/** Uses 8 KiB entries and a short log, so that a snapshot takes several chunks. */
 function groupWithLaggard(): { group: ReplicaGroup; laggard: number } {
   const group = new ReplicaGroup({ trim: { trailingEntries: 10, trailingBytes: 1 << 20 } })
   const laggard = group.follower().id
@@ -194,7 +194,7 @@ describe('a snapshot in progress', () => {
         return false
       }
       group.passUntil(() => stale.length === 3)
-      // Interrupted in the middle, it gets another snapshot, of a later state, after its restart.
+      // Crash the follower mid-transfer. After its restart, it gets a newer snapshot.
       group.crash(laggard, 10)
       grow(group)
       group.start(laggard)

@@ -4,15 +4,15 @@ import { describe, expect, it } from 'vitest'
 import { Prng } from '#base/prng.ts'
 
 interface Operation {
-  /** Undefined while it is pending. */
+  /** Undefined while the operation is pending. */
   outcome: 'done' | 'lost' | 'read' | 'refused' | undefined
-  /** Its process has crashed: it will never be answered. */
+  /** True if the operation's process has crashed, so that it will never complete. */
   gone: boolean
 }
 
 /**
- * Random crashes, partitions, losses and disk faults, then a fault-free period; returns how much
- * has happened.
+ * A random walk of crashes, partitions, message loss and disk faults, followed by a fault-free
+ * period.
  */
 class Walk {
   readonly #group: ReplicaGroup
@@ -82,7 +82,7 @@ class Walk {
     const node = group.nodes[random.below(3)]!
     if (kind < 30) {
       if (group.wires.length > 0) {
-        // Mostly in order; every tenth message overtakes.
+        // Deliver mostly in order, but reorder about one message in ten.
         group.deliver(random.below(10) === 0 ? random.below(group.wires.length) : 0)
       }
     } else if (kind < 50) node.replica?.flush()

@@ -270,7 +270,7 @@ describe('snapshots', () => {
           if (isChunk(message)) chunks++
           return message
         }
-        // One step at a time, so that the crash may occur between any two.
+        // Advance one step at a time, so that the crash can occur between any two steps.
         for (let i = 0; chunks < crashAt && i < 100_000; i++) {
           if (i % 20 === 0) group.tick()
           group.flush()

@@ -116,10 +116,7 @@ class Replica implements ReplicaApi {
   #abandoned = false
   #refounding: PendingRefounding | undefined
   #applyQueue = new Queue<LogEntry>()
-  /**
-   * The prefetches in progress. Entries from each `index` on are applied only when its rows are in
-   * memory.
-   */
+  /** The prefetches in progress. Applying pauses at each `index` until its rows are in memory. */
   readonly #awaitedReads = new Queue<{ readonly index: number; readonly reads: Readiness }>()
   readonly #rows: HeldRows
   #unwrittenMembership: Membership | undefined
@@ -394,7 +391,7 @@ class Replica implements ReplicaApi {
     return true
   }
 
-  /** Replaces the log once the database has the rows of all its committed entries. */
+  /** Replaces the log once the effects of all committed entries are in the database. */
   #advanceRefounding(refounding: PendingRefounding): void {
     if (refounding.step !== 'applying' || this.#applied < this.#raft.status().commit) return
     refounding.step = 'storing'
@@ -420,7 +417,7 @@ class Replica implements ReplicaApi {
     })
   }
 
-  /** Drops the state in memory, because the store's log now begins after this applied index. */
+  /** Resets the in-memory state, because the store's log now begins after this applied index. */
   #restartAt(index: number): void {
     this.#applied = index
     this.#rows.reset(index)
@@ -458,7 +455,7 @@ class Replica implements ReplicaApi {
     }
     this.#evacuation.stepped(message, this.#role === 'leader')
     if (message.type !== 'snapshot') return
-    // Earlier decisions of the core must reach the disk before the log is replaced.
+    // The core's pending writes must reach the disk before the log is replaced.
     this.#drainReady()
     const { term, commit } = this.#raft.status()
     if (message.term === term) this.#receiver.onChunk(message, commit)
@@ -588,7 +585,7 @@ class Replica implements ReplicaApi {
 
   /** Writes to the log, and sends the messages `afterAppend` once the write is durable. */
   #writeLog(append: NonNullable<Ready['append']>, afterAppend: Ready['afterAppend']): void {
-    // `#raft` may be replaced before the write is durable. Its completion belongs to this core.
+    // Capture the core: `#raft` may be replaced before this write completes.
     const raft = this.#raft
     this.#trimmer.grown(append.entries)
     this.#lineage.append(append.entries)
@@ -609,8 +606,8 @@ class Replica implements ReplicaApi {
   }
 
   /**
-   * Reads the rows that new entries will need. A follower has time for that until the entries are
-   * committed. A leader has read them before it proposed the entries.
+   * Prefetches the rows that new entries will need, while a follower waits for their commit. A
+   * leader has already read them before proposing.
    */
   #readAheadFor(entries: readonly LogEntry[]): void {
     for (const { index, kind, data } of entries) {
@@ -675,8 +672,8 @@ class Replica implements ReplicaApi {
   #writeRows(): void {
     // Rows must not change while the disk switches to a snapshot.
     if (this.#replacesLog) return
-    // A callback of an entry may ask for rows. They are written after the slice, when the core
-    // knows the applied index.
+    // An entry's callback may request rows. Defer the write until after the time slice, when the
+    // core knows the applied index.
     if (this.#isApplying) return
     const nowMs = this.#options.clock.nowMs()
     const written = this.#rows.write(

@@ -20,7 +20,7 @@ export type RowFormat = { readonly name: string } & (
 )
 
 /**
- * The content of a stored row, in the current version of its format.
+ * Returns a stored row's content, upgraded to the current format version.
  * @throws ROW_VERSION_UNKNOWN if a newer release wrote the row.
  */
 export function rowContent(format: RowFormat, row: Buffer): Buffer {

@@ -106,7 +106,7 @@ describe('SnapshotReceiver', () => {
     hand(data)
     disk.completeAll()
     expect(installed).toEqual([20])
-    // The next one needs no space of its own.
+    // The next snapshot requires no minimum of free space.
     spareBytes = 1
     hand(data, crc32(data), true, 8)
     disk.completeAll()

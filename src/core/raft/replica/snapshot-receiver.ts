@@ -18,7 +18,7 @@ interface ReceiverPorts {
   send(message: RaftMessage): void
   wake(): void
   onInstalled(meta: SnapshotMeta): void
-  /** Disk space that may be used, in bytes, without the reserve; unlimited by default. */
+  /** Returns the usable disk space in bytes, excluding the reserve. Default: unlimited. */
   readonly spareBytes?: (() => number) | undefined
 }
 
@@ -42,14 +42,12 @@ export class SnapshotReceiver {
   #receivedBytes = 0
   /** Free disk space when the snapshot began. */
   #roomBytes = 0
-  /**
-   * Free disk space that the next snapshot needs, because there was too little for an earlier one.
-   */
+  /** The free disk space required for the next snapshot, after an earlier one ran out of space. */
   #neededBytes = 0
   #waitsForRoom = false
   /** The snapshot whose chunk is being written. That chunk's response also answers queries. */
   #storing: number | undefined
-  /** The switch is being written to the disk and is not durable yet. */
+  /** Whether the write that switches to the snapshot is in progress. */
   finishing = false
 
   constructor(ports: ReceiverPorts) {
@@ -65,7 +63,7 @@ export class SnapshotReceiver {
     if (this.#isOlder(message) || !this.#checkRoomOrCancel()) return
     if (message.snapshotId !== this.#snapshotId) this.#begin(message)
     if (message.chunk === this.#nextChunk) this.#store(message)
-    // All chunks have survived a crash, but the switch to the snapshot has not.
+    // All chunks survived a crash, but the switch to the snapshot was lost.
     else if (message.last && message.chunk === this.#nextChunk - 1) this.#finish(message)
     else if (this.#storing !== message.snapshotId) this.#answer(message, this.#nextChunk, false, 0)
   }

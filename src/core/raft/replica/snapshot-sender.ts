@@ -20,7 +20,7 @@ interface SenderPorts {
 }
 
 export const defaultChunkBytes = 128 * 1024
-/** Stream numbers count upwards and wrap within a term. */
+/** The number of stream ids per term. The counter wraps around at this value. */
 export const streamsPerTerm = 0x10_0000
 /** Ticks without a response before the sender asks which chunk the follower needs. */
 const queryTicks = 30
@@ -48,7 +48,7 @@ interface Stream {
   last: boolean
   /** How many responses have asked for the current chunk or an earlier one. */
   doubts: number
-  /** The sender has sent a query after the last copy of the current chunk. */
+  /** Whether a query has been sent since the current chunk was last transmitted. */
   isQueried: boolean
   ticksSinceSend: number
   ticksSinceAnswer: number
@@ -76,8 +76,8 @@ export class SnapshotSender {
   }
 
   /**
-   * The lowest index that followers need after a snapshot in progress or recently installed;
-   * Infinity when there is none.
+   * The lowest log index needed by followers that are receiving or have just installed a snapshot.
+   * Infinity if there are none.
    */
   logNeededFrom(): number {
     let lowest = this.#catchUps.neededFrom()

@@ -2,7 +2,7 @@ import { ReplicaGroup } from '@ringset/test/support/replica-group.ts'
 import { expect, it } from 'vitest'
 import { Prng } from '#base/prng.ts'
 
-/** Each of these replicas stalls for 200 to 900 ms about every other second. */
+/** Stalls each of these replicas for 200 to 900 ms, about every other second. */
 function starve(group: ReplicaGroup, ids: readonly number[], timeMs: number, random: Prng): void {
   const untilMs = new Map<number, number>()
   const runs = (id: number): boolean => (untilMs.get(id) ?? 0) <= group.nowMs

@@ -11,7 +11,7 @@ const electionsKept = 1_000
 /**
  * Lengthens the timeouts of a replica whose own process stalls repeatedly, so that it does not
  * mistake its lack of CPU time for a failure of its peers. This is the local health multiplier of
- * Lifeguard (arXiv:1707.00788). One long pause changes nothing, and a healthy replica still
+ * Lifeguard (arXiv:1707.00788). A single long pause has no effect, and a healthy replica still
  * replaces a starved leader.
  */
 export class Starvation {
@@ -23,7 +23,10 @@ export class Starvation {
   #tickAtMs: number
   #recoversAtMs = 0
 
-  /** Starts with a factor of 1. @param stallMs a longer time between two ticks is a stall. */
+  /**
+   * Starts with a factor of 1.
+   * @param stallMs the gap between two ticks above which the process counts as stalled.
+   */
   constructor(nowMs: number, stallMs: number) {
     this.#tickAtMs = nowMs
     this.#stallMs = stallMs

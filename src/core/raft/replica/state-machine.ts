@@ -47,6 +47,6 @@ export interface StateMachine {
    * entries is discarded automatically (see ../lineage/lineage-guard.ts). Default: false.
    */
   isHousekeeping?(data: Buffer): boolean
-  /** All rows were replaced (snapshot installed): clear all caches. */
+  /** Called after a snapshot has replaced all rows. It must clear all caches. */
   reset(): void
 }

@@ -13,9 +13,11 @@ export interface ReplicaStore {
   /** Oldest index still in the log; `lastIndex + 1` when it is empty. */
   firstIndex(): number
   lastIndex(): number
-  /** Term of an entry; also of `firstIndex − 1` (kept at compaction). Undefined when unknown. */
+  /** Returns an entry's term, or undefined if unknown. Compaction keeps it for `firstIndex − 1`. */
   term(index: number): number | undefined
-  /** Entries from ≤ index < to: at least one if there is one, then as many as fit in `maxBytes`. */
+  /**
+   * Returns the entries in [`from`, `to`) that fit in `maxBytes`, but at least one if any exist.
+   */
   entries(from: number, to: number, maxBytes: number): LogEntry[]
 
   // State machine rows. Keys compare by their UTF-8 bytes.
@@ -31,13 +33,13 @@ export interface ReplicaStore {
     done: (values?: readonly (Buffer | undefined)[]) => void
   ): void
   /**
-   * Spreads the work for a large write over several turns. Nothing changes until `write` gets the
-   * same map. False if the rows are too few for that: `done` is not called then.
+   * Prepares a large write over several event loop turns. Nothing changes until the same map is
+   * passed to `write`. Returns false, and never calls `done`, if there are too few rows to need it.
    */
   prepareRows(rows: ReadonlyMap<string, Buffer | undefined>, done: () => void): boolean
   /**
-   * Rows in order, as stored at the time of the call. `done` runs in a later turn, unless the
-   * process exits first.
+   * Reads rows in key order, as stored at the time of the call. `done` runs in a later turn, unless
+   * the process exits first.
    */
   readRange(range: RowRange, done: (page: RowPage) => void): void
 
@@ -49,8 +51,9 @@ export interface ReplicaStore {
   write(write: ReplicaWrite, done: () => void): void
 
   /**
-   * The group is abandoned, and no replica has more data than this one. Restores the damaged copy
-   * if it is still retained. From now on skips damaged rows instead of stopping the process.
+   * Call it when the group is abandoned and no other replica has more data. Restores the damaged
+   * copy if it is still retained. From then on, the store skips damaged rows instead of stopping
+   * the process.
    * @returns the applied index of the restored data.
    */
   salvage(): number | undefined
@@ -63,7 +66,7 @@ export interface ReplicaStore {
 
   // Receiving snapshots. Rows are written to a new generation beside the live one. `finishInstall`
   // switches to it, sets applied index and membership, and resets the log to the snapshot point, in
-  // one synced atomic write. After an earlier crash the old state is complete.
+  // one synced atomic write. A crash before that leaves the old state intact.
   /**
    * Starts to receive a snapshot and drops any other unfinished one. Returns the number of chunks
    * of this snapshot that are already stored.
@@ -88,11 +91,11 @@ export interface ReplicaStore {
 export interface RowRange {
   readonly after: string
   readonly before: string
-  /** Approximate size of a page. It has at least one row if there is any. */
+  /** The approximate page size. A page contains at least one row unless the range is empty. */
   readonly maxBytes: number
   /**
-   * An earlier read of the same caller has covered this range, and the rows need not be newer than
-   * that one's. A replica then does not write its held rows first.
+   * True if an earlier read by the same caller covered this range, and the rows need not be any
+   * newer. The replica then skips flushing its buffered rows first.
    */
   readonly isContinued?: boolean
   /**
@@ -103,10 +106,7 @@ export interface RowRange {
   readonly filter?: (key: string) => boolean
 }
 
-/**
- * Some rows, ascending by key. With `more`, additional rows may follow the last one; the page is
- * then not empty.
- */
+/** A page of rows, sorted by key. If `more` is set, more may follow, and the page is not empty. */
 export interface RowPage {
   readonly rows: readonly (readonly [key: string, value: Buffer])[]
   readonly more: boolean
@@ -126,11 +126,11 @@ export interface RecoveredReplica {
    * acknowledgements do not count, until it has caught up from a leader.
    */
   readonly quarantine: string | undefined
-  /** The record of `Vouching`, as it was last written; undefined if it never was. */
+  /** The last record that `Vouching` wrote, if any. */
   readonly standing?: StandingRecord | undefined
   /**
-   * After damage, the log and rows match no leader's. They are moved aside, and the store appears
-   * empty. The first entry or a complete snapshot replaces them.
+   * Set if the log and rows are damaged, and so match no leader's. They are moved aside, and the
+   * store appears empty. The first entry or a complete snapshot replaces them.
    */
   readonly remains?: RemainsEnd | undefined
 }
@@ -154,29 +154,29 @@ export interface ReplicaWrite {
   /** New entries. They are contiguous, and follow the last remaining entry. */
   readonly entries?: readonly LogEntry[]
   /**
-   * Rows that never change. They may be stored before the entry that created them is `applied`: it
-   * writes them again.
+   * Immutable rows. They may be stored before their entry is `applied`, because replaying that
+   * entry writes them again.
    */
   readonly added?: ReadonlyMap<string, Buffer>
-  /** Changed rows; `undefined` deletes. */
+  /** The changed rows. A value of `undefined` deletes the row. */
   readonly rows?: ReadonlyMap<string, Buffer | undefined>
   /** The rows now include the effects of all entries up to this index. Always given with `rows`. */
   readonly applied?: number
   readonly membership?: Membership
   /** Entries below this index may be dropped (they are applied and durable). */
   readonly compactTo?: number
-  /** The replica has caught up from a leader: this write ends its quarantine. */
+  /** If true, this write ends the replica's quarantine, because it has caught up from a leader. */
   readonly healed?: boolean
   readonly standing?: StandingRecord
-  /** The write is synced, so that `done` means that it is durable. */
+  /** Whether to sync the write, so that it is durable when `done` is called. */
   readonly sync: boolean
 }
 
 export interface SnapshotSource {
   readonly meta: SnapshotMeta
   /**
-   * The next chunk of approximately `maxBytes` at most, empty and `last` at the end. One call at a
-   * time. The work is sliced, so that no call blocks for long.
+   * Reads the next chunk, of up to about `maxBytes`. The final chunk is empty and has `last` set.
+   * Calls must not overlap. The work is sliced, so that no call blocks for long.
    */
   next(maxBytes: number, done: (chunk: { data: Buffer; last: boolean }) => void): void
   close(): void

@@ -5,7 +5,7 @@ import { TickGrid } from './tick-grid.ts'
 const tickMs = 20
 const heartbeatTicks = 3
 
-/** Times at which `grid` ticks, and at which heartbeats are due, when it is asked at `times`. */
+/** Advances `grid` to each of `times`. Returns the tick count and the heartbeat times. */
 function run(grid: TickGrid, times: readonly number[]): { ticks: number; beats: number[] } {
   const beats: number[] = []
   let ticks = 0

@@ -6,8 +6,8 @@ const catchUpTicksMax = 5
 
 /**
  * Converts time to ticks. All groups of a process use the same tick times and the same heartbeat
- * times. So the heartbeats of all leaders are sent in the same turns and share writes, whenever the
- * groups were elected.
+ * times. So the heartbeats of all leaders are sent in the same turns and share writes, regardless
+ * of when they were elected.
  */
 export class TickGrid {
   readonly #tickMs: number

@@ -7,8 +7,9 @@ export interface TrimLimits {
 }
 
 /**
- * Share of the free disk space that may hold the log for followers that get a snapshot. A snapshot
- * of any size can complete while there is space, and a stalled one does not fill the disk.
+ * The fraction of free disk space that may be used to retain the log for followers that are
+ * receiving a snapshot. A snapshot of any size can complete while there is space, and a stalled one
+ * does not fill the disk.
  */
 const neededShare = 0.25
 /** Maximum number of entries retained for such followers. Each costs memory and start-up time. */
@@ -68,7 +69,7 @@ export class LogTrimmer {
   /**
    * The index below which entries may be dropped now, or undefined when that is not worth a write
    * yet.
-   * @param neededFrom lowest index that a follower needs; Infinity = none.
+   * @param neededFrom the lowest index that a follower still needs, or Infinity if there is none.
    */
   compactTo(applied: number, neededFrom = Number.POSITIVE_INFINITY): number | undefined {
     const { trailingEntries, trailingBytes } = this.#limits

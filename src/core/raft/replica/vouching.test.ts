@@ -16,7 +16,8 @@ interface Scene {
 
 /**
  * Acknowledges an entry that only two replicas have.
- * @param between called first, once all replicas have stored each other's marks.
+ * @param between a hook that runs before that write, once all replicas have stored each other's
+ *   marks.
  */
 function onlyTwoHaveIt(between: (group: ReplicaGroup, second: number) => void = () => {}): Scene {
   const group = new ReplicaGroup()
@@ -30,8 +31,8 @@ function onlyTwoHaveIt(between: (group: ReplicaGroup, second: number) => void = 
 }
 
 /**
- * The first crashes, the second returns with a different disk: no replica may lead until the first
- * is back, and then nothing is lost.
+ * Crashes `first`, and restarts `second` with a different disk. Expects no leader until `first` is
+ * back, and no data loss afterwards.
  */
 function expectNothingLost(scene: Scene, disk: MemoryDisk): void {
   const { group, first, second, third, lastIndex } = scene
@@ -74,7 +75,7 @@ describe('a replica that has lost its data', () => {
     expect(group.replica(second).status().quarantined).toBe(true)
     expect(group.replica(first).status().commit).toBe(commit)
     // Its heartbeat response must not confirm the leader either, because it may have voted for a
-    // newer one.
+    // newer leader.
     expect(confirmed).toBe(0)
     group.start(third)
     group.passUntil(() => !group.replica(second).status().quarantined)
@@ -126,7 +127,7 @@ describe('a replica that has lost its data', () => {
     })
     group.crash(second)
     group.replaceDisk(second, old)
-    // It is not healed before it learns of the loss.
+    // Keep `second` from being healed before it learns of the loss.
     group.lose = ({ type, to }) => type === 'readIndexAnswer' && to === second
     group.start(second)
     group.settle()
@@ -157,7 +158,7 @@ describe('a replica that has lost its data', () => {
     group.crash(second)
     group.replaceDisk(second, new MemoryDisk())
     const late: RaftMessage[] = []
-    // It does not know yet that the third one is no longer a member.
+    // The restarted replica does not know yet that `third` is no longer a member.
     group.lose = message => {
       const answers = message.from === third && message.type === 'claimAnswer'
       if (answers) late.push(message)

@@ -39,7 +39,7 @@ import type { ReplicaStore } from './store.ts'
 export interface VouchingPorts {
   readonly id: ReplicaId
   readonly store: ReplicaStore
-  /** Voters of a group that has never run. */
+  /** The initial voters, used if the group has never run. */
   readonly founders: readonly ReplicaId[]
   /**
    * Other configured replicas, which join the group later. They must be new at the founding too:
@@ -52,7 +52,7 @@ export interface VouchingPorts {
   readonly log: Log
   /** The current membership. */
   members(): Membership
-  /** The highest index that a peer acknowledged to this replica in its term, while it leads. */
+  /** The highest index that a peer has acknowledged in this term, if this replica is the leader. */
   acknowledged(peer: ReplicaId): number
   send(message: RaftMessage): void
   /** Lets this replica participate from now on. */
@@ -83,7 +83,7 @@ export class Vouching {
   #incarnation: number
   #member: boolean
   #rivals: readonly ReplicaId[]
-  /** The record that this replica was present at the founding is being written to the disk. */
+  /** Whether the record of this replica's presence at the founding is being written to disk. */
   #joining = false
   #currentMark: DurableMark
   #reported: DurableMark
@@ -98,8 +98,8 @@ export class Vouching {
   /** Peers that have confirmed that this replica's startup state is not stale. */
   readonly #vouchers = new Map<ReplicaId, true>()
   /**
-   * The new replicas with their incarnations, and those that confirmed that they were new when all
-   * incarnations were known. Only the founder has these lists.
+   * The new replicas' incarnations, and the replicas that confirmed in the second round that they
+   * are still new. Only the founder tracks these.
    */
   readonly #met = new Map<ReplicaId, number>()
   readonly #confirmed = new Set<ReplicaId>()
@@ -185,7 +185,10 @@ export class Vouching {
     }
   }
 
-  /** A leader has healed this replica. @returns the record to write together with that. */
+  /**
+   * Records that a leader has healed this replica.
+   * @returns the record to store in the write that ends the quarantine.
+   */
   healed(): StandingRecord {
     this.#takePart()
     return this.#record()
@@ -241,7 +244,7 @@ export class Vouching {
     return isBehind(claim, evidence) ? 'lost' : 'sound'
   }
 
-  /** The latest durable state of the claimant that this replica knows. */
+  /** The claimant's latest durable state, as far as this replica knows. */
   #evidence({ from, standing }: Claim): DurableMark {
     const { term, lastTerm, lastIndex } = this.#peers.get(from) ?? nothing
     const reported = { term, lastTerm, lastIndex }
@@ -292,7 +295,7 @@ export class Vouching {
     if (this.#joining || this.#standing === 'waiting') return false
     if (this.#currentMark.lastIndex > 0 || (this.#member && this.#currentMark.term > 0))
       return false
-    // A sole founder that knows a term has belonged to a group, and has discarded its log.
+    // A sole founder with a nonzero term once belonged to a group, and has discarded its log.
     if (this.#currentMark.term > 0 && this.#foundingPeers().length === 0) return false
     return this.#ports.id === Math.min(...this.#ports.founders)
   }
@@ -333,8 +336,8 @@ export class Vouching {
   }
 
   /**
-   * Stores who took part in the founding, so that each founder can confirm another one when the
-   * first is down.
+   * Stores who took part in the founding, so that the founders can vouch for each other while the
+   * first founder is down.
    */
   #rememberFounders(founders: readonly Founder[]): void {
     for (const { id, incarnation } of founders) {

@@ -1,6 +1,6 @@
 import { type ErrorCodeEntry, refusal } from '../error-code-entry.ts'
 
-/** Errors for operators of several machines: supervisors, and the recovery of the arbiters. */
+/** Errors in multi-machine deployments, concerning supervisors and arbiter recovery. */
 export const machineErrors = {
   NOT_SUPERVISED: refusal(
     391,

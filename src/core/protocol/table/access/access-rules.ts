@@ -15,7 +15,7 @@ import type { Closure, Cutoff, RoutingTable, SlotSet } from '../table.ts'
 export interface AccessRules extends SlotSpace, Pick<RoutingTable, 'suspended'> {
   /** Missing while all users are admitted. */
   readonly closure?: Closure | undefined
-  /** In the order of their creation; missing if there are none. */
+  /** The cutoffs in creation order. Absent if there are none. */
   readonly cutoffs?: readonly Cutoff[] | undefined
 }
 
@@ -38,8 +38,8 @@ export function slotSetOf(space: SlotSpace, includes: (slot: number) => boolean)
 }
 
 /**
- * Whether a bitmap includes a slot; undefined stands for all slots. A slot that a split has created
- * since is included if its users may have come from an included slot.
+ * Whether a bitmap includes a slot; undefined stands for all slots. A slot created by a later split
+ * is included if its users may have come from an included slot.
  */
 export function hasSlot(space: SlotSpace, set: SlotSet | undefined, slot: number): boolean {
   if (set === undefined) return true

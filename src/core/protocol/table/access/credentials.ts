@@ -26,23 +26,23 @@ import { type AccessRules, cutoffsOf, isClosed, isClosedTo, isSuspended } from '
 /** The claims of a token, a renewal secret or a stored sign-in. */
 export interface UserCredential {
   readonly uid: string
-  /** Wall clock: when the user was authenticated. It also identifies the sign-in. */
+  /** The wall-clock time when the user was authenticated. It also identifies the sign-in. */
   readonly issuedAtMs: number
-  /** Missing if the credential names only a uid, as those that back ends sign do. */
+  /** Absent if the credential identifies only a uid, like the tokens that back ends sign. */
   readonly accountId?: string | undefined
   /** How the token was obtained, such as `guestOrigin`: see `createToken`. */
   readonly origin?: string | undefined
 }
 
-/** What the set of a user knows about the user's credentials. */
+/** What a user's set knows about that user's credentials. */
 export interface UserAccess {
   /** When the user was banned; 0 if the user is not banned. */
   readonly bannedSinceMs: number
-  /** The user's tenant imposed the ban, and so may lift it. */
+  /** True if the user's tenant imposed the ban, and so may lift it. */
   readonly isTenantBan?: boolean | undefined
   /** The state of a guest's access. Undefined for a user who is not a guest. */
   readonly guest?: 'active' | 'expired' | undefined
-  /** Credentials that were issued earlier are revoked. */
+  /** Credentials issued before this time are revoked. */
   readonly notBeforeMs: number
   /** The `issuedAtMs` of each sign-in that was revoked individually. */
   readonly endedSignIns?: readonly number[] | undefined
@@ -59,7 +59,7 @@ export interface UserAccess {
  */
 export const noAccountId = ''
 
-/** The origin of the tokens from the sign-in of a guest. */
+/** The origin of tokens issued when a guest signs in. */
 export const guestOrigin = 'guest'
 
 /** The origin of the tokens that the server API issues for a guest. */
@@ -158,7 +158,7 @@ export function requireCredential(...facts: Parameters<typeof credentialRefusal>
 /**
  * Throws SET_UNAVAILABLE while a stored secret, such as a key or a link, may be outdated, and
  * TENANT_SUSPENDED while the tenant of its owner is suspended.
- * @param owner the name in whose slot the secret is stored. Omit it for the routing table.
+ * @param owner the name whose slot stores the secret. Omit it for secrets in the routing table.
  */
 export function requireOpen(rules: AccessRules | undefined, owner?: string): void {
   if (owner === undefined ? isClosed(rules) : isClosedTo(rules, owner)) {

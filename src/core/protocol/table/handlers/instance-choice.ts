@@ -20,19 +20,22 @@ export const byAge = (a: Candidate, b: Candidate): number =>
  * choice without coordination.
  */
 export class InstanceChoice<T extends Candidate> {
-  /** The version for the users whom no rule selects. */
+  /** The version that serves users who match no canary rule. */
   readonly usualVersion: string
-  /** The instances of each version, the oldest one first. */
+  /** The instances of each version, oldest first. */
   readonly #byVersion = new Map<string, { readonly instance: T; readonly salt: number }[]>()
   readonly #rules: CanaryRules
 
-  /** Groups the instances by version. @param usualVersion the version of at least one of them. */
+  /**
+   * Groups the instances by version.
+   * @param usualVersion the default version. At least one instance must run it.
+   */
   constructor(instances: readonly T[], canary: readonly CanaryRule[], usualVersion: string) {
     for (const instance of instances.toSorted(byAge)) {
       const salt = extendHash(emptyHash, `${instance.instanceId}/`)
       getOrInsert(this.#byVersion, instance.version, () => []).push({ instance, salt })
     }
-    // A rule for the version of another service must not hide the rules for this one.
+    // Ignore rules for other services' versions, which could shadow this service's rules.
     this.#rules = new CanaryRules(canary.filter(({ version }) => this.#byVersion.has(version)))
     this.usualVersion = usualVersion
   }
@@ -43,8 +46,8 @@ export class InstanceChoice<T extends Candidate> {
   }
 
   /**
-   * The instances of the user's version, by their hashes with the key (rendezvous hashing; Thaler
-   * and Ravishankar, 1998). The first one is the home of the key.
+   * Ranks the instances of the user's version for a key by rendezvous hashing (Thaler and
+   * Ravishankar, 1998). The first instance is the key's *home*.
    */
   ranked(uid: string, key = uid): T[] {
     return ranking(this.#hashed(this.ruleOf(uid)?.version ?? this.usualVersion, key))

@@ -9,7 +9,7 @@ export function outlineOf({ clusterId, epoch, sets }: RoutingTable): RoutingTabl
   return {
     clusterId,
     epoch,
-    // The shortest layout, which instances of all versions read.
+    // Use the shortest layout, which instances of every version can read.
     level: tableLevels['1.1.0'],
     slotCount: 1,
     runs: [{ first: 0, count: 1, setId: sets[0]!.id, slotEpoch: 1 }],

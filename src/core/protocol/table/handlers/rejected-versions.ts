@@ -12,7 +12,7 @@ export interface Rejection {
 /** The service of a handler, which is the first word of its name: `orders` for `orders.cancel`. */
 export const serviceOfHandler = (name: string): string => name.split('.', 1)[0]!
 
-/** The service of a rejection that applies to every service. */
+/** The wildcard service name, for a rejection that applies to all services. */
 const allServices = ''
 
 const covers = ({ service, version }: RejectedVersion, handler: HandlerVersion): boolean =>

@@ -2,7 +2,7 @@ import { list, optional, record, text, type ValueOf } from '#base/fields.ts'
 
 /** Maximum changes per packet or command. */
 export const stableChangesMax = 256
-/** As the `from` or `to` of a change: the handler has no stable version. */
+/** The `from` or `to` value that means that the handler has no stable version. */
 export const noStableVersion = ''
 
 // These bounds are copied from `tableLimits`, whose module needs Node. Browsers load this module

@@ -7,23 +7,23 @@ import type { SetEntry } from '../table.ts'
 export type RingSet = Pick<SetEntry, 'id' | 'weight'>
 
 /**
- * The virtual nodes of a set with weight 1. hashring places four points for each. With 400 points,
- * the shares differ by about 10 % from the ideal.
+ * The number of virtual nodes for a set with weight 1. hashring places four points for each. With
+ * 400 points, the shares differ by about 10 % from the ideal.
  */
 const virtualNodes = 100
 
 /**
- * The last results of `targetOwners`. Each slot needs an MD5 hash, and a command plans several
- * times.
+ * Caches recent `targetOwners` results, because each slot needs an MD5 hash and one command plans
+ * several times.
  */
 const recent = new Map<string, readonly string[]>()
 const recentMax = 4
 
 /**
- * The target set of each slot (index = slot), by a weighted consistent-hash ring with ketama
- * points. The points of a set depend only on its id and weight. A new set therefore receives its
- * share of the slots, and no other slots move. The order of `sets` does not matter. Used only for
- * planning; requests are routed by the table. Throws CONFIG_INVALID without sets.
+ * Returns each slot's target set, indexed by slot, using a weighted consistent-hash ring with
+ * ketama points. The points of a set depend only on its id and weight. A new set therefore receives
+ * its share of the slots, and no other slots move. The order of `sets` does not matter. Used only
+ * for planning; requests are routed by the table. Throws CONFIG_INVALID without sets.
  */
 export function targetOwners(slotCount: number, sets: readonly RingSet[]): string[] {
   if (sets.length === 0) throw new RingsetError('CONFIG_INVALID', 'a ring needs at least one set')
@@ -40,8 +40,8 @@ function ownersInRing(slotCount: number, sorted: readonly RingSet[]): string[] {
     // as a port.
     servers[`set/${set.id}`] = { vnodes: Math.max(1, Math.round(set.weight * virtualNodes)) }
   }
-  // Without a default count, hashring uses the count of each server. Its own weights would change
-  // the points of all servers.
+  // With no default count, hashring uses each server's own count. Its weight option is unsuitable,
+  // because a weight would change the points of all servers.
   const ring = new HashRing(servers, 'md5', { 'vnode count': 0, 'max cache size': 1 })
   const owners: string[] = []
   for (let slot = 0; slot < slotCount; slot++) {
