@@ -13,7 +13,7 @@ import { idOfKey } from '../client/sending/message-key.ts'
 import { freshDeviceId } from './fresh-ids.ts'
 
 /**
- * A conversation, from the point of view of one of its members. It has one of `to`, `group` and
+ * A conversation, from the point of view of one of its members. Specify one of `to`, `group` or
  * `session`.
  */
 export interface MemberPlace {
@@ -29,19 +29,19 @@ export interface MemberPlace {
   readonly session?: string
 }
 
-/** `uid` must be the message's sender. There is no edit window. */
+/** The options of `edit`. `uid` must be the message's sender. No edit window applies. */
 export interface EditOptions extends RecallOptions {
   readonly body: Body
 }
 
-/** A back end may recall any user's message, at any time. */
+/** The options of `recall`. A back end may recall any user's message, at any time. */
 export interface RecallOptions extends MemberPlace {
   readonly msgid: number
   /** As in `AppendOptions`. */
   readonly key?: string | undefined
 }
 
-/** `uid` must be a member of the conversation. */
+/** The options for adding or removing a reaction. `uid` must be a member of the conversation. */
 export interface ReactionOptions extends RecallOptions {
   readonly emoji: string
 }
@@ -54,9 +54,9 @@ export interface AppendOptions extends MemberPlace {
   readonly type?: 'text' | 'bytes' | 'url'
   /** Sends a system notice: see `Message.isNotice`. */
   readonly notice?: boolean
-  /** The notice completes an earlier one, and does not count as unread. */
+  /** If true, this notice is a follow-up to an earlier notice and does not count as unread. */
   readonly uncounted?: boolean
-  /** The message was written earlier, so it does not mark the earlier ones as read. */
+  /** If true, the message was composed earlier, so sending it does not mark anything as read. */
   readonly deferred?: boolean
   /**
    * Idempotency key: calls with the same key, from any process, append one message. The router
@@ -71,7 +71,10 @@ export interface AppendOptions extends MemberPlace {
    */
   readonly deviceId?: string
   readonly clientMsgId?: number
-  /** Keeps a `clientMsgId` of 2^52 or more as long as a `key`. The server API uses this. */
+  /**
+   * If true, a `clientMsgId` of 2^52 or more is remembered for as long as a `key` would be. Used by
+   * the server API.
+   */
   readonly hasKey?: boolean
 }
 
@@ -115,8 +118,8 @@ function sessionAt(uid: string, place: { readonly to?: unknown }, call: string):
 const idStepMax = 1_000_000_000
 
 /**
- * Gives each message its identity. Messages without one get ids of a device that is unique to this
- * process.
+ * Assigns a device id and a message id to each message. If the caller supplies none, the device id
+ * is unique to this process.
  *
  * Processes restored from the same memory snapshot share a device and the same random numbers. A
  * router would mistake a message with the same id for a retry, so the ids increase in steps derived
@@ -141,7 +144,7 @@ export class AppendIdentity {
     return { deviceId: this.#deviceId, clientMsgId: this.#lastId }
   }
 
-  /** Throws like `message`. */
+  /** Builds an edit, recall or reaction. Throws the same errors as `message`. */
   amendment(
     kind: keyof typeof amendFields,
     options: RecallOptions & { body?: Body; emoji?: string }
@@ -177,7 +180,7 @@ export class AppendIdentity {
       throw rules.invalid('append.key', 'given without `deviceId` and `clientMsgId`', key)
     }
     if (deviceId !== undefined && clientMsgId !== undefined) {
-      // The application may retry calls that have ended.
+      // The application may retry a call even after that call has completed.
       return { ...place, deviceId, clientMsgId, hasKey: checked.hasKey, minWindow: defaultWindow }
     }
     const missing = deviceId === undefined ? 'deviceId' : 'clientMsgId'

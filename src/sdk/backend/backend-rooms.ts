@@ -22,7 +22,7 @@ export interface PublishOptions {
 }
 
 export interface RoomSettings {
-  /** Number of messages that are kept for those who join: 0 (the default) to 100. */
+  /** The number of recent messages kept for new listeners: 0 (the default) to 100. */
   readonly keep: number
   /** Only back ends may send. Default: false. */
   readonly readOnly: boolean
@@ -39,7 +39,7 @@ export interface RoomChange {
 }
 
 export interface RoomInfo extends RoomSettings {
-  /** Approximate number of connections in the room, and the number of their gateways. */
+  /** The approximate number of connections in the room, and how many gateways serve them. */
   readonly listeners: number
   readonly gateways: number
   /** The kept messages, oldest first. */

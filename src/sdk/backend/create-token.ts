@@ -2,12 +2,12 @@ import * as rules from '@ringset/core/protocol/arguments.ts'
 import { createToken as signToken } from '@ringset/net/clients/token.ts'
 import { secret as secretRule } from './backend-arguments.ts'
 
-/** A time in the year 2001. Detects times in seconds instead of milliseconds. */
+/** The earliest plausible timestamp (in 2001). It catches callers who pass seconds by mistake. */
 const earliestMs = 1e12
 
 /**
- * A connect token for `uid`, valid until `expiresAtMs` (milliseconds since 1970). `secret` is the
- * cluster secret: 32 bytes, or their hex digits. Throws BAD_UID and INVALID_ARGUMENT.
+ * Creates a connect token for `uid`, valid until `expiresAtMs` (milliseconds since 1970). `secret`
+ * is the cluster secret: 32 bytes, or their hex digits. Throws BAD_UID and INVALID_ARGUMENT.
  */
 export function createToken(secret: Uint8Array | string, uid: string, expiresAtMs: number): string {
   const key = secretRule(secret, 'createToken.secret')

@@ -3,7 +3,7 @@ import type { DialFailure } from '@ringset/net/dial-failure.ts'
 
 /** Lets calls wait for the first routing table, and reports why it does not arrive. */
 export class FirstTable {
-  /** Result of the last attempt for each address; undefined before the first one. */
+  /** The result of the last dial for each address, or undefined if there is no result yet. */
   readonly #attempts = new Map<string, DialFailure | 'open' | undefined>()
   readonly #waiting = new Set<(error?: RingsetError) => void>()
 
@@ -38,12 +38,12 @@ export class FirstTable {
     })
   }
 
-  /** Settles all waiters, because the table has arrived or with `error`. */
+  /** Settles all waiters: rejects them with `error` if given, and otherwise resolves them. */
   end(error?: RingsetError): void {
     for (const end of this.#waiting) end(error)
   }
 
-  /** The error if all addresses refuse the client for a reason that a retry does not change. */
+  /** Returns an error if every address has permanently refused the client. */
   finalError(): RingsetError | undefined {
     let first: RingsetError | undefined
     for (const attempt of this.#attempts.values()) {

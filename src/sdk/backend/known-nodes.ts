@@ -13,7 +13,7 @@ import type { PeerNetwork } from '@ringset/net/peers/peer-network.ts'
 export interface LogicClientEvents {
   /** The client has adopted a newer routing table. */
   readonly table: TableArrival
-  /** The client has found the leader of a set for the first time, or on another node. */
+  /** The client discovered a set's leader, or found that leadership moved to another node. */
   readonly leader: {
     readonly set: string
     readonly node: string
@@ -45,7 +45,7 @@ export class KnownNodes {
   #replicas = new Map<EndpointId, ReplicaEntry>()
   /** The endpoints that have an open link. */
   readonly #linked = new Set<EndpointId>()
-  /** What the events have reported: the linked nodes, and the leader's node of each set. */
+  /** The state last reported in events: the linked nodes, and each set's leader node. */
   #linkedNodes = new Set<string>()
   readonly #leaders = new Map<string, string>()
   #searchAtMs = 0
@@ -84,7 +84,7 @@ export class KnownNodes {
     this.#reportLinks()
   }
 
-  /** The node of the last known leader of a set. */
+  /** Returns the node that hosts a set's last known leader. */
   leaderOf(setId: string): string | undefined {
     return this.#replicas.get(routerEndpoint(setId, this.#ports.route.leaderOf(setId)))?.nodeId
   }

@@ -74,9 +74,7 @@ describe('a logic client without a table', () => {
     for (const close of closers.splice(0).reverse()) await close()
   })
 
-  /**
-   * A client's first error. By default, the timeout of the client is longer than that of the test.
-   */
+  /** Returns a client's first error. By default, the client's timeout exceeds the test timeout. */
   async function failure(address: string, options: Partial<LogicClientOptions> = {}) {
     const given = { addresses: [address], credential, deadlineMs: 600_000, ...options }
     const client = new LogicClient(given)

@@ -16,7 +16,7 @@ import type { TracedCall } from './calls/call.ts'
 import { LogicClient } from './logic-client.ts'
 
 const credential = await credentialText('backend', 'test')
-/** Longer than a test, so that only a call's options can end it. */
+/** Exceeds the test timeout, so a call can only time out through its own options. */
 const deadlineMs = 600_000
 
 /** A router of s1 that answers only requests for the sequence `served`. */
@@ -64,7 +64,7 @@ function tableWith(router: Entry, arbiter: Entry, epochs = 0): Buffer {
 const session = 'p2p/ann/bob'
 const message = { uid: 'ann', to: 'bob', body: 'hi' }
 const target = { uid: 'ann', to: 'bob', msgid: 1 }
-/** These send no request, so they wait only in a client without a table. */
+/** These methods send no request, so they only wait if the client has no routing table. */
 const localSamples = { ready: [], route: ['ann'], tenants: [], serve: [{ ping: () => 1 }, {}] }
 const samples: Omit<CallSamples<LogicClient>, 'close' | keyof typeof localSamples> = {
   append: [message],

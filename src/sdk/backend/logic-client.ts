@@ -83,7 +83,7 @@ export interface UserRoute {
   /** The epoch at which the set acquired the slot. */
   readonly slotEpoch: number
   readonly set: string
-  /** The node of the last known leader of the set. */
+  /** The node that hosts the set's last known leader. */
   readonly leader: string | undefined
 }
 
@@ -110,7 +110,7 @@ export class BackendCalls {
   readonly #identity = new AppendIdentity()
   readonly #appends: OrderedAppends
   readonly #closing = new AbortController()
-  /** For the services of this package, which keep their data in records. */
+  /** Record access for this package's services, which store their data in records. */
   readonly recordPort: Pick<UserDataCalls, 'call'> & { wallMs(): number } = {
     call: (...request) => this.path.run('records', undefined, call => call.request(...request)),
     wallMs: Date.now
@@ -213,7 +213,7 @@ export class BackendCalls {
       return { session, msgid, duplicate, atMs }
     } catch (error) {
       const code = error instanceof RingsetError && (error.facts.reason ?? error.code)
-      // Unless the caller chose the id, only a copy of this process can have stored a later one.
+      // Unless the caller chose the id, only a clone of this process can have used a higher id.
       if (code === 'DUPLICATE_EXPIRED' && message.minWindow === undefined) {
         this.#identity.renew()
         this.#appends.renew(freshId48())
@@ -223,9 +223,9 @@ export class BackendCalls {
   }
 
   /**
-   * The operations on a group: with the permissions of the user `uid`, or else with full
-   * permissions. `join` and `leave` need a user. With `key`, the same sequence of changes takes
-   * effect once, even if several processes make it, and a different one rejects with
+   * Returns a group handle that acts as the user `uid`, or with full permissions if `uid` is
+   * omitted. `join` and `leave` need a user. With `key`, the same sequence of changes takes effect
+   * once, even if several processes make it, and a different sequence rejects with
    * MESSAGE_ID_REUSED. Throws BAD_SESSION.
    */
   group(name: string, options: GroupOptions = {}): Group {
@@ -233,7 +233,7 @@ export class BackendCalls {
   }
 
   /**
-   * When the messages of a session expire.
+   * Returns a session's retention policy.
    * @throws BAD_SESSION
    */
   retention(session: string, options?: CallOptions): Promise<Retention> {
@@ -255,7 +255,7 @@ export class BackendCalls {
   }
 
   /**
-   * The size of a user's messages on the routers, and the quota.
+   * Returns a user's storage usage on the routers, and the quota.
    * @throws BAD_UID
    */
   storage(uid: string, options?: CallOptions): Promise<StorageUsage> {
@@ -273,8 +273,8 @@ export class BackendCalls {
   }
 
   /**
-   * Each session's newest msgid; 0 for a session without messages. A session whose set does not
-   * answer has an `error` instead.
+   * Returns each session's newest msgid, or 0 for a session without messages. A session whose set
+   * does not answer has an `error` instead.
    * @throws BAD_SESSION
    */
   latest(
@@ -292,7 +292,7 @@ export class BackendCalls {
   }
 
   /**
-   * The connections of each user's devices. A user whose set does not answer has an `error`
+   * Returns the connections of each user's devices. A user whose set does not answer has an `error`
    * instead.
    * @throws BAD_UID
    */
@@ -360,8 +360,8 @@ export class BackendCalls {
   }
 
   /**
-   * Messages of a session from msgid `from`, as the member `uid` may read them. `stale`: the
-   * session's home set did not respond, and the newest messages may be missing.
+   * Returns a session's messages that the member `uid` may read, starting at msgid `from`. If
+   * `stale` is set, the session's home set did not respond, and the newest messages may be missing.
    * @throws BAD_UID, NOT_MEMBER, ARCHIVE_UNAVAILABLE
    */
   history(
@@ -377,7 +377,7 @@ export class BackendCalls {
   }
 
   /**
-   * Like `history`, but the newest `limit` messages before the msgid `before`.
+   * Like `history`, but returns the newest `limit` messages before the msgid `before`.
    * @throws BAD_UID, NOT_MEMBER, ARCHIVE_UNAVAILABLE
    */
   historyBefore(
@@ -412,8 +412,8 @@ export class BackendCalls {
 
   /**
    * Like `Client.search`, in the messages that the user `uid` may read.
-   * @param prefix a tenant's prefix: searches only conversations whose group, or both users, have
-   * it.
+   * @param prefix a tenant prefix. Limits the search to conversations whose group name, or both
+   *   uids, start with it.
    * @throws BAD_SEARCH
    */
   search(
@@ -431,8 +431,8 @@ export class BackendCalls {
   }
 
   /**
-   * One page of a user's data, in the format of docs/operate/user-data.md.
-   * @param after `next` of the previous page.
+   * Exports one page of a user's data, in the format of docs/operate/user-data.md.
+   * @param after the `next` cursor from the previous page.
    * @throws BAD_UID, ARCHIVE_UNAVAILABLE
    */
   exportUser(
@@ -461,7 +461,7 @@ export class BackendCalls {
   }
 
   /**
-   * The progress of `eraseUser`.
+   * Returns the progress of `eraseUser`.
    * @throws BAD_UID
    */
   erasure(uid: string, options?: CallOptions): Promise<Erasure> {
@@ -498,7 +498,7 @@ export class BackendCalls {
   }
 
   /**
-   * The settings, the listeners and the kept messages of a room.
+   * Returns a room's settings, listener count and retained messages.
    * @throws BAD_ROOM
    */
   roomInfo(name: string, options?: CallOptions): Promise<rooms.RoomInfo> {
@@ -528,7 +528,7 @@ export class BackendCalls {
     this.#closing.abort(closedError())
   }
 
-  /** `kick`, `signOut`, `ban` or `unban`, with both of their results. */
+  /** Performs `kick`, `signOut`, `ban` or `unban`, and returns the full result. */
   changeUser(
     uid: string,
     change: AnyUserChange,
@@ -574,12 +574,12 @@ export class LogicClient extends BackendCalls {
     this.#links = links
   }
 
-  /** Cost of the calls. `extraHops` counts packets beyond one per request. */
+  /** Routing statistics. `extraHops` counts packets beyond one per request. */
   get counters(): RouteCounters {
     return this.#links.route.counters
   }
 
-  /** Epoch of the routing table in use; 0: no table yet. */
+  /** The epoch of the current routing table, or 0 if none has arrived yet. */
   get tableEpoch(): number {
     return this.#links.env.table().epoch
   }
@@ -594,7 +594,7 @@ export class LogicClient extends BackendCalls {
   }
 
   /**
-   * The route of a user according to the client's own table. It sends no request, so it may be
+   * Looks up a user's route in the client's own table. No request is sent, so the result may be
    * outdated. Rejects like `ready`.
    * @throws BAD_UID
    */
@@ -618,7 +618,7 @@ export class LogicClient extends BackendCalls {
     return this.#links.events.on(event, listener)
   }
 
-  /** The tenants of the cluster, sorted by their prefixes. Rejects like `ready`. */
+  /** Returns the cluster's tenants, sorted by prefix. Rejects like `ready`. */
   tenants(options?: CallOptions): Promise<readonly Tenant[]> {
     return this.path.run('tenants', options, async call => (await call.table()).table!.tenants)
   }

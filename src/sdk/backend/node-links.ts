@@ -39,7 +39,7 @@ export interface LogicClientOptions {
    * The file that `ringset deploy pki issue backend NAME` has written. A changed file is reloaded.
    */
   readonly credentialFile?: string
-  /** The content of that file, instead of `credentialFile`. */
+  /** The contents of the credential file, as an alternative to `credentialFile`. */
   readonly credential?: Uint8Array | string
   /**
    * An API key with a scope for handlers, instead of a credential. Such a client can only `serve`,
@@ -48,7 +48,7 @@ export interface LogicClientOptions {
   readonly key?: string
   /** The public file `pki/ca.pem`, by which a client with a `key` verifies the nodes. */
   readonly caFile?: string
-  /** The content of that file, instead of `caFile`. */
+  /** The contents of the CA file, as an alternative to `caFile`. */
   readonly ca?: Uint8Array | string
   /** The client's name in node logs, and the instance name in `ringset status`. Default: random. */
   readonly name?: string
@@ -80,7 +80,7 @@ const tracing = tracingChannel<unknown, TracedCall>('ringset:logic-client')
 
 /** For `ringset send --stale`. */
 interface TracedStart {
-  /** The encoded table with which the client begins. */
+  /** The client's initial routing table, encoded. */
   readonly table: Buffer
   readonly trace: HopTrace
 }
@@ -200,7 +200,10 @@ export class NodeLinks implements BackendLink {
     if (refusal !== undefined) throw refusal
   }
 
-  /** Why no node accepts this client. After a restore, the nodes belong to another cluster. */
+  /**
+   * Returns the error if all nodes permanently refuse this client. After a restore, for example,
+   * they belong to a different cluster.
+   */
   #finalRefusal(): RingsetError | undefined {
     return this.nodes.hasLink ? undefined : this.#firstTable.finalError()
   }

@@ -25,7 +25,7 @@ import { statusOf } from '../client/conversations/amendments.ts'
 import { groupEventOf } from '../client/groups/group-state.ts'
 
 export interface UserDataCalls {
-  /** Known after the first call. */
+  /** Returns the number of slots, which is known only after the first call. */
   slotCount(): number
   /** @param key a routing key, or a slot. */
   call<K extends RequestKind>(
@@ -35,7 +35,7 @@ export interface UserDataCalls {
   ): Promise<PayloadOf<AnswerKind<K>>>
 }
 
-/** The slots in which an export looks for rooms, such as those of a tenant. By default all. */
+/** The slots that an export searches for rooms, such as a tenant's slots. Defaults to all slots. */
 export interface RoomSlots {
   readonly first: number
   readonly count: number
@@ -44,7 +44,7 @@ export interface RoomSlots {
 export interface Erasure {
   /** `none`: no erasure of this user has ever begun. */
   readonly state: 'none' | 'running' | 'finished'
-  /** While it is running: the number of the user's conversations that are done. */
+  /** The number of conversations processed so far by a running erasure. */
   readonly conversations: number
   /** When the last erasure finished, in ms since 1970. */
   readonly finishedAtMs: number | undefined
@@ -58,7 +58,8 @@ type SessionJson = JsonObject & { readonly session: string }
 type RoomJson = JsonObject & { readonly room: string }
 
 /**
- * A part of an export. The lists of all pages are joined. docs/operate/user-data.md has the fields.
+ * One page of an export. Concatenate the lists from all pages to get the full export. See
+ * docs/operate/user-data.md for the fields.
  */
 export interface ExportPage {
   /** Only on the first page. */
@@ -66,7 +67,7 @@ export interface ExportPage {
   readonly conversations: readonly SessionJson[]
   readonly messages: readonly SessionJson[]
   readonly roomMessages: readonly RoomJson[]
-  /** A set is down: its rooms are missing, and its conversations were read from a copy. */
+  /** True if a set was down, so its rooms are missing and its conversations came from a copy. */
   readonly isPartial: boolean
   /** Undefined on the last page. */
   readonly next: string | undefined
@@ -75,7 +76,10 @@ export interface ExportPage {
 /** An export lists the conversations, then their messages, then the messages of rooms. */
 const parts = ['conversations', 'groups', 'messages', 'group-messages', 'rooms'] as const
 type Listed = PayloadOf<'USER_DATA_OK'>['conversations'][number]
-/** `place`: the index of a conversation or a slot, and a position in it. Undefined at the end. */
+/**
+ * `place` is where to resume: a conversation or slot index, plus a position within it. It is
+ * undefined after the last page.
+ */
 type PartPage = Partial<ExportPage> & { readonly place: string | undefined }
 
 /** A page ends when it reaches any of these limits. */
@@ -129,7 +133,7 @@ async function readMessages(
   for (const [i, { session, state }] of listed.entries()) {
     const { routingKey } = parseSession(session)
     let from = i === 0 && /^\d{1,16}$/.test(position) ? Number(position) : 1
-    // Without a state, the group no longer knows this former member.
+    // The state is missing if the group no longer has a record of this former member.
     while (state !== undefined) {
       if (count >= pageMessages || bytes >= pageBytes) {
         return { messages, isPartial, place: `${index + i}/${from}` }
@@ -232,7 +236,7 @@ async function userJson(
 const valuesByKey = (records: ExportedRecords<unknown>): unknown =>
   Object.fromEntries(records.map(({ key, value }) => [key, value]))
 
-/** The fields that the declarations of the collections add to the export. */
+/** Returns the export fields that the record collections declare. */
 async function recordsJson(calls: UserDataCalls, owner: string): Promise<JsonObject> {
   const stored = new Map<string, ExportedRecords<unknown>>()
   for (const collection of collections) {
@@ -309,7 +313,8 @@ function bodyJson(encoded: Encoded): JsonObject {
 }
 
 /**
- * Undefined for changes already reflected in another message's entry, and for other users' edits.
+ * Returns undefined for changes already reflected in another message's entry, and for other users'
+ * edits.
  */
 function messageJson(uid: string, session: string, message: Message): SessionJson | undefined {
   const { msgid, from, header } = message

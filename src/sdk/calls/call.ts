@@ -16,7 +16,8 @@ export interface StartOptions {
   /** Switches the camera on, if there is one. Default: false. */
   readonly video?: boolean | undefined
   /**
-   * A phone number, such as `+4930123456`. The place is then the user's session with themselves.
+   * A phone number, such as `+4930123456`. For phone calls, the place is the user's session with
+   * themselves.
    */
   readonly number?: string | undefined
 }
@@ -47,11 +48,11 @@ export type CallProblem =
   | 'peer-unreachable'
   | 'server-unreachable'
 
-/** Another member, or the phone. */
+/** Another participant in the call: a member or a phone. */
 export interface Participant extends CallMember {
-  /** For `srcObject`. It changes when the connection is replaced. */
+  /** The stream to assign to `srcObject`. It changes when the connection is replaced. */
   readonly stream: MediaStream | undefined
-  /** For `getStats`. */
+  /** The underlying connection, exposed for `getStats`. */
   readonly connection: RTCPeerConnection | undefined
   readonly isConnected: boolean
   /** The audio level, from 0 to 1. Changes do not fire an event. */
@@ -206,7 +207,7 @@ export class Call extends EventTarget {
 
   async #sync(): Promise<CallUpdate> {
     const { channels } = this.#links
-    // Each channel has a share, so that a device that does not read cannot delay the others.
+    // Each channel gets an equal share, so a device that stops reading cannot delay the others.
     const pieces = channels.flatMap(({ channel }) =>
       channel.pending().slice(0, chunksPerRequest / channels.length)
     )

@@ -49,7 +49,7 @@ export class Calls extends EventTarget {
     return [...this.#ringing.values()].filter(({ id }) => !this.#handled.has(id))
   }
 
-  /** The running call of a place, if any. */
+  /** Returns the call in progress at a place, if any. */
   status(place: string): Promise<CallStatus> {
     return this.#client.request('GET', 'calls', { query: { place }, timeoutMs: 3_000 })
   }
@@ -69,7 +69,10 @@ export class Calls extends EventTarget {
     return this.#join({ action: 'start', place }, options)
   }
 
-  /** The call ends immediately, with the problem `elsewhere`, if another device answered first. */
+  /**
+   * Answers a call. The call ends immediately, with the problem `elsewhere`, if another device
+   * answered first.
+   */
   answer({ place, id }: CallInfo, options: StartOptions = {}): Call {
     return this.#join({ action: 'answer', place, id }, options)
   }
@@ -88,7 +91,7 @@ export class Calls extends EventTarget {
     this.#silence(id)
   }
 
-  /** Stops listening for calls. Running ones continue. */
+  /** Stops listening for incoming calls. Calls in progress continue. */
   close(): void {
     this.#isClosed = true
     this.#stop()

@@ -8,7 +8,7 @@ const bufferedMax = 256 * 1024
  * and followed by a space.
  */
 export class Channel<T> {
-  /** The last chunk that has arrived without a gap. */
+  /** The number of the last chunk received in sequence. */
   received = 0
   readonly #leg: string
   readonly #onValue: (value: T) => void
@@ -17,7 +17,7 @@ export class Channel<T> {
   #outgoing = ''
   #incoming = ''
 
-  /** @param onValue receives what the other device has sent, unvalidated. */
+  /** @param onValue called with each value from the other device. Values are not validated. */
   constructor(leg: string, onValue: (value: T) => void) {
     this.#leg = leg
     this.#onValue = onValue
@@ -27,7 +27,7 @@ export class Channel<T> {
     this.#outgoing += `${encodeURI(JSON.stringify(value))} `
   }
 
-  /** The pieces for the next request. They stay within the ring of the oldest one. */
+  /** Returns the chunks for the next request, without wrapping the ring past the oldest chunk. */
   pending(): readonly SignallingChunk[] {
     const first = this.#unstored[0]?.number ?? this.#sent + 1
     while (this.#outgoing !== '' && this.#sent + 1 < first + callLimits.waitingChunks) {
@@ -42,7 +42,7 @@ export class Channel<T> {
     this.#unstored = this.#unstored.filter(chunk => !pieces.includes(chunk))
   }
 
-  /** @param pieces ascending. Pieces from other senders are ignored. */
+  /** @param pieces the chunks, in ascending order. Chunks from other senders are ignored. */
   onChunks(pieces: readonly SignallingChunk[]): void {
     for (const { leg, number, text } of pieces) {
       if (leg !== this.#leg || number !== this.received + 1) continue

@@ -4,7 +4,7 @@ import type { LocalMedia } from './local-media.ts'
 export interface LinkHost {
   readonly media: LocalMedia
   iceServers(): RTCIceServer[]
-  /** A request to the media server. */
+  /** Sends a request to the media server. */
   request(fields: {
     action: string
     [field: string]: unknown
@@ -21,7 +21,7 @@ export abstract class Link {
   readonly connection: RTCPeerConnection
   /** The received media. */
   readonly stream = new MediaStream()
-  /** Whether a TURN server has given it an address. */
+  /** Whether a TURN server has allocated a relay address for this link. */
   hasRelay = false
   /** Whether the link must be replaced. */
   isBroken = false

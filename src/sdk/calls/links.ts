@@ -5,10 +5,10 @@ import { PhoneLink, ServerLink } from './server-links.ts'
 
 interface Peer {
   readonly link: Link
-  /** A link with another version is replaced. */
+  /** The link is replaced when this version changes. */
   readonly version: string
   readonly createdAtMs: number
-  /** When this link or an earlier one was last connected, or when the first one was needed. */
+  /** When this peer was last connected or, if it never was, when a link was first needed. */
   upAtMs: number
 }
 
@@ -84,7 +84,7 @@ export class Links {
     }
   }
 
-  /** Nothing could be repaired while the cluster did not answer. */
+  /** Restarts the timeouts, because links cannot be repaired while the cluster is unreachable. */
   restartTimeouts(): void {
     for (const peer of this.#peers.values()) peer.upAtMs = performance.now()
   }

@@ -16,7 +16,7 @@ export class LocalMedia {
   /** The chosen camera. Undefined for the system default. */
   cameraId: string | undefined
   readonly #onChange: () => void
-  /** The number of the newest request for each kind. */
+  /** The sequence number of the latest media request, per track kind. */
   readonly #requests = { audio: 0, video: 0 }
   #isStopped = false
 
@@ -34,7 +34,7 @@ export class LocalMedia {
     this.#onChange()
   }
 
-  /** @param deviceId from `enumerateDevices`; omit it for the system default. */
+  /** @param deviceId an id from `enumerateDevices`. Defaults to the system's microphone. */
   async setMicrophone(deviceId?: string): Promise<void> {
     const audio = deviceId ? { deviceId: { exact: deviceId } } : true
     const track = await this.#replace('audio', navigator.mediaDevices.getUserMedia({ audio }))
@@ -50,16 +50,19 @@ export class LocalMedia {
     this.setMuted(true)
   }
 
-  /** Chooses a camera. One that is off stays off. */
+  /** Selects a camera. If video is off, it stays off. */
   async setCamera(deviceId: string): Promise<void> {
     if (this.video === 'camera') await this.setVideo('camera', deviceId)
     this.cameraId = deviceId
   }
 
-  /** The screen replaces the camera. @param deviceId by default the chosen camera. */
+  /**
+   * Selects the video source. Screen sharing replaces the camera.
+   * @param deviceId the camera to use. Defaults to the selected camera.
+   */
   async setVideo(source: MediaState['video'], deviceId = this.cameraId): Promise<void> {
     const { mediaDevices } = navigator
-    // Chromium ignores an id that is not exact.
+    // Chromium ignores the device id unless the constraint is `exact`.
     const video = { width: 640, ...(deviceId && { deviceId: { exact: deviceId } }) }
     const request =
       source === 'off'
@@ -85,7 +88,8 @@ export class LocalMedia {
   }
 
   /**
-   * Undefined if the request is outdated: the user may answer a prompt after the call has ended.
+   * Returns undefined if the request is outdated: the user may answer a prompt after the call has
+   * ended.
    */
   async #replace(kind: Kind, request: Promise<MediaStream> | undefined) {
     const number = ++this.#requests[kind]

@@ -28,14 +28,14 @@ export class PeerLink extends Link {
 
   protected async repair(): Promise<void> {
     if (!this.#offers) this.#send({ restart: true })
-    // Otherwise the answer to the last offer is on its way.
+    // In any other state, the answer to the last offer is still pending.
     else if (this.connection.signalingState === 'stable') {
       this.connection.restartIce()
       this.#send({ sdp: await this.describe() })
     }
   }
 
-  /** The other device would not know of a new connection. The next restart may succeed. */
+  /** Keeps the link, because the peer would not learn of a new one. The next restart may work. */
   protected override onFailure(): void {}
 
   async #receive({ sdp, candidate, restart }: PeerSignal): Promise<void> {

@@ -10,7 +10,7 @@ export class ServerLink extends Link {
   readonly #source: string | undefined
   #keepAtMs = performance.now() + keepMs
 
-  /** @param what the number of the local feed, or the leg to receive. */
+  /** @param what either the local feed number to send, or the leg to receive from. */
   constructor(host: LinkHost, what: { feed: number } | { source: string }) {
     super(host)
     this.#source = 'source' in what ? what.source : undefined
@@ -73,7 +73,7 @@ export class PhoneLink extends Link {
   }
 
   protected async repair(): Promise<void> {
-    // It is still ringing.
+    // There is nothing to restart while the phone is still ringing.
     if (this.connection.remoteDescription === null) return
     this.connection.restartIce()
     await this.host

@@ -40,8 +40,8 @@ export type {
 export type * from './message-api.ts'
 
 /**
- * `connecting`: also between two attempts · `connected` · `closed`: final, by `close()` or because
- * the client cannot continue.
+ * The connection state. `connecting` includes the time between attempts. `closed` is final:
+ * `close()` was called, or the client cannot continue.
  */
 export type ConnectionState = 'connecting' | 'connected' | 'closed'
 
@@ -76,7 +76,10 @@ export interface Signal {
     | undefined
 }
 
-/** `online`: also false for users who hide it, or who have never written to this user. */
+/**
+ * A user's presence. `online` is also false for users who hide their presence, or who have never
+ * messaged this user.
+ */
 export interface Presence {
   readonly uid: string
   readonly online: boolean
@@ -88,7 +91,7 @@ export interface Conversation {
   /** The other user; empty for a group. */
   readonly peer: string
   readonly group: GroupSummary | undefined
-  /** Undefined if the user has cleared it, or a group has no message yet. */
+  /** The newest message. Undefined if the user cleared it, or if a group has no messages yet. */
   readonly latest: Message | undefined
   /** The list's sort key, in ms since 1970. */
   readonly atMs: number
@@ -97,7 +100,7 @@ export interface Conversation {
    * threads.
    */
   readonly unread: number
-  /** In a group: how many of them mention the user. */
+  /** In a group, the number of unread messages that mention the user. */
   readonly unreadMentions: number
   /** The last message that the user has read, on any device. */
   readonly readTo: number
@@ -105,11 +108,14 @@ export interface Conversation {
   readonly peerReadTo: number
   readonly peerDeliveredTo: number
   readonly settings: ConversationSettings
-  /** The level in effect. `notifiedCount` and `notifiedReplies` apply it to the unread counts. */
+  /**
+   * The effective notification level. `notifiedCount` and `notifiedReplies` apply it to the unread
+   * counts.
+   */
   readonly notify: NotifyLevel
-  /** The other user has begun the conversation, and this user has not accepted it yet. */
+  /** Whether the other user started the conversation and this user has not accepted it yet. */
   readonly isRequest: boolean
-  /** This user has blocked the other one. */
+  /** Whether this user has blocked the other user. */
   readonly isBlocked: boolean
 }
 
@@ -208,13 +214,13 @@ export interface History {
   /** The oldest and the newest stored msgid; 0 for a session without messages. */
   readonly first: number
   readonly latest: number
-  /** Fewer than requested if they are too large for one response. */
+  /** The messages. There may be fewer than requested if they do not fit in one response. */
   readonly messages: readonly Message[]
   /** The group changes in the same range. They do not count towards the limit. */
   readonly events: readonly GroupEvent[]
   /**
-   * The session's home set does not respond, and the messages come from a copy. The newest messages
-   * may be missing.
+   * True if the session's home set did not respond and the messages came from a copy. The newest
+   * messages may be missing.
    */
   readonly stale: boolean
 }
@@ -222,28 +228,26 @@ export interface History {
 export interface ConversationRange {
   /** Default 50, at most 200. */
   readonly limit?: number | undefined
-  /** `next` of the previous page. */
+  /** The `next` cursor from the previous page. */
   readonly after?: string | undefined
 }
 
-/** Conversations: pinned ones first, then the one with the newest message. */
+/** A page of conversations. Pinned conversations come first, then the most recently active. */
 export interface ConversationPage {
   readonly items: readonly Conversation[]
   /** The cursor for the next page; undefined on the last page. */
   readonly next: string | undefined
 }
 
-/** What a damaged store has lost, apart from its copies of what the server has. */
+/** The data lost from a damaged store, not counting cached server data. */
 export interface StoreDamage {
-  /** The user has to sign in again. */
+  /** Whether the user has to sign in again. */
   readonly lostSignIn: boolean
   /** The number of unsent messages that are lost; undefined if it is unknown. */
   readonly lostUnsent: number | undefined
 }
 
-/**
- * What the server has lost in a restore or a recovery, to the extent that this device has copies.
- */
+/** The messages that the server lost in a restore or recovery, and that this device still has. */
 export interface LostHistory {
   /** The time of the backup, in ms since 1970; undefined if no backup was restored. */
   readonly restoredToMs: number | undefined
@@ -285,12 +289,12 @@ export type PollingMode = 'fallback' | 'always' | 'never'
  */
 export type Credentials =
   | {
-      /** Also selects the store in browsers. */
+      /** The user name. In browsers, it also selects the store. */
       readonly user: string
       readonly password?: string | undefined
-      /** What the entry point accepts instead of a password, such as a JWT. */
+      /** An alternative to a password that the entry point accepts, such as a JWT. */
       readonly credential?: TokenSource | undefined
-      /** Continues a sign-in that has begun with `Onboarding`. */
+      /** The renewal secret of a sign-in that was started with `Onboarding`. */
       readonly renewal?: string | undefined
       /**
        * The name shown in the user's device list, at most 64 characters. Default: browser and
@@ -387,7 +391,7 @@ export type HttpSender = (
   readonly retryAfter?: string | null
 }>
 
-/** Options of a request to the entry point. `timeoutMs`: of each attempt, default 10 s. */
+/** Options of a request to the entry point. `timeoutMs` applies per attempt (default 10 s). */
 export interface RequestOptions extends CallOptions {
   /** Undefined values are omitted. */
   readonly query?: Readonly<Record<string, string | number | boolean | undefined>> | undefined
@@ -558,7 +562,10 @@ export interface BasicClient extends ConversationCalls, EntryClient, AsyncDispos
     options?: CallOptions
   ): AsyncIterableIterator<DraftResult>
 
-  /** Discards a waiting or failed message, even one from an earlier run. False if there is none. */
+  /**
+   * Discards a waiting or failed message, even one from an earlier run. Returns false if no such
+   * message exists.
+   */
   discard(clientMsgId: number): boolean
 
   /**

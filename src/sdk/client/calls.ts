@@ -24,9 +24,9 @@ interface OpenCall {
   readonly deadlineAtMs: number
   /** Earliest time of the next attempt after a refusal. */
   retryAtMs: number
-  /** An earlier attempt at this group change may have taken effect. */
+  /** Whether an earlier attempt at this group change may have taken effect. */
   isInDoubt?: boolean
-  /** The call was added while the client was connected. */
+  /** Whether the call was added while the client was connected. */
   readonly wasSent: boolean
   readonly onDone: (result: never) => void
 }
@@ -64,7 +64,7 @@ export class Calls {
     if (kind === `${this.#calls.get(sequence)?.request.kind}_OK`) this.done(sequence, payload)
   }
 
-  /** A response, or the error that ends the call. Unknown sequences have no effect. */
+  /** Completes a call with its response or error. Unknown sequence numbers are ignored. */
   done(sequence: number, result: unknown): void {
     const call = this.#calls.get(sequence)
     if (call === undefined) return
@@ -76,7 +76,7 @@ export class Calls {
     const call = this.#calls.get(sequence)
     if (call === undefined) return
     if (call.request.kind === 'GROUP_CHANGE' && errorCodes[error.code].retry) {
-      // The application cannot retry the change under the same id.
+      // Retry here, because the application cannot retry the change under the same id.
       call.isInDoubt ||= error.outcome === 'unknown'
       if (call.isInDoubt) {
         call.retryAtMs = nowMs + Math.max(retryAfterMs, doubtRetryMs)

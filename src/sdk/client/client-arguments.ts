@@ -120,7 +120,7 @@ const sendFields = fields({
 const noOptions = sendFields({}, 'send.options')
 
 /**
- * The checked arguments of `send`. Also throws BAD_PACKET when the body of a text message is not
+ * Validates the arguments of `send`. Also throws BAD_PACKET when the body of a text message is not
  * valid UTF-8.
  * @param uid the uid of the sender.
  */
@@ -132,7 +132,7 @@ export function sendArguments(uid: string, to: unknown, body: unknown, options: 
   return { key, signal, timeoutMs, session, type: encoded.type, body: encoded.body }
 }
 
-/** The session of a `ConversationId` for the user `uid`. Throws BAD_SESSION, BAD_UID … */
+/** Resolves a `ConversationId` to a session id for `uid`. Throws BAD_SESSION, BAD_UID … */
 export function sessionOf(uid: string, id: unknown, name: string): string {
   if (typeof id === 'string') return rules.session(id, name)
   const { to, group, session } = (id ?? {}) as Readonly<Record<string, unknown>>
@@ -168,7 +168,7 @@ export const conversationRange = fields({
   after: optional(text(hardLimits.sessionBytes + 20), '')
 })
 
-/** The checked range of `history`. `before` is infinite for the newest messages. */
+/** Validates the range of `history`. `before` is infinite for the newest messages. */
 export function historyRange(range: unknown) {
   const { newest, before, from, sinceMs, limit: count } = rangeFields(range, 'history.range')
   if ([newest, before, from, sinceMs].filter(given => given !== undefined).length > 1) {
@@ -181,7 +181,7 @@ export function historyRange(range: unknown) {
 
 export const watchedUsers = rules.list(rules.uid, 0, hardLimits.watchedUsers)
 
-/** The arguments of `sendSignal`. Throws INVALID_ARGUMENT, BAD_SESSION. */
+/** Validates the arguments of `sendSignal`. Throws INVALID_ARGUMENT, BAD_SESSION. */
 export function signalArguments(uid: string, to: unknown, name: unknown): PayloadOf<'SIGNAL'> {
   return {
     uid,

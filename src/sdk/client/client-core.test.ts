@@ -293,7 +293,7 @@ describe('staying connected', () => {
     expect(harness.states.at(-1)).toEqual(['kicked', 'KICKED'])
     expect(harness.dialed).toHaveLength(1)
     expect(ends).toHaveLength(2)
-    // The message was in transit: it may be stored, and ends with the reason.
+    // The message was in flight and may have been stored, so it is cancelled with a reason.
     expect(ends[0]).toMatchObject({ code: 'CANCELLED', facts: { reason: 'KICKED' } })
     expect(ends[1]).toMatchObject({ code: 'KICKED' })
   })
@@ -399,7 +399,7 @@ describe('with a gateway that loses, duplicates and reorders messages, and crash
           else harness.pass(event.ms)
           expect(harness.got).toEqual(Array.from({ length: harness.got.length }, (_, i) => i + 1))
         }
-        // Two minutes without faults: at least one heartbeat.
+        // Run for two minutes without faults, which covers at least one heartbeat.
         for (let i = 0; i < 1_200; i++) {
           harness.pass(100)
           served(3)

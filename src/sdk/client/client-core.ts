@@ -17,7 +17,7 @@ import type { Outbox, Outgoing } from './sending/outbox.ts'
 const sdkVersion = '1'
 const connectTimeoutMs = 8_000
 const queuedMaxMs = 120_000
-/** An older attempt may wait for a network that is gone. */
+/** How long an attempt counts as fresh. Older attempts may be stuck on a network that is gone. */
 const freshAttemptMs = 1_000
 const redirectsAtOnce = 3
 const acksPerPacket = 1_000
@@ -26,7 +26,10 @@ const acksPerPacket = 1_000
  * sent. The gateway retransmits them after a second.
  */
 const ackDelayMs = 200
-/** Groups have no receipts, and acknowledgements are most of the cost of a large one. */
+/**
+ * The longer delay for groups, which have no receipts. Acknowledgements account for most of the
+ * cost of a large group.
+ */
 export const groupAckDelayMs = 500
 const maxCalls = 1_000
 /** After this much silence, a foreground device pings its gateway. */
@@ -65,15 +68,15 @@ export class ClientCore {
   #sequence = 0
   #ticksRarely = false
   #isVisible = false
-  /** The start of the next attempt for each need, in the `waiting` state. */
+  /** In the `waiting` state, when the next attempt starts, for each `Need`. */
   #attemptAtMs: Record<Need, number> | undefined
-  /** The current attempt waits in its gateway's queue. `idle`: HURRY would shorten that. */
+  /** Set while the attempt is queued at its gateway. If `idle`, HURRY would shorten the wait. */
   #queuedAs: 'idle' | 'urgent' | undefined
   /** Whether the CONNECT of the current attempt was urgent. */
   #wasUrgent = false
-  /** When the connection's silence is checked, if the device is visible. */
+  /** When to check next whether the connection has gone silent, if the device is visible. */
   #silentAtMs = 0
-  /** When received messages are acknowledged. */
+  /** When the next acknowledgement of received messages is due. */
   #ackAtMs = Number.POSITIVE_INFINITY
   /**
    * Deadline of the current state: when a connection attempt or a graceful disconnect times out.
@@ -190,10 +193,7 @@ export class ClientCore {
     this.#calls.tick(now, this.#state === 'connected')
   }
 
-  /**
-   * The application was suspended or the network has changed: the connection may have been lost
-   * without notice.
-   */
+  /** Call after a suspension or a network change, which may have silently broken the connection. */
   wake(): void {
     const nowMs = this.#env.nowMs()
     if (this.#state === 'connected') this.#catchUp.probe(nowMs)
@@ -221,7 +221,7 @@ export class ClientCore {
     this.#catchUp.shownChanged()
   }
 
-  /** @param rarely `tick` is called only once a minute. */
+  /** @param rarely whether `tick` is called only once a minute. */
   ticksRarely(rarely: boolean): void {
     this.#ticksRarely = rarely
     this.#catchUp.ticksRarely(this.#env.nowMs(), rarely)
@@ -234,7 +234,7 @@ export class ClientCore {
 
   #need(): Need {
     if (this.#outbox.queued + this.#outbox.unacked + this.#calls.size > 0) return 'sending'
-    // A program waits for its first connection.
+    // The first connection is never idle, because the application is waiting for it.
     return this.#isVisible || !this.#wasConnected ? 'visible' : 'idle'
   }
 
@@ -310,7 +310,7 @@ export class ClientCore {
         this.#inbox.highWaterMark.pushed(received.payload)
         this.#catchUp.pushed(now, this.#inbox.acceptAll(received.payload.pages))
         // The next tick may be a minute away, and the sender waits for the receipt. With long
-        // polling, the next poll carries it, which saves a request.
+        // polling, the next poll carries the acknowledgement, which saves a request.
         if (this.#ticksRarely || this.#link?.isPolling) this.#acknowledge()
         break
       case 'PONG':
@@ -434,7 +434,7 @@ export class ClientCore {
     if (this.#state === 'connected') this.#dueAtMs = this.#env.nowMs() + delayMs
   }
 
-  /** The attempt has failed or the connection has closed. */
+  /** Handles a failed attempt or a closed connection. */
   #onConnectionLost(error: RingsetError): void {
     this.#dropConnection()
     if (this.#hasFinalState()) return
@@ -488,7 +488,7 @@ export class ClientCore {
     if (cursors.length > 0) this.#link?.send(packet('PUSH_ACK', { cursors }))
   }
 
-  /** Sends a request from this client. Returns its sequence, 0 when it was dropped. */
+  /** Sends a request. Returns its sequence number, or 0 if the request was dropped. */
   #sendRequest(request: Packet): number {
     const sequence = ++this.#sequence
     request.bootId = this.#bootId

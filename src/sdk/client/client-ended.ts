@@ -1,15 +1,15 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
 
 /**
- * The result of a request that was not sent, or definitely had no effect, when its client ended
- * with `error`.
+ * Returns the error for a request that was unsent, or definitely had no effect, when its client
+ * closed with `error`.
  */
 export function notSent(error: RingsetError): RingsetError {
   if (error.outcome === 'not-done') return error
   return new RingsetError('CLIENT_CLOSED', error.message, { reason: error.code }, error)
 }
 
-/** The error of `connect` after its timeout. */
+/** Returns the error with which `connect` rejects when it times out. */
 export function connectTimeout(last: RingsetError | undefined): RingsetError {
   // Errors with a `url` come from the entry point: no gateway was tried.
   if (last?.code === 'NO_ENTRY_POINT' || last?.facts.url !== undefined) return last
@@ -17,7 +17,7 @@ export function connectTimeout(last: RingsetError | undefined): RingsetError {
   return new RingsetError('NO_GATEWAY', `could not connect: ${reason}`, {}, last)
 }
 
-/** The error of a call whose `signal` was aborted. */
+/** Returns the error for a call whose `signal` was aborted. */
 export function aborted(signal: AbortSignal): RingsetError {
   return new RingsetError('CANCELLED', 'the call was aborted', {}, signal.reason)
 }

@@ -68,14 +68,14 @@ const eventsOfMessages = [
   'gap',
   'conversation'
 ]
-/** A summary causes notifications for at most this many replies of one thread, the newest ones. */
+/** The maximum notifications per thread that a summary triggers. The newest replies are used. */
 const notifiedReplies = 20
 const eventName = oneOf(Object.keys(names))
 const listenerRule = callable<(value: never) => unknown>()
 
 /**
- * Adds a listener of the application and returns a function that removes it. Throws
- * INVALID_ARGUMENT, including for an unknown event: its listener would never be called.
+ * Adds an application listener and returns a function that removes it. Throws INVALID_ARGUMENT,
+ * including for an unknown event: its listener would never be called.
  */
 export function listen(
   sources: EventSources,
@@ -129,7 +129,7 @@ export function dispatch(sources: EventSources, session: string, message: Messag
   if (events.hasListener('notify')) notifyOf(sources, session, message)
 }
 
-/** The replies in followed threads are read for their notifications. */
+/** Handles a summary, and fetches the skipped replies in followed threads to notify of them. */
 function skipped(sources: EventSources, session: string, message: Message, summary: Summary): void {
   const { events, threads, call } = sources
   const { clientMsgId: after, msgid: last } = message

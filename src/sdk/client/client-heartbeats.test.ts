@@ -37,7 +37,7 @@ describe('heartbeats', () => {
         }
       }
     }
-    // From 100 to 400 s, the mean falls from 16 to 6 in ten seconds.
+    // Between 100 and 400 s, the mean falls from 16 to 6 pings per ten seconds.
     const counts = Array.from({ length: 30 }, (_, i) => pingsByTens.get(10 + i) ?? 0)
     expect(Math.max(...counts)).toBeLessThan(30)
     expect(counts.filter(count => count === 0).length).toBeLessThan(2)

@@ -55,7 +55,7 @@ describe.each(platforms)('a client with a store in %s', platform => {
     await first.send({ to: 'bob' }, 'old')
     await first.close()
     await store.clear()
-    // What a reconnect writes.
+    // Simulate the write that a reconnect makes.
     await store.save(new Map([['connSeq', '5']]))
     const second = make({ store, startAt: 'newest' })
     const got: string[] = []

@@ -495,7 +495,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
     if (this.#device.starting && !this.#closeError) await waitFor(this.#start.done, options)
   }
 
-  /** @param reason for the application; undefined after its own call of `forget`. */
+  /** @param reason the error to report; undefined if the application called `forget` itself. */
   async #signOut(reason?: RingsetError): Promise<void> {
     void this.#receiver.close(reason)
     this.#store.erase()
@@ -661,7 +661,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
   }
 
   #setStatus(state: api.ConnectionState, error: RingsetError | undefined): void {
-    // Between two attempts, the error of the last one remains.
+    // Keep the previous attempt's error until the next attempt.
     if (state === this.#status.state && error === undefined) return
     this.#status = { state, error, replacedBy: replacedBy(error) }
     if (state === 'closed') {
@@ -676,7 +676,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
     this.#events.emit('state', this.#status)
   }
 
-  /** @param reason for the application; undefined after `close`. */
+  /** @param reason the error to report; undefined if the application called `close` itself. */
   #end(error: RingsetError, reason?: RingsetError): void {
     this.#closeError ??= error
     this.#sender.end(error, error.code !== 'SIGNED_OUT')

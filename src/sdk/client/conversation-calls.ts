@@ -170,7 +170,7 @@ export abstract class ConversationClient implements ConversationCalls {
     const { call } = this.parts
     const session = sessionOf(this.uid, to, 'pinned.to')
     const { msgids, messages } = await call('PINS', { uid: this.uid, session }, options)
-    // Large messages do not fit into one response.
+    // Fetch the rest individually, because large messages may not all fit in one response.
     for (const from of msgids.filter(msgid => !messages.some(message => message.msgid === msgid))) {
       const [found] = (await call('HISTORY', { session, from, limit: 1 }, options)).messages
       if (found?.msgid === from) messages.push(found)
@@ -224,7 +224,7 @@ export abstract class ConversationClient implements ConversationCalls {
     await this.#readThreads('', options)
   }
 
-  /** @param session empty for all. */
+  /** @param session the session to process, or an empty string for all sessions. */
   async #readThreads(session: string, options: CallOptions): Promise<void> {
     const { threads } = await this.parts.call('THREADS', { uid: this.uid, session }, options)
     await inBatches(

@@ -4,8 +4,8 @@ import type { DeviceClass } from '@ringset/core/protocol/device-class.ts'
 import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
 
 /**
- * `waiting`: for the next attempt · `kicked`, `failed`, `closed`: final. `failed`: another attempt
- * with the same options cannot succeed.
+ * `waiting` means waiting for the next attempt. `kicked`, `failed` and `closed` are final. `failed`
+ * means that another attempt with the same options cannot succeed.
  */
 export type ClientState = 'connecting' | 'connected' | 'waiting' | 'kicked' | 'failed' | 'closed'
 
@@ -19,7 +19,7 @@ export interface ClientLink {
   readonly relay?: string
   /** Whether the connection uses HTTP long polling. */
   readonly isPolling?: boolean
-  /** False when the packet was dropped. */
+  /** Returns false if the packet was dropped. */
   send(packet: Packet): boolean
   close(): void
 }
@@ -27,7 +27,7 @@ export interface ClientLink {
 export interface DialEvents {
   onOpen(link: ClientLink): void
   onPacket(packet: Packet): void
-  /** The attempt failed or the connection ended. No calls follow. */
+  /** Called when the attempt fails or the connection closes. No further events follow. */
   onClose(error: RingsetError | undefined): void
 }
 
@@ -39,11 +39,11 @@ export interface CoreEnv extends Clock {
   dial(address: string, events: DialEvents): void
   /**
    * Fetches a connect token. May call `done` synchronously.
-   * @param newer the last token was refused or expires soon.
+   * @param newer true if the last token was refused or expires soon.
    */
   token(done: (token: string | RingsetError) => void, newer: boolean): void
   onState(state: ClientState, error: RingsetError | undefined): void
-  /** A packet that is not part of connecting, sending or receiving messages. */
+  /** Called for a packet that is not part of connecting, sending or receiving messages. */
   onNotice?(packet: Packet): void
   /**
    * Asks for one `tick` after this long, while ticks are rare. Browsers do not delay a timer that
@@ -51,8 +51,8 @@ export interface CoreEnv extends Clock {
    */
   tickIn?(delayMs: number): void
   /**
-   * Read states may have changed without a notice, and must be reread: at the first connection, and
-   * when the set does not know the changes since the device's position.
+   * Called when read states may have changed without a notice, and must be reread: at the first
+   * connection, and when the set does not know the changes since the device's position.
    */
   onChangesUnknown?(): void
   readonly onStarted?: Start['onStarted']
@@ -82,9 +82,9 @@ export interface Start {
 export interface CoreOptions {
   readonly deviceId: string
   readonly class: DeviceClass
-  /** Sequence of the connection before this run; 0 if none. */
+  /** The sequence number of the previous run's last connection, or 0. */
   readonly connSeq: number
-  /** Whether a new token may be fetched after a rejected one. */
+  /** Whether a new token may be fetched after a token is rejected. */
   readonly freshTokens: boolean
   /**
    * Whether the client can wait in the sign-in queue. It is false if the owner gives up after a few

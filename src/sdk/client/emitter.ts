@@ -16,7 +16,7 @@ export class Emitter<Events extends object> {
   on<E extends keyof Events>(event: E, listener: (value: Events[E]) => unknown): () => void {
     const listeners = this.#listeners.get(event) ?? new Set()
     this.#listeners.set(event, listeners)
-    // The same function may listen more than once.
+    // Wrap the listener, because the same function may be registered more than once.
     const entry = { call: listener }
     listeners.add(entry)
     return () => listeners.delete(entry)

@@ -6,9 +6,9 @@ import type { NotifyLevel } from '@ringset/core/protocol/push/notify-level.ts'
 export interface Reaction {
   readonly emoji: string
   readonly count: number
-  /** This user is one of them. */
+  /** Whether this user has reacted with the emoji. */
   readonly own: boolean
-  /** At most three of them. `reactors` returns all. */
+  /** Up to three of the users who reacted. Call `reactors` for the full list. */
   readonly uids: readonly string[]
 }
 
@@ -16,15 +16,18 @@ export interface Reaction {
 export interface ConversationSettings {
   /** The level that the user has chosen. `Conversation.notify` is the one in effect. */
   readonly notify: NotifyLevel | 'default'
-  /** `notify` is `mentions` or `nothing`. True sets `mentions`, and false `default`. */
+  /**
+   * Whether `notify` is `mentions` or `nothing`. Setting it to true selects `mentions`, and false
+   * selects `default`.
+   */
   readonly muted: boolean
-  /** Applications list the conversation first. */
+  /** If true, applications list the conversation first. */
   readonly pinned: boolean
-  /** Applications list the conversation separately. */
+  /** If true, applications list the conversation separately. */
   readonly archived: boolean
-  /** Applications show the conversation as unread. `markRead` resets it. */
+  /** If true, applications show the conversation as unread. `markRead` resets it. */
   readonly markedUnread: boolean
-  /** The user does not see the messages up to this msgid any more; 0 for none. */
+  /** Messages up to this msgid are hidden from the user. It is 0 if nothing was cleared. */
   readonly clearedTo: number
 }
 
@@ -47,7 +50,7 @@ export interface Message {
   /** The sender's uid and device. */
   readonly from: string
   readonly deviceId: string
-  /** The sender's id of the message, as in `OutgoingMessage`. */
+  /** The id that the sender assigned to the message, as in `OutgoingMessage`. */
   readonly clientMsgId: number
   readonly type: MessageType
   readonly body: Uint8Array
@@ -65,7 +68,8 @@ export interface Message {
    */
   readonly isReminder?: boolean | undefined
   /**
-   * The message was scheduled, or has waited in an outbox. It marks nothing as read for its sender.
+   * True if the message was scheduled or waited in an outbox. Such a message does not advance its
+   * sender's read cursor.
    */
   readonly isDeferred?: boolean | undefined
   /** Set on messages imported from another system. A program should not reply to such a message. */
@@ -84,7 +88,7 @@ export interface Message {
   readonly editedAtMs: number | undefined
   /** A recalled message has empty text. */
   readonly recalled: boolean
-  /** The sender or an admin; empty for a back end without a user. */
+  /** Who recalled the message: the sender or an admin. Empty for a back end acting as no user. */
   readonly recalledBy: string | undefined
   readonly reactions: readonly Reaction[]
   readonly pinned: boolean
@@ -106,7 +110,10 @@ export interface FollowedThread {
   readonly latest: number
   readonly atMs: number
   readonly readTo: number
-  /** The replies above `readTo` that were not read in the main timeline, and their mentions. */
+  /**
+   * The number of replies after `readTo` that were not read in the main timeline, and how many of
+   * them mention the user.
+   */
   readonly unread: number
   readonly mentions: number
   /** The portions of those two counts that are also included in the conversation's counts. */
@@ -122,14 +129,14 @@ export interface MentionPage {
 }
 
 export interface SearchRange {
-  /** Default: all conversations of the user. */
+  /** The conversation to search. Defaults to all of the user's conversations. */
   readonly in?: ConversationId | undefined
   /**
    * Up to 1,000 names of open groups, as `Team.groups` lists them. Each is searched too, if the
    * user may read it without joining (`GroupSettings.reading`).
    */
   readonly openGroups?: readonly string[] | undefined
-  /** Only messages from this uid. With it or with `hasFiles`, the words may be empty. */
+  /** Only messages from this uid. If this or `hasFiles` is set, the words may be empty. */
   readonly from?: string | undefined
   /** Only messages with files. */
   readonly hasFiles?: boolean | undefined
@@ -139,22 +146,24 @@ export interface SearchRange {
   readonly beforeMs?: number | undefined
   /** 1 to 100; default 20. */
   readonly limit?: number | undefined
-  /** `next` of the previous page. */
+  /** The `next` cursor from the previous page. */
   readonly after?: string | undefined
 }
 
 export interface SearchPage {
-  /** Newest first. A search of a long history may return fewer than `limit`, and `next`. */
+  /**
+   * The matches, newest first. A long history may yield fewer than `limit` even if `next` is set.
+   */
   readonly messages: readonly Message[]
   /** The cursor for the next page; undefined on the last page. */
   readonly next: string | undefined
-  /** The archive or the home of an open group was not available, so messages may be missing. */
+  /** True if the archive or an open group's home set was unavailable, so matches may be missing. */
   readonly partial: boolean
 }
 
 /** A message that the application must process. */
 export interface Delivery extends Message {
-  /** 1, or higher after the listener has failed on the message. */
+  /** The delivery attempt. It starts at 1 and increases when the listener fails on the message. */
   readonly attempt: number
 }
 
@@ -185,7 +194,7 @@ export interface OutgoingMessage {
   readonly atMs: number
 }
 
-/** `waiting`: for a connection or for the acknowledgement. */
+/** An outgoing message's status. A `waiting` message needs a connection or an acknowledgement. */
 export interface OutgoingStatus {
   readonly message: OutgoingMessage
   readonly state: 'waiting' | 'sent' | 'failed'
@@ -197,7 +206,7 @@ export interface OutgoingStatus {
 export interface Sent {
   readonly session: string
   readonly msgid: number
-  /** An earlier attempt had already succeeded. */
+  /** True if an earlier attempt had already succeeded. */
   readonly duplicate: boolean
   /** What was stored instead of the given content, if a hook of the cluster has changed it. */
   readonly rewritten?: Content
@@ -207,9 +216,9 @@ export interface Sent {
 
 /** Options of every call that waits for the cluster. */
 export interface CallOptions {
-  /** Rejects the call with CANCELLED. */
+  /** Aborting this signal rejects the call with CANCELLED. */
   readonly signal?: AbortSignal | undefined
-  /** Rejects the call with TIMEOUT. */
+  /** The call rejects with TIMEOUT after this many milliseconds. */
   readonly timeoutMs?: number | undefined
 }
 
@@ -236,7 +245,7 @@ export type ConversationId = Recipient | string
 /** An edit, a recall, a reaction or a pin. It does not count as an unread message. */
 export type MessageUpdate = {
   readonly session: string
-  /** Its own position in the session. */
+  /** The update's own position in the session. */
   readonly msgid: number
   /** The msgid of the message that it changes. */
   readonly target: number
@@ -254,7 +263,10 @@ export type MessageUpdate = {
 
 /** When messages expire. 0 means no limit. */
 export interface RetentionPolicy {
-  /** 0, or at least 1,000. A message may stay up to 10% longer, but by no more than an hour. */
+  /**
+   * The maximum message age: 0, or at least 1,000. A message may stay up to 10% longer, but by no
+   * more than an hour.
+   */
   readonly maxAgeMs: number
   /** This many of the newest messages are kept, and sometimes up to 25% more. */
   readonly maxCount: number
@@ -283,7 +295,7 @@ export interface Disappearance {
   readonly last: number
 }
 
-/** The size of a user's messages on the routers. `quotaBytes` 0: there is no limit. */
+/** The size of a user's messages on the routers. A `quotaBytes` of 0 means no limit. */
 export interface StorageUsage {
   readonly usedBytes: number
   readonly quotaBytes: number

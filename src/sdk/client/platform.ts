@@ -4,33 +4,33 @@ import type { Fetch, PollingMode } from './api.ts'
 import type { DialEvents, Route } from './core-env.ts'
 import type { ClientStore, StoredValues } from './store/store.ts'
 
-/** What differs between Node and browsers. */
+/** The behaviour that differs between Node and browsers. */
 export interface Platform {
   /** Defaults of the options with the same names. */
   readonly class: DeviceClass
   readonly startAt: 'oldest' | 'newest'
   readonly keepUnsent: boolean
   readonly log: Log
-  /** The entry point for a client without any address. */
+  /** The default entry point, used if the client is given no address. */
   readonly entry: string | undefined
-  /** The base of a relative `entry`. */
+  /** The base URL for resolving a relative `entry`. */
   readonly pageUrl: string | undefined
-  /** Schemes of the gateway addresses that it can connect to. */
+  /** The gateway address schemes that this platform supports. */
   readonly schemes: readonly string[]
   /** Selects among the gateway addresses from an entry point. Default: `preferringTcp`. */
   readonly selectAddresses?: (addresses: readonly string[]) => readonly string[]
   /** The function that sends HTTP requests. Default: the standard `fetch`. */
   readonly fetch?: Fetch
-  /** The form of an address, for error messages. */
+  /** A description of the address format, for error messages. */
   readonly addressForm: string
-  /** Throws for an address of another form. */
+  /** Throws if the address does not have that format. */
   checkAddress(address: string): void
   /**
-   * The connections and the store of one client.
-   * @param store option of the application.
-   * @param user identifies the user and the cluster.
-   * @param onSignOut called when the user has signed out in another tab.
-   * @param polling option of the application.
+   * Opens the network and the store for one client.
+   * @param store the application's `store` option.
+   * @param user a name that identifies the user and the cluster.
+   * @param onSignOut called when the user signs out in another tab.
+   * @param polling the application's `polling` option.
    */
   open(
     store: string | false | ClientStore | undefined,
@@ -58,13 +58,13 @@ export interface DeviceEnv {
 
 /** Events that a platform reports to a client. */
 export interface NetworkEvents {
-  /** The connection may have been lost without notice. */
+  /** Called when the connection may have been dropped silently. */
   wake(): void
-  /** @param rarely timers run only once a minute. */
+  /** @param rarely whether timers run only once a minute. */
   ticksRarely(rarely: boolean): void
   /** Sets whether the application is in the foreground. The default is false. */
   setVisible(isVisible: boolean): void
-  /** The unsent messages of another client of the same user, which has ended. */
+  /** Takes over the unsent messages of a closed client that belonged to the same user. */
   adopt(values: StoredValues): void
 }
 
@@ -75,6 +75,6 @@ export interface Network {
   /** Connects to the first of several routes that responds. */
   dial(routes: readonly Route[], events: DialEvents): void
   start(events: NetworkEvents): void
-  /** Idempotent. */
+  /** Closes the connections. It is safe to call more than once. */
   close(): void
 }

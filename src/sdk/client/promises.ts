@@ -13,19 +13,22 @@ export function withTimeout<T>(
   })
 }
 
-/** Any value that `await` would wait for, such as promises of other libraries. */
+/** Whether `await` would wait for a value, such as another library's promise. */
 export function isThenable(value: unknown): value is PromiseLike<unknown> {
   try {
     return typeof (value as { then?: unknown } | null | undefined)?.then === 'function'
   } catch {
-    // `await` rejects with the exception of the getter.
+    // The `then` getter threw, and `await` will reject with that exception.
     return true
   }
 }
 
 type OnAbort = (error: RingsetError) => void
 
-/** Thousands of calls may share a signal. A listener for each is slow, and makes Node warn. */
+/**
+ * One shared listener per signal. Thousands of calls may use the same signal, and a listener for
+ * each would be slow and trigger a Node warning.
+ */
 const watches = new WeakMap<AbortSignal, ReturnType<typeof newWatch>>()
 
 /**

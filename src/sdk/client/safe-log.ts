@@ -7,13 +7,13 @@ const everyMs = 1_000
 
 interface Shown {
   atMs: number
-  /** Number of suppressed lines of this name. */
+  /** The number of suppressed lines with this event name. */
   unshown: number
 }
 
 /**
- * The default log of clients: warnings and errors as lines of text, at most one per second and
- * name. Other lines are dropped.
+ * The default log of clients: warnings and errors as lines of text, at most one per second for each
+ * event name. Other lines are dropped.
  */
 export function warningLog(write: (event: string, line: string) => void): Log {
   const shown = new Map<string, Shown>()
@@ -34,8 +34,8 @@ export function warningLog(write: (event: string, line: string) => void): Log {
 }
 
 /**
- * An application's log. Its exceptions and rejections are caught: from a callback of a socket or a
- * timer, they would crash the process.
+ * Wraps an application's log to catch its exceptions and rejections, which would crash the process
+ * if thrown from a socket or timer callback.
  */
 export function safeLog(log: Log): Log {
   const guarded =
@@ -59,9 +59,6 @@ export function safeLog(log: Log): Log {
   }
 }
 
-/**
- * The application's log. Its exceptions are caught: thrown from a callback of a socket or a timer,
- * they would crash the process.
- */
+/** Validates the application's log, and wraps it with `safeLog`. */
 export const logRule: Rule<Log> = (value, name) =>
   safeLog(instance<Log>('debug', 'info', 'warn', 'error')(value, name))

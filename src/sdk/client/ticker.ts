@@ -1,4 +1,4 @@
-/** An object that needs regular calls. */
+/** An object that needs periodic ticks. */
 export interface Ticking {
   /** @param nowMs `performance.now()` at the start of the round. */
   tick(nowMs: number): void
@@ -33,7 +33,7 @@ class Ticker {
   }
 }
 
-/** Heartbeats, acknowledgements, retries and reconnects of all messenger clients. */
+/** Drives the heartbeats, acknowledgements, retries and reconnects of all messenger clients. */
 export const clientTicker = new Ticker(100)
-/** Deadlines and retries of all `LogicClient` instances. */
+/** Drives the deadlines and retries of all `LogicClient` instances. */
 export const routeTicker = new Ticker(10)

@@ -13,7 +13,10 @@ export type AppendResult =
 
 /** The options of `appendAll`. `timeoutMs` applies to each message. */
 export interface AppendAllOptions extends CallOptions {
-  /** Keeps sending after a failed message, whose replay is then stored after later ones. */
+  /**
+   * If true, sending continues after a message fails. If you resend the failed message, it is
+   * stored after the messages that followed it.
+   */
   readonly continueOnError?: boolean | undefined
 }
 
@@ -31,7 +34,7 @@ type OnFailure = (error: unknown) => void
  * A router stores a message only after the predecessor that it references. So nothing overtakes a
  * failed message, provided that its successors are aborted before they are resent without that
  * reference.
- * @param append must therefore call `onFailure` synchronously.
+ * @param append sends one message. For the reason above, it must call `onFailure` synchronously.
  */
 export function appendStream(
   messages: Source<AppendOptions>,
@@ -50,7 +53,7 @@ export function appendStream(
     try {
       return { message, sent: await append(message, { signal, timeoutMs }, onFailure) }
     } catch (error) {
-      // It may have failed before it made a request.
+      // The call may have failed before sending any request.
       onFailure?.(error)
       return { message, error: error as RingsetError }
     }

@@ -23,7 +23,7 @@ const groupFields = rules.fields({
   key: rules.optional(rules.key)
 })
 
-/** The position of the argument with the `CallOptions`. The compiler checks that it is the last. */
+/** The index of each method's `CallOptions` argument. The compiler checks that it comes last. */
 const optionsAt: {
   [M in Method]: Required<Parameters<Group[M]>> extends [...infer Rest, unknown]
     ? Rest['length']

@@ -16,20 +16,24 @@ import { RingsetError } from '@ringset/core/base/errors.ts'
 import { AdaptiveWindow } from '@ringset/core/limits'
 import type { RouteEnv } from '@ringset/core/roles/route'
 
-/** A uid or another name, or a slot. */
+/** What a request is routed by: a name, such as a uid, or a slot number. */
 export type RoutingKey = string | number
 
 /**
- * Starts a request, which must call `done` once. `isServed`: a router has given a final response.
+ * Starts a request, which must call `done` once. `isServed` is true if a router sent a final
+ * response.
  */
 type Start = (done: (isServed: boolean) => void) => void
 
 const waitingMax = 50_000
 const concurrency = { first: 128, min: 16, max: 4_096, increase: 1 / 8, decrease: 1 / 2 }
-/** The limit grows while latency is below this share of the timeout, and shrinks above twice it. */
+/**
+ * The target latency, as a fraction of the timeout. The concurrency limit grows while latency is
+ * below the target, and shrinks when latency exceeds twice the target.
+ */
 const latencyShare = 1 / 8
 
-/** The requests to one set. */
+/** Queues the requests to one set and limits their concurrency. */
 export class Lane {
   /** When the set last served a request. */
   servedAtMs = 0
@@ -108,7 +112,7 @@ export class Lane {
   }
 }
 
-/** A client's lanes. */
+/** Holds a client's request queues, with one lane per set. */
 export class Backlog {
   readonly #env: RouteEnv
   readonly #timeoutMs: number
@@ -120,8 +124,8 @@ export class Backlog {
   }
 
   /**
-   * The lane of a request, and its key there. Needs a table.
-   * @param keys has two keys for a read that either of two sets can answer.
+   * Returns a request's lane and its queue key in that lane. Requires a routing table.
+   * @param keys the routing keys. A read that either of two sets can answer has two keys.
    */
   placeOf(keys: readonly RoutingKey[]): { lane: Lane; key: string } {
     const key = keys.join('\n')

@@ -10,7 +10,7 @@ export type ItemResult<T, Name extends keyof T> =
       readonly [K in Exclude<keyof T, Name>]?: undefined
     })
 
-/** A batch's results, for a caller that needs all of them. Throws the first item's error. */
+/** Unwraps a batch's results. If any item failed, throws the first error. */
 export function allAnswered<R extends { readonly error?: RingsetError | undefined }>(
   results: readonly R[]
 ): Exclude<R, { readonly error: RingsetError }>[] {
@@ -18,11 +18,11 @@ export function allAnswered<R extends { readonly error?: RingsetError | undefine
   return results as never
 }
 
-/** A router answers a request in one turn, so its size is limited. */
+/** The maximum items per request. A router answers each request in a single event loop turn. */
 const requestItemsMax = 250
 
 interface BatchRead<T, Name> {
-  /** The field of a response that has its name. */
+  /** The response field that contains the item's name. */
   readonly field: Name
   keyOf(name: string): string
   read(key: string, names: string[], spansSlots: boolean): Promise<readonly T[]>
@@ -32,7 +32,8 @@ interface BatchRead<T, Name> {
  * Reads many names with few requests to each set, and returns a result for each name, in order.
  *
  * A router refuses a whole request if one of its slots is moving. The names are then grouped again
- * by the newest table, in requests with half as many slots, until the moving slot waits alone.
+ * by the newest table, in requests with half as many slots, until only the request for the moving
+ * slot is left waiting.
  */
 export async function readBatch<Name extends string, T extends Readonly<Record<Name, string>>>(
   call: Call,

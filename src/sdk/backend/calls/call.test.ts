@@ -70,7 +70,7 @@ class World {
     )
   }
 
-  /** Gives all slots from `first` on to s2, and the others to s1. */
+  /** Assigns the slots starting at `first` to s2, and the rest to s1. */
   divide(first: number): void {
     const table = this.view.table!
     const epoch = table.epoch + 1
@@ -108,7 +108,9 @@ class World {
   }
 }
 
-/** The result of a promise that must settle within this virtual time. */
+/**
+ * Advances virtual time and returns the promise's result. The promise must have settled by then.
+ */
 async function within<T>(timeMs: number, promise: Promise<T>): Promise<T> {
   await vi.advanceTimersByTimeAsync(timeMs)
   return await Promise.race([promise, Promise.reject(new Error('still pending'))])

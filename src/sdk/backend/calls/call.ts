@@ -24,7 +24,7 @@ import type { Backlog, RoutingKey } from './backlog.ts'
 
 /** The message of the tracing channel `ringset:logic-client`. */
 export interface TracedCall {
-  /** Such as `append` or `group.dissolve`. */
+  /** The method name, such as `append` or `group.dissolve`. */
   readonly method: string
   /** Set when the call has resolved. */
   readonly result?: unknown
@@ -38,7 +38,10 @@ export interface BackendLink {
   readonly route: RouteClient
   /** Default timeout for a request, including all retries. */
   readonly deadlineMs: number
-  /** Both are unset on a node, whose services are paced by `charge` and report metrics. */
+  /**
+   * `backlog` and `tracing` are unset inside a node, where services are rate-limited by `charge`
+   * and report their own metrics.
+   */
   readonly backlog?: Backlog
   readonly tracing?: TracingChannel<unknown, TracedCall>
   /** Resolves when there is a routing table. */
@@ -56,7 +59,9 @@ type Send<K extends RequestKind> = (options: RequestOptions<K>) => void
 
 /** The maximum number of pending calls. Above it, calls are rejected with OVERLOADED. */
 const maxCalls = 100_000
-/** The route client gets this long to report a timeout itself, because it knows the reason. */
+/**
+ * Extra time for the route client to report a timeout first, since its error includes the cause.
+ */
 const graceMs = 50
 const timerMaxMs = 2 ** 31 - 1
 
@@ -109,18 +114,24 @@ export class Call {
     this.#deadlineAtMs = timeoutMs && performance.now() + timeoutMs
   }
 
-  /** The time remaining for one step of this call. @param sinceMs when the step began. */
+  /**
+   * The time remaining for one step of this call.
+   * @param sinceMs the step's start time.
+   */
   leftMs(sinceMs = performance.now()): number {
     return (this.#deadlineAtMs ?? sinceMs + this.#link.deadlineMs) - performance.now()
   }
 
-  /** The newest routing table. Waits for the first one. */
+  /** Returns the newest routing table, waiting if none has arrived yet. */
   async table(): Promise<TableView> {
     await this.#link.ready(this.leftMs())
     return this.#link.env.table()
   }
 
-  /** Sends a request to the set of `key`. @param spansSlots see `RequestOptions`. */
+  /**
+   * Sends a request to the set that owns `key`.
+   * @param spansSlots see `RequestOptions`.
+   */
   request<K extends RequestKind>(
     key: RoutingKey,
     kind: K,

@@ -6,13 +6,16 @@ import { handlerLimits, isHandlerReason } from '@ringset/core/protocol/handlers/
 export interface HandlerRequest<Data = any> {
   readonly name: string
   readonly uid: string
-  /** The device of this user that has sent the request. The client has chosen the id. */
+  /** The id of the device that sent the request, as chosen by the client. */
   readonly deviceId: string
   /** The id of the user's tenant, if there is one. */
   readonly tenant: string | undefined
   /** Any JSON value that the client has sent. The handler must check it. */
   readonly data: Data
-  /** The idempotency key, if the client has given one. It is unique only with `uid` and `name`. */
+  /**
+   * The idempotency key, if the client has given one. It is unique only in combination with `uid`
+   * and `name`.
+   */
   readonly key: string | undefined
   /** This signal is aborted when the request's deadline has passed. */
   readonly signal: AbortSignal
@@ -53,8 +56,8 @@ export class HandlerError extends Error {
   readonly reason: string
 
   /**
-   * @param reason up to 64 letters, digits, `_`, `-` and `.`, such as `ORDER_SHIPPED`.
-   * @param text the client gets its first 1,000 bytes, or `reason` if it is empty.
+   * @param reason a code such as `ORDER_SHIPPED`: up to 64 letters, digits, `_`, `-` and `.`.
+   * @param text the message for the client, truncated to 1,000 bytes. If empty, `reason` is used.
    */
   constructor(reason: string, text = reason) {
     super(text)
@@ -73,7 +76,7 @@ export class HandlerError extends Error {
 export class TryAgain extends Error {
   readonly afterMs: number
 
-  /** @param afterMs the pause before the next attempt. It is clamped to between 200 and 60,000. */
+  /** @param afterMs the delay before the next attempt, clamped to the range 200 to 60,000. */
   constructor(afterMs = 1_000) {
     super('the handler did not process the request')
     this.name = 'TryAgain'

@@ -159,7 +159,7 @@ export class HandlerHost {
     this.#offerToAll()
   }
 
-  /** A gateway that is down in the table is included, because the arbiters may be down too. */
+  /** Includes gateways that the table lists as down, because the arbiters may be down too. */
   onTable(): void {
     const { env, network } = this.#ports
     const gone = new Set(this.#gateways.keys())
@@ -194,7 +194,7 @@ export class HandlerHost {
 
   /**
    * Records whether the nodes refuse the client.
-   * @param refusal why no node accepts the client, such as a revoked key.
+   * @param refusal the error with which all nodes reject the client, for example for a revoked key.
    */
   onLinksRefused(refusal: RingsetError | undefined): void {
     if (refusal && !this.#areLinksRefused)

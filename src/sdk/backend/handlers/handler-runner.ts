@@ -13,8 +13,8 @@ import { admitJson } from '@ringset/core/protocol/work/json-shape.ts'
 import { type Handler, HandlerError, TryAgain } from './handler-api.ts'
 
 /**
- * The runs of an instance in this process.
- * @param run must not reject.
+ * Creates the tracker for this instance's handler runs.
+ * @param run executes one request. It must never reject.
  */
 export function createRuns(
   concurrency: number,
@@ -58,7 +58,10 @@ export async function runHandler(
   }
 }
 
-/** The result for a refusal. Text over the limit is truncated at a character boundary. */
+/**
+ * Builds the result for a refused request. Text over the limit is truncated at a character
+ * boundary.
+ */
 export function refusalResult(reason: string, text: string): RunResult {
   const buffer = Buffer.alloc(Math.min(Buffer.byteLength(text || reason), handlerLimits.textBytes))
   return { outcome: 'refused', reason, data: buffer.subarray(0, buffer.write(text || reason)) }

@@ -5,7 +5,10 @@ import { EntryApi, passwordTimeoutMs } from '../connection/entry-api.ts'
 /** A device on which the user is signed in. Times are ms since 1970. */
 export interface SignedInDevice {
   readonly id: number
-  /** Such as `Firefox, Windows`. Empty if it is unknown, as for a token issued by a back end. */
+  /**
+   * The device name, such as `Firefox, Windows`. Empty if it is unknown, as for a token issued by a
+   * back end.
+   */
   readonly name: string
   /** IP address of the last use; empty if it is unknown. */
   readonly address: string
@@ -28,13 +31,13 @@ export interface Factor {
 
 export type UserRole = 'none' | 'viewer' | 'administrator'
 
-/** 256 random bits, in hexadecimal digits. */
+/** Returns 256 random bits as a hex string. */
 export function randomSecret(): string {
   const bytes = crypto.getRandomValues(new Uint8Array(32))
   return Array.from(bytes, byte => byte.toString(16).padStart(2, '0')).join('')
 }
 
-/** The devices, the role and the password of a signed-in user. Calls reject like `request`. */
+/** Manages a signed-in user's devices, role and password. Calls reject like `request`. */
 export class Account {
   readonly #client: Pick<EntryClient, 'request'>
   /** Whether a password change received no response. */
@@ -55,8 +58,8 @@ export class Account {
   }
 
   /**
-   * Revokes the renewal secret and tokens, and closes the connections, of a device, or of all
-   * `others`. Resolves with the count. To sign this device out, call `client.forget`.
+   * Signs out one device, or all `others`: revokes their renewal secrets and tokens, and closes
+   * their connections. Resolves with the count. To sign this device out, call `client.forget`.
    */
   async signOut(id: number | 'others', options?: CallOptions): Promise<number> {
     const path = `devices/${encodeURIComponent(id)}`
@@ -108,7 +111,7 @@ export interface InvitedAccount {
   readonly isReset: boolean
   /** The name of the team, if it has one. */
   readonly teamName?: string
-  /** The name of the person who has sent the invitation. Missing if a program has sent it. */
+  /** The name of the person who sent the invitation. Absent if a program sent it. */
   readonly inviter?: string
 }
 
@@ -123,8 +126,8 @@ export class Onboarding {
   readonly #entry: EntryApi
 
   /**
-   * @param entry absolute URLs of entry points.
-   * @param ownFetch replaces the standard `fetch`.
+   * @param entry the absolute URLs of the entry points.
+   * @param ownFetch a replacement for the standard `fetch`.
    */
   constructor(entry: string | readonly string[], ownFetch?: Fetch) {
     this.#entry = new EntryApi(entry, [], undefined, ownFetch)
@@ -132,7 +135,7 @@ export class Onboarding {
 
   /**
    * Looks up an invitation without consuming its link. Rejects with INVITATION_INVALID.
-   * @param code what follows `#invitation=` in the link.
+   * @param code the part of the link after `#invitation=`.
    */
   invitation(code: string, options?: CallOptions): Promise<InvitedAccount> {
     return this.#entry.call('POST', 'invitation', { ...options, body: { code }, idempotent: true })
@@ -155,7 +158,10 @@ export class Onboarding {
     )
   }
 
-  /** Checks what follows `#team=` in a link. Rejects with INVITATION_INVALID. */
+  /**
+   * Validates a team link's code, which is the part after `#team=`. Rejects with
+   * INVITATION_INVALID.
+   */
   teamLink(code: string, options?: CallOptions): Promise<{ prefix: string; teamName?: string }> {
     return this.#entry.call('POST', 'team-link', { ...options, body: { code }, idempotent: true })
   }
@@ -163,7 +169,8 @@ export class Onboarding {
   /**
    * Creates an account with a team link. Pass the new `code` and the password to `accept`
    * immediately. Rejects with INVITATION_INVALID, BAD_UID, ACCOUNT_EXISTS and PASSWORD_WEAK.
-   * @param body `attempt`, from `randomSecret`, lets you retry the call after TIMEOUT.
+   * @param body the account details. Set `attempt` to a `randomSecret` to make the call safe to
+   *   retry after TIMEOUT.
    */
   joinTeam(
     body: Record<'code' | 'user' | 'name' | 'password', string> & { readonly attempt?: string },
@@ -184,8 +191,9 @@ export class Onboarding {
   }
 
   /**
-   * Rejects with SIGN_IN_REFUSED, NOT_ADMITTED, BANNED and UNREACHABLE.
-   * @param response after `decodeURIComponent`.
+   * Completes an OpenID Connect sign-in. Rejects with SIGN_IN_REFUSED, NOT_ADMITTED, BANNED and
+   * UNREACHABLE.
+   * @param response the provider's response, decoded with `decodeURIComponent`.
    */
   finishOidc(secret: string, response: string, options?: CallOptions): Promise<BegunSignIn> {
     // The entry point makes up to three requests to the provider.

@@ -18,7 +18,7 @@ export interface FactorState {
   readonly recoveryCodes: readonly string[]
   /** The setup data for a new authenticator app. Show `uri` as a QR code. */
   readonly totp: { readonly secret: string; readonly uri: string }
-  /** The pages on which the passkeys of the user work. */
+  /** The origins on which the user's passkeys are valid. */
   readonly passkeyOrigins?: readonly string[]
   /** For `parseCreationOptionsFromJSON`. Absent unless the page has HTTPS and a host name. */
   readonly passkeyCreation?: object
@@ -41,8 +41,9 @@ export class SecondFactor {
   #unanswered: 'prove' | 'add' | undefined
 
   /**
-   * @param ticket `facts.ticket` of SECOND_FACTOR_REQUIRED, or from `Account.factorTicket`.
-   * @param ownFetch replaces the standard `fetch`.
+   * @param ticket the `facts.ticket` of a SECOND_FACTOR_REQUIRED error, or the result of
+   *   `Account.factorTicket`.
+   * @param ownFetch a replacement for the standard `fetch`.
    */
   constructor(entry: string | readonly string[], ticket: string, ownFetch?: Fetch) {
     this.#entry = new EntryApi(entry, [], undefined, ownFetch)
@@ -54,8 +55,9 @@ export class SecondFactor {
   }
 
   /**
-   * The result of a `prove` or an `add` whose response was lost; undefined unless one has taken
-   * effect. Both call it themselves. Call it before you ask the user for a passkey again.
+   * Recovers the result of a `prove` or `add` call whose response was lost. Returns undefined if no
+   * such call took effect. Both methods do this automatically, but call it yourself before you ask
+   * the user for a passkey again.
    */
   async recover(options?: CallOptions): Promise<FactorState | undefined> {
     if (this.#unanswered === undefined) return undefined
@@ -89,7 +91,7 @@ export class SecondFactor {
     return this.#spend('add', proof, options)
   }
 
-  /** Rejects with FORBIDDEN for the last factor, if one is required. */
+  /** Removes a factor. Rejects with FORBIDDEN if it is the last factor and a factor is required. */
   remove(id: string, options?: CallOptions): Promise<FactorState> {
     return this.#step('remove', { id }, options)
   }

@@ -10,7 +10,7 @@ export interface StreamedMessage {
   readonly thread?: number | undefined
 }
 
-/** To use it, send a message that begins with `/` and the name. */
+/** A bot's command. To invoke it, send a message that starts with `/` and the command name. */
 export interface SlashCommand {
   /** The uid of the bot that declares it. */
   readonly bot: string
@@ -19,7 +19,7 @@ export interface SlashCommand {
 }
 
 /**
- * The name of the command with which a text begins. A path such as `/etc/hosts` is not a command.
+ * Returns the slash command that a text starts with. A path such as `/etc/hosts` is not a command.
  */
 export function slashCommandIn(text: string): string | undefined {
   return /^\s*\/(\p{L}[^\s/]*)(?:\s|$)/u.exec(text)?.[1]
@@ -32,7 +32,10 @@ export interface IncomingWebhook {
   readonly createdAtMs: number
   /** The creator, or the admin who has taken it over. */
   readonly managedBy?: string
-  /** False while it or its creator is banned, it is not a member, or no admin is active. */
+  /**
+   * False if the webhook or its creator is banned, if the webhook is not a group member, or if no
+   * admin is active.
+   */
   readonly isActive: boolean
 }
 
@@ -50,17 +53,20 @@ export class Bots {
     this.#client = client
   }
 
-  /** The commands of the bots in a conversation. */
+  /** Lists the commands offered by the bots in a conversation. */
   commands(session: string): Promise<SlashCommand[]> {
     return this.#list('commands', { session })
   }
 
-  /** Rejects with FORBIDDEN unless the user is an admin of the group, like the next two. */
+  /** Lists a group's webhooks. All webhook methods reject with FORBIDDEN for non-admins. */
   webhooks(group: string): Promise<IncomingWebhook[]> {
     return this.#list('webhooks', { group })
   }
 
-  /** `url` is a secret that cannot be retrieved later. @param name is shown as the sender. */
+  /**
+   * Creates a webhook. The returned `url` is a secret that cannot be retrieved later.
+   * @param name the sender name shown on the webhook's messages.
+   */
   createWebhook(group: string, name: string): Promise<{ id: string; url: string }> {
     return this.#post('create-webhook', { group, name }, false)
   }
@@ -122,7 +128,7 @@ export class Bots {
   }
 }
 
-/** False if an earlier piece is missing. */
+/** Appends a piece to its stream. Returns false if an earlier piece is missing. */
 function addPiece(streams: Map<string, StreamedMessage>, { from, piece }: Signal): boolean {
   const { id, offset, text, thread } = piece!
   const known = streams.get(id)?.text ?? ''

@@ -21,7 +21,7 @@ export const browserPlatform: Platform = {
     const http = { send: sendByFetch(), placeAt: placeAmongTabs }
     const dial = webSocketDialer(url => new WebSocket(url), http, polling)
     const name = `ringset ${typeof store === 'string' ? store : user}`
-    // Independent of the connection and of the store, so that it reaches every tab.
+    // Sign-outs use their own channel, independent of connection and store, to reach every tab.
     const signOutName = `${name} sign-out`
     const signOuts = openChannel(signOutName)
     signOuts?.addEventListener('message', onSignOut)

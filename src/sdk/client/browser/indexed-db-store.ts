@@ -10,7 +10,7 @@ const openTimeoutMs = 5_000
 export class IndexedDbStore implements ClientStore {
   readonly #name: string
   #database: Promise<IDBDatabase> | undefined
-  /** Another tab has deleted the database. A later write must not create it again. */
+  /** Set when another tab deletes the database, so that a later write does not recreate it. */
   #isDeleted = false
 
   constructor(name: string) {
@@ -49,7 +49,7 @@ export class IndexedDbStore implements ClientStore {
   /** Deletes the database, whose name contains the user's name. Other tabs write nothing more. */
   async destroy(): Promise<void> {
     this.#database ??= this.#open()
-    // The browser refuses all storage.
+    // There is nothing to delete if the browser blocks all storage.
     if (!(await withTimeout(this.#database, openTimeoutMs).catch(() => undefined))) return
     try {
       // The deletion waits for all tabs, so the values are deleted first.
@@ -93,7 +93,7 @@ export class IndexedDbStore implements ClientStore {
           database.close()
           this.#database = undefined
         }
-        // The user has cleared the site's data.
+        // This event fires when the user clears the site's data.
         database.onclose = forget
         database.onversionchange = () => {
           this.#isDeleted = true

@@ -6,10 +6,12 @@ import { openChannel } from './tab-network.ts'
  * a server, and the other sockets are for short requests.
  */
 const waitingMax = 3
-/** The time in which the other tabs answer a new connection. */
+/** How long a new connection waits for the other tabs to answer. */
 const settleMs = 500
 const announceMs = 5_000
-/** A long-polling connection announces itself at least every 25 s. */
+/**
+ * How long a silent connection is remembered. Live ones announce themselves at least every 25 s.
+ */
 const forgetMs = 45_000
 
 interface Announcement {

@@ -1,4 +1,4 @@
-/** A lock that one tab of an origin holds. It passes to the next tab when that one is closed. */
+/** A lock held by one tab per origin. When that tab closes, the next tab acquires it. */
 export class TabLock {
   readonly #name: string
   readonly #onChange: (held: boolean) => void
@@ -17,8 +17,8 @@ export class TabLock {
   }
 
   /**
-   * Resolves when it is known whether this tab holds the lock. Otherwise the tab waits for it.
-   * Rejects if the browser refuses locks, as it does while cookies are blocked.
+   * Resolves when it is known whether this tab holds the lock. If it does not, it queues for the
+   * lock. Rejects if the browser refuses locks, as it does while cookies are blocked.
    */
   start(): Promise<void> {
     return new Promise((known, refused) => {
@@ -66,7 +66,7 @@ export class TabLock {
     })
   }
 
-  /** A lock that this tab held was stolen. Any other request would fail again. */
+  /** Requeues only if the lock was stolen from this tab. Any other request would fail again. */
   #onRequestFailure(): void {
     if (!this.#isHeld) return
     this.#isHeld = false

@@ -44,7 +44,7 @@ const connectionKinds = new Set<KindName>([
 
 /** A tab that does not respond within this time is considered hung. */
 const silentMs = 1_000
-/** Lets the other tabs receive the close reason before one of them connects. */
+/** The delay before the lock is released, so that other tabs see the close reason first. */
 const releaseMs = 100
 const checkTabsMs = 5_000
 
@@ -76,7 +76,7 @@ export class TabNetwork implements Network, Tabs {
   #ownEvents: DialEvents | undefined
   /** Identifies this tab's requests. */
   #bootId = 0
-  // In the tab with the lock:
+  // State used only by the primary tab, which holds the lock.
   #gateway: ClientLink | undefined
   #welcome: Packet<'CONNECTED'> | undefined
   readonly #tabs = new Set<string>()
@@ -89,7 +89,7 @@ export class TabNetwork implements Network, Tabs {
   /** The groups that each tab shows; undefined if the tab is not passive. */
   readonly #shownByTab = new Map<string, readonly string[] | undefined>()
   readonly #rooms = new TabRooms()
-  // In the other tabs:
+  // State used only by the other tabs.
   #silenceTimer: ReturnType<typeof setTimeout> | undefined
 
   /** @param name the name of the store that the tabs share; undefined if none. */
@@ -133,7 +133,7 @@ export class TabNetwork implements Network, Tabs {
   }
 
   async open(): Promise<ReadonlySet<string>> {
-    // A message that two tabs send is stored once.
+    // Treating all tabs as closed is safe: a message sent by two tabs is stored only once.
     if (!this.areOneDevice) return new Set()
     const { held = [] } = await navigator.locks.query()
     const prefix = `${this.#name} `
@@ -203,7 +203,7 @@ export class TabNetwork implements Network, Tabs {
     }, releaseMs)
   }
 
-  /** Sends what a closed tab could not send. */
+  /** Takes over the unsent messages of closed tabs. */
   async #adoptOrphans(events: NetworkEvents): Promise<void> {
     if (!this.primary || this.#tabsToAdopt.size === 0) return
     const open = await this.open()
@@ -230,7 +230,7 @@ export class TabNetwork implements Network, Tabs {
     return true
   }
 
-  /** This tab closes its connection. */
+  /** Closes this tab's connection. */
   #closeOwnConnection(): void {
     this.#ownEvents = undefined
     clearTimeout(this.#silenceTimer)
@@ -248,7 +248,7 @@ export class TabNetwork implements Network, Tabs {
     this.#lock.release()
   }
 
-  /** This tab has lost its connection. */
+  /** Handles the loss of this tab's connection. */
   #onConnectionLost(error: RingsetError = new RingsetError('UNREACHABLE')): void {
     const events = this.#ownEvents
     this.#ownEvents = undefined
@@ -269,7 +269,7 @@ export class TabNetwork implements Network, Tabs {
   }
 
   #onLockChange(held: boolean): void {
-    // Other tabs may still wait for the previous one.
+    // Other tabs may still be waiting for the previous primary tab.
     if (held) {
       this.#post({ to: undefined, closed: { code: 'UNREACHABLE', text: 'closed' } })
       this.#tabsToAdopt.add('previous')
@@ -279,7 +279,7 @@ export class TabNetwork implements Network, Tabs {
     )
   }
 
-  /** A packet from the gateway. */
+  /** Handles a packet from the gateway. */
   #onGatewayPacket(packet: Packet, events: DialEvents): void {
     const { kind, bootId } = packet
     if (kind === 'CONNECTED') this.#welcome = packet
@@ -292,8 +292,8 @@ export class TabNetwork implements Network, Tabs {
   }
 
   /**
-   * The gateway closes this connection, because another one has replaced it. That may be the
-   * connection of a tab that took the lock while this one did not respond.
+   * Handles a KICK, which means that another connection replaced this one. That connection may
+   * belong to a tab that stole the lock while this tab was unresponsive.
    */
   #onKick(packet: Packet, events: DialEvents): void {
     this.#ownEvents = undefined
@@ -303,7 +303,7 @@ export class TabNetwork implements Network, Tabs {
     }, releaseMs)
   }
 
-  /** Another tab has sent a packet or wants to connect. */
+  /** Handles a packet or a connection request from another tab. */
   #onTabRequest({ from, packet, left }: Request): void {
     if (!this.primary) return
     if (left) {
@@ -354,7 +354,7 @@ export class TabNetwork implements Network, Tabs {
     return { ...packet, payload: { uids: [...all].slice(0, hardLimits.watchedUsers) } }
   }
 
-  /** The same for the groups that the tabs show. The connection is passive if all tabs are. */
+  /** Merges the groups shown by all tabs. The connection is passive only if every tab is. */
   #mergeShown(tab: string, packet: Packet): Packet {
     if (packet.kind !== 'PING') return packet
     this.#shownByTab.set(tab, packet.payload.shown)
@@ -374,7 +374,7 @@ export class TabNetwork implements Network, Tabs {
     }, silentMs)
   }
 
-  /** The tab with the connection has sent something. */
+  /** Handles a message from the primary tab. */
   #onTabNotice({ packet, closed }: Notice): void {
     const events = this.#ownEvents
     if (this.primary || events === undefined) return
@@ -397,7 +397,7 @@ function welcomeFor(connect: Packet<'CONNECT'>, welcome: Packet<'CONNECTED'>): P
   return isAffected ? welcome : { ...welcome, payload: { ...welcome.payload, isRolledBack: false } }
 }
 
-/** Undefined if the browser refuses it. Some do while cookies are blocked. */
+/** Returns undefined if the browser refuses the channel, as some do when cookies are blocked. */
 export function openChannel(name: string): BroadcastChannel | undefined {
   try {
     return new BroadcastChannel(name)

@@ -4,7 +4,7 @@ import { type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
 export class TabRooms {
   readonly #tabsByRoom = new Map<string, Set<string>>()
 
-  /** Whether a tab's packet goes to the gateway. */
+  /** Returns whether a tab's packet should be forwarded to the gateway. */
   passes(tab: string, { kind, payload }: Packet): boolean {
     if (kind === 'ROOM_LEAVE') return this.#remove(tab, payload.room)
     if (kind === 'ROOM_JOIN') {
@@ -14,7 +14,7 @@ export class TabRooms {
     return true
   }
 
-  /** The packets for the gateway after a tab was closed. */
+  /** Removes a closed tab, and returns the packets to send to the gateway. */
   closed(tab: string): Packet[] {
     const rooms = [...this.#tabsByRoom.keys()].filter(room => this.#remove(tab, room))
     return rooms.map(room => packet('ROOM_LEAVE', { room }))

@@ -28,7 +28,7 @@ const probeLength = 2_048
 /** Whether a value belongs to the user, and not to one device. */
 const isUserKey = (key: string): boolean =>
   key === signInKey || key === serverKey || key.startsWith(readPrefix)
-/** An unsent message: the id of its tab, and its key. */
+/** Matches the key of an unsent message, capturing the tab id and the message key. */
 const ownedKey = /^tab\/([^/]+)\/(.+)$/
 
 /**
@@ -84,17 +84,17 @@ export class TabStore implements ClientStore {
     await this.#store.save(new Map(selected.map(key => [key, undefined])))
   }
 
-  /** The unsent messages of tabs that were closed. They belong to this tab now. */
+  /** Adopts and returns the unsent messages of closed tabs. */
   async orphans(): Promise<StoredValues> {
     return await this.#adoptMessages(await this.#store.load())
   }
 
-  /** What all tabs have stored; nothing if the database cannot be read. */
+  /** Returns the values stored by all tabs, or an empty map if the database is unreadable. */
   peek(): Promise<StoredValues> {
     return this.#store.load().catch(() => new Map())
   }
 
-  /** The unsent messages of all tabs; none if the database cannot be read. */
+  /** Returns the ids of all tabs' unsent messages, or none if the database is unreadable. */
   async unsentIds(): Promise<number[]> {
     const values = await this.peek()
     const keys = [...values.keys()].flatMap(key => ownedKey.exec(key)?.[2] ?? [])
@@ -120,13 +120,13 @@ export class TabStore implements ClientStore {
     return adopted
   }
 
-  /** A new device finds its start positions only once: waits until the first tab has done this. */
+  /** Waits until the primary tab has found a new device's start positions, which is done once. */
   async #waitForDeviceStart(first: StoredValues): Promise<StoredValues> {
     let values = first
     const untilMs = performance.now() + startTimeoutMs
     const isStarted = (): boolean => Number(values.get('connSeq') ?? 0) > 0
     if (isStarted() || !(await this.#isWritable())) return values
-    // This tab becomes the first one if the other is closed meanwhile.
+    // If the primary tab closes in the meantime, this tab takes over.
     while (!isStarted() && !this.#tabs.primary && performance.now() < untilMs) {
       await pause(startPollMs)
       values = await this.#store.load()
@@ -135,7 +135,7 @@ export class TabStore implements ClientStore {
   }
 
   async #isWritable(): Promise<boolean> {
-    // Browsers compress values.
+    // Use random data, because browsers compress stored values.
     const value = crypto.getRandomValues(new Uint32Array(probeLength / 8)).join('')
     try {
       await this.#store.save(new Map([['probe', value]]))

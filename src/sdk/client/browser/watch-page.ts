@@ -18,7 +18,7 @@ export function watchPage({ wake, ticksRarely, setVisible }: NetworkEvents): () 
   }
   setVisible(page?.visibilityState === 'visible')
   page?.addEventListener('visibilitychange', changed, { signal })
-  // After the browser has frozen the page.
+  // This event fires when the browser unfreezes the page.
   page?.addEventListener('resume', wake, { signal })
   self.addEventListener('pageshow', ({ persisted }) => persisted && wake(), { signal })
   addEventListener('online', wake, { signal })

@@ -20,13 +20,13 @@ export class AddressBook {
 
   /**
    * Begins with the configured addresses.
-   * @param select chooses among the addresses that the entry point assigns.
+   * @param select a function that chooses among the addresses that the entry point assigns.
    */
   constructor(configured: readonly string[], random: Random, select = preferringTcp) {
     this.#select = select
     this.#configuredAddresses = configured
-    // Larger than both lists: with the length of one list as the limit, all clients would start at
-    // the same address of the other.
+    // Use a range larger than both lists. If it were the length of one list, all clients would
+    // start at the same address in the other list.
     this.#startIndex = random.below(2 ** 32)
   }
 
@@ -34,25 +34,25 @@ export class AddressBook {
     return this.#preferredAddresses.length + this.#configuredAddresses.length === 0
   }
 
-  /** All known addresses have failed since the last connection, or there are none. */
+  /** Whether no address is known, or all have failed since the last connection. */
   get isExhausted(): boolean {
     const count = this.#preferredAddresses.length + this.#configuredAddresses.length
     return count === 0 || (this.#failures > 0 && this.#failures % count === 0)
   }
 
-  /** Whether it is known as a gateway of the user's set. */
+  /** Whether the address is a known gateway of the user's set. */
   isPreferred(address: string): boolean {
     return this.#preferredAddresses.includes(address)
   }
 
-  /** Gateways that serve the user now. */
+  /** Records the gateways that currently serve the user. */
   learn(addresses: readonly string[]): void {
     if (addresses.length > 0) this.#preferredAddresses = addresses.slice(0, maxPreferred)
   }
 
   /**
-   * Gateways in the order in which this user must try them.
-   * @param fallbacks replace the configured addresses unless there are none.
+   * Records the assigned gateways, in the order in which to try them.
+   * @param fallbacks if not empty, these addresses replace the configured addresses.
    */
   assigned(
     gateways: readonly string[],
@@ -65,7 +65,7 @@ export class AddressBook {
     this.#startIndex = -1
   }
 
-  /** The gateway redirects the client, to one of these addresses if there are any. */
+  /** Records the target addresses of a gateway's redirect, if any. */
   redirected(addresses: readonly string[]): void {
     if (addresses.length === 0) return
     this.learn(addresses)
@@ -84,7 +84,7 @@ export class AddressBook {
     return this.#address(this.#startIndex, this.#failures++)
   }
 
-  /** The address that follows in `count` attempts. */
+  /** Returns the address that will be tried `count` attempts from now. */
   later(count: number): string {
     return this.#address(this.#startIndex + count, this.#failures - 1 + count)
   }

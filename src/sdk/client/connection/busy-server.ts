@@ -9,8 +9,8 @@ const firstDelayMs = 250
 const lastDelayMs = 2_000
 
 /**
- * The delay before a refused request is retried. Undefined after the last retry, and if the server
- * asks for a long wait: the caller then reports the refusal.
+ * Returns the delay before a refused request is retried. Undefined after the last retry, and if the
+ * server asks for a long wait: the caller then reports the refusal.
  * @param retries the number of retries so far.
  */
 export function busyDelayMs(retries: number, retryAfterMs: number): number | undefined {

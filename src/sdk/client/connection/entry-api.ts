@@ -20,7 +20,7 @@ export interface SignedIn {
   readonly gateways: readonly string[]
   readonly fallbacks: readonly string[]
   readonly relays?: readonly string[]
-  /** The entry point is in a drained zone. */
+  /** Whether the entry point is in a drained zone. */
   readonly isDrained?: boolean
 }
 
@@ -40,16 +40,18 @@ type Gateways = Pick<SignedIn, 'gateways' | 'fallbacks' | 'relays' | 'isDrained'
 type Fields = Readonly<Record<string, unknown>>
 
 const signInTimeoutMs = 5_000
-/** A password sign-in can wait in two queues at the entry point. */
+/** The timeout for a password sign-in, which may wait in two queues at the entry point. */
 export const passwordTimeoutMs = 20_000
 /**
- * An isolated server has done nothing, and a retry may reach another server behind the same
- * hostname.
+ * The number of retries after an isolated server refuses a request. The request had no effect, and
+ * a retry may reach another server behind the same hostname.
  */
 const isolatedRetries = 2
 const logoutTimeoutMs = 2_000
 const pingTimeoutMs = 2_000
-/** Proxy errors that are caused by the request itself. Its other responses mean NO_ENTRY_POINT. */
+/**
+ * Proxy errors that are caused by the request itself. Other proxy responses mean NO_ENTRY_POINT.
+ */
 const proxyCodes: Partial<Record<number, ErrorCode>> = {
   413: 'REQUEST_TOO_LARGE',
   414: 'REQUEST_TOO_LARGE',
@@ -75,8 +77,9 @@ export class EntryApi {
   /**
    * @param urls the URLs of the entry points of one cluster.
    * @param schemes the schemes of the gateway addresses that this client can use.
-   * @param room returns the room that the client listens to, for the choice of its gateway.
-   * @param ownFetch replaces the standard `fetch`.
+   * @param room returns the room that the client listens to, which influences the choice of
+   *   gateway.
+   * @param ownFetch a replacement for the standard `fetch`.
    */
   constructor(
     urls: string | readonly string[],
@@ -147,7 +150,7 @@ export class EntryApi {
 
   /**
    * Sends a request to the entry points.
-   * @param isValid checks the shape of a response with `Gateways`, which the client keeps.
+   * @param isValid validates a response that contains `Gateways`, since the client retains them.
    */
   async #call<T>(
     method: HttpMethod,
@@ -163,7 +166,7 @@ export class EntryApi {
       const position = this.#position
       const url = `${this.url}/v1/${path}${queryOf(options)}`
       const leave = (): void => {
-        // A concurrent request may have chosen the next one already.
+        // A concurrent request may already have advanced to the next entry point.
         if (position === this.#position) this.#position = (position + 1) % this.#urls.length
       }
       try {
@@ -223,7 +226,7 @@ async function send(
   const { status, text, retryAfter } = await sent.catch(cause => {
     throw signal?.aborted ? aborted(signal) : noAnswer(url, cause)
   })
-  // Undefined for the error page of a proxy.
+  // The result is undefined if the body is a proxy's error page.
   const answer = parseJson(text)
   if (status === 204 || (status < 300 && typeof answer === 'object' && answer !== null))
     return answer
@@ -264,7 +267,7 @@ function queryOf({ query = {} }: RequestOptions): string {
   return pairs.length === 0 ? '' : `?${pairs.join('&')}`
 }
 
-/** Browsers do not reveal why a request failed. */
+/** Whether the request may have reached the server. Browsers do not reveal why a request failed. */
 function mayHaveArrived(error: RingsetError): boolean {
   if (error.code !== 'NO_ENTRY_POINT') return error.outcome === 'unknown'
   const status = Number(error.facts.status ?? 0)

@@ -22,7 +22,7 @@ const finalErrors = new Set<ErrorCode>([
   'WRONG_CLUSTER'
 ])
 
-/** Final unless another token can be fetched. */
+/** Token errors. They are final unless the client can fetch another token. */
 export const refusedTokens = new Set<ErrorCode>(['BAD_TOKEN', 'TOKEN_EXPIRED', 'TOKEN_REVOKED'])
 
 const revocations = new Set<ErrorCode>(['TOKEN_REVOKED', 'BANNED', 'SIGNED_OUT'])
@@ -47,13 +47,13 @@ export function connectError(error: RingsetError, address: string | undefined): 
   return new RingsetError('WRONG_PORT', text, { address }, error)
 }
 
-/** Why a gateway has closed this device's connection. */
+/** Converts a gateway's KICK packet to an error. */
 export function kickError({ reason, by }: PayloadOf<'KICK'>): RingsetError {
   if (reason !== 'device-limit') return new RingsetError('KICKED')
   return new RingsetError('DEVICE_REPLACED', undefined, { ...by })
 }
 
-/** The device of DEVICE_REPLACED, if the gateway has named it. */
+/** For DEVICE_REPLACED, returns the device that replaced this one, if the gateway named it. */
 export function replacedBy(error: RingsetError | undefined): ConnectionStatus['replacedBy'] {
   if (error?.code !== 'DEVICE_REPLACED' || error.facts.deviceId === undefined) return undefined
   const { deviceId, class: deviceClass } = error.facts

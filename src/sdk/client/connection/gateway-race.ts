@@ -54,7 +54,7 @@ export function connectFirst(
       })
     },
     onPacket: received => {
-      // As with a packet that cannot be decoded, the connection continues.
+      // Drop the packet but keep the connection, as for a packet that cannot be decoded.
       if (!hasValidSessions(received.payload)) return
       watch?.received(received)
       events.onPacket(received)

@@ -20,11 +20,11 @@ import { aborted } from '../client-ended.ts'
  */
 const requestsAtOnce = 16
 /**
- * A request takes one place in the window per this many bytes, because messages queue behind its
- * data.
+ * The request size that counts as one unit of the window. Large requests use several units, because
+ * messages queue behind their data.
  */
 const placeBytes = 16 * 1024
-/** A refused request keeps its places this long, so that refusals stay free of charge. */
+/** How long a refused request keeps occupying the window, so that refusals are never charged. */
 const refusedMs = 200
 const waitingMax = 1_000
 const retryMs = 100
@@ -103,7 +103,7 @@ export class Retries {
     return this.#hasKey ? 'keyed' : this.#losses > 0 ? 'recover' : 'once'
   }
 
-  /** The pause in milliseconds before the next attempt, or the error that ends the request. */
+  /** Returns the delay in ms before the next attempt, or the error with which the request fails. */
   after(error: RingsetError, leftMs: number): number | RingsetError {
     const { code, outcome, facts } = error
     if (code === 'HANDLER_LOST') this.#losses++
@@ -151,7 +151,7 @@ export async function requestHandler(
 
 /** Limits the count and total size of a client's in-flight attempts. */
 export class AttemptWindow {
-  /** The attempts waiting for a place, the oldest one first. */
+  /** The attempts waiting for room in the window, oldest first. */
   readonly #waiting = new Set<{ readonly places: number; begin(): void }>()
   #free = requestsAtOnce
 
@@ -194,7 +194,7 @@ export class AttemptWindow {
         signal?.removeEventListener('abort', abort)
         if (error) {
           reject(error)
-          // The next request may be smaller.
+          // The next request may be smaller, so it may fit now.
           this.#release(0)
         } else resolve()
       }

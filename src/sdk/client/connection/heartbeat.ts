@@ -3,7 +3,10 @@ import type { Random } from '@ringset/core/base/ports.ts'
 const startMs = 30_000
 const growth = 1.5
 const shrink = 0.8
-/** At least two ticks fit into the time after which a gateway closes an idle connection. */
+/**
+ * The interval announced while ticks are rare. It is long enough that at least two ticks occur
+ * before the gateway closes an idle connection.
+ */
 const rareMs = 90_000
 /** Two idle periods that differ by less than this fraction are attributed to the same timeout. */
 const tolerance = 0.1
@@ -18,10 +21,13 @@ export class Heartbeat {
   #maxMs = startMs
   #intervalMs: number
   #goodIntervalMs = 0
-  /** A failed interval is not tried again. */
+  /** The upper bound on the interval, which prevents a failed interval from being retried. */
   #ceilingMs = Number.POSITIVE_INFINITY
 
-  /** The silence before the last close, unless a connection has survived it since; 0 if none. */
+  /**
+   * How long the connection had been idle when it last closed. It is 0 if there was no such close,
+   * or if a connection has since survived a longer silence.
+   */
   #suspectSilenceMs = 0
 
   /** Set while timers run only once a minute, as in hidden browser tabs. */
@@ -48,22 +54,22 @@ export class Heartbeat {
     this.#maxMs = Math.max(maxMs, this.#minMs)
   }
 
-  /** A heartbeat after a whole idle interval got a response. */
+  /** Records that a heartbeat was answered after a full idle interval. */
   survived(): void {
     this.#goodIntervalMs = this.intervalMs
     if (this.#goodIntervalMs > this.#suspectSilenceMs) this.#suspectSilenceMs = 0
     this.#intervalMs = Math.min(this.intervalMs * growth, this.#ceilingMs)
   }
 
-  /** A heartbeat got no response. */
+  /** Records that a heartbeat went unanswered. */
   failed(): void {
     this.#lowerCeiling(this.intervalMs)
   }
 
   /**
-   * The connection was closed after this long without a packet. A gateway that restarts does that
-   * too, and must not shorten the interval of all its clients. So the close counts only if the
-   * silence was longer than the last good one, or as long as at the close before.
+   * Records that the connection closed after `silenceMs` without a packet. A gateway restart also
+   * closes connections, and must not shorten every client's interval. So the close counts only if
+   * the silence exceeded the last good interval, or matched the silence before the previous close.
    */
   closed(silenceMs: number): void {
     if (silenceMs < this.#minMs) return

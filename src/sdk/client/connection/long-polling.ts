@@ -27,7 +27,7 @@ export interface PollingRequest {
   readonly headers: Readonly<Record<string, string>>
   readonly body?: Uint8Array<ArrayBuffer>
   readonly signal: AbortSignal
-  /** The request should outlive the page. */
+  /** Whether the request should outlive the page. */
   readonly keepalive: boolean
 }
 
@@ -50,7 +50,7 @@ export interface PollingPlace {
 export interface PollingHttp {
   /** Sends a request. Rejects if no complete response arrives. */
   send(url: string, request: PollingRequest): Promise<PollingResponse>
-  /** Takes a place among the sockets to a server; undefined if their number is not limited. */
+  /** Claims a share of the sockets to a server. Returns undefined if sockets are unlimited. */
   placeAt?(url: string): PollingPlace | undefined
 }
 
@@ -66,9 +66,9 @@ const misdirectedMax = 24
 const misdirectedDelaysMs = [10, 200] as const
 /** A request that fails after this long was cut off by a proxy, and does not count as a failure. */
 const cutByProxyMs = 2_000
-/** Browsers limit the size of the requests that outlive a page. */
+/** The maximum size of a request that outlives its page. Browsers limit such requests. */
 const keepaliveBytes = 8_192
-/** A connection that may not keep a socket pauses for this long after an empty response. */
+/** The pause after an empty response, for a connection that is not allowed to hold a socket. */
 const briefPauseMs = 750
 
 /** Implements `PollingHttp.send` with the standard `fetch`. */
@@ -87,7 +87,7 @@ export function sendByFetch(headers: Readonly<Record<string, string>> = {}): Pol
 /**
  * Connects by HTTP long polling to the gateway with this `ws://` or `wss://` address. Rejects with
  * UNREACHABLE or RATE_LIMITED.
- * @param turn the transport owner's turn.
+ * @param turn the `WriteTurn` of the transport's owner.
  */
 export async function openPolling(
   http: PollingHttp,
@@ -149,10 +149,10 @@ class PollingClientTransport implements Transport {
   readonly #urls: Readonly<Record<PollingRequest['method'], string>>
   readonly #place: PollingPlace | undefined
   readonly #secret: Uint8Array
-  /** Written bytes that the gateway has not confirmed. */
+  /** Written bytes that the gateway has not acknowledged. */
   readonly #unsent: Uint8Array[] = []
   #sentBytes = 0
-  /** The offset up to which the waiting request for data carries the written bytes. */
+  /** The end offset of the outgoing bytes that the pending poll carries. */
   #carriedBytes = 0
   #isSending = false
   /** A proxy may refuse GET. The connection then uses only POST. */
@@ -215,7 +215,7 @@ class PollingClientTransport implements Transport {
       if (!this.#isOpenOrEnding) return
       const isBrief = this.#place?.mayWait() === false
       if (isBrief && data !== first && data.length + this.pendingBytes === 0) await this.#pause()
-      // The next request then carries the acknowledgement of the data.
+      // Flush first, so that the next request carries the acknowledgement.
       this.#turn.flush()
       data = await this.#call(() => this.#receiveAttempt(isBrief), true)
     }
@@ -266,7 +266,7 @@ class PollingClientTransport implements Transport {
 
   async #sendAll(): Promise<void> {
     this.#isSending = true
-    // A call to `end` in this turn then shares the request, or a request for data takes the bytes.
+    // Yield, so that an `end` in this turn can share the request, or a poll can carry the bytes.
     await Promise.resolve()
     while (this.#mustSend) {
       const offset = this.#sentBytes
@@ -288,7 +288,7 @@ class PollingClientTransport implements Transport {
     this.#isSending = false
   }
 
-  /** The gateway has read the written bytes up to this offset. */
+  /** Drops the bytes that the gateway has acknowledged, up to `offset`. */
   #confirm(offset: number): void {
     const sizeBytes = Math.min(offset - this.#sentBytes, this.pendingBytes)
     if (sizeBytes <= 0) return
@@ -335,7 +335,7 @@ class PollingClientTransport implements Transport {
         delayMs = retryDelaysMs[failures++]
       }
       if (delayMs === undefined) return undefined
-      // A hidden tab may run a timer a minute late.
+      // Avoid a timer if there is no delay, because a hidden tab may run it a minute late.
       if (delayMs > 0) await new Promise(resolve => setTimeout(resolve, delayMs))
     }
     return undefined

@@ -1,7 +1,7 @@
 import type { Clock } from '@ringset/core/base/ports.ts'
 import type { EntryApi } from './entry-api.ts'
 
-/** After this many failed attempts, the entry point is asked first. */
+/** After this many failed attempts, the client pings the entry point before each attempt. */
 const failuresBeforePing = 3
 const firstBlindMs = 5_000
 const maxBlindMs = 30_000
@@ -17,7 +17,9 @@ export class Outage {
   #attempts = 0
   #blindAtMs = 0
   #blindMs = firstBlindMs
-  /** The entry point did not respond before the current attempt, which therefore probably fails. */
+  /**
+   * Whether the current attempt began with the entry point unresponsive, so it will likely fail.
+   */
   isBlind = false
 
   constructor(entry: Pick<EntryApi, 'ping'> | undefined, clock: Pick<Clock, 'nowMs'>) {

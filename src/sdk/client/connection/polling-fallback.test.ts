@@ -233,7 +233,7 @@ describe('a client', () => {
 it('long polling carries each packet once and in order, whichever requests are lost', async () => {
   const random = new Prng(1)
   const real = nodePolling().send
-  /** Keyed by operation. A request does not fail twice in a row, and the first ones pass. */
+  /** Keyed by operation. The first requests succeed, and no request fails twice in a row. */
   const passes = new Map<unknown, boolean>()
   const lossy: Send = async (url, request) => {
     const operation = request.body?.[0] ?? Number(request.headers['ringset-polling']![1])

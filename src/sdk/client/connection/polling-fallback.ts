@@ -55,11 +55,11 @@ export class PollingFallback {
   readonly #polling: ClientTransports
   readonly #mode: PollingMode
   readonly #times: FallbackTimes
-  /** The transport that has last delivered a packet. */
+  /** The transport that most recently delivered a packet. */
   #proven: ClientTransports | undefined
-  /** The failed attempts since a transport has last delivered a packet. */
+  /** The number of failed attempts since the last packet was received. */
   #failures = 0
-  /** The connections of each transport that have ended early since its last stable one. */
+  /** For each transport, the number of early disconnects since its last stable connection. */
   readonly #earlyEnds = new Map<ClientTransports, number>()
   #pauseMs: number
   #probesFromMs = 0
@@ -202,7 +202,7 @@ export class PollingFallback {
 
   /**
    * Counts a connection that has ended early.
-   * @param hasDelivered whether a probe would have passed.
+   * @param hasDelivered whether the connection delivered a packet, so a probe would have passed.
    */
   #onEarlyEnd(transports: ClientTransports, hasDelivered: boolean): void {
     const count = this.#earlyEndsOf(transports) + 1
@@ -252,7 +252,7 @@ export class PollingFallback {
   }
 }
 
-/** Where a proxy forbids WebSocket, only the polling error reveals the fault. */
+/** Combines both errors. If a proxy forbids WebSocket, only the polling error shows the cause. */
 function errorOfBoth(ofSockets?: RingsetError, ofPolling?: RingsetError): RingsetError {
   if (ofSockets === undefined || ofPolling === undefined) {
     return ofSockets ?? ofPolling ?? new RingsetError('UNREACHABLE')

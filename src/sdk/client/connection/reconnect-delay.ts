@@ -5,9 +5,9 @@ import { backoffMs, withJitter } from '@ringset/core/base/retry/backoff.ts'
 
 const spreadMs = 200
 const firstMs = 100
-/** The default limit, used until a gateway specifies another. */
+/** The default maximum delay, used until a gateway specifies its own. */
 const usualMaxMs = 2_000
-/** The limit while the servers are responding but overloaded. */
+/** The maximum delay while the servers are responding but overloaded. */
 const overloadedMaxMs = 60_000
 /** The clients of a busy gateway spread their attempts over this fraction of its limit. */
 const crowdShare = 0.25
@@ -26,8 +26,8 @@ const overloadCodes: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
 ])
 
 /**
- * Why a device needs its connection. Few devices have something to send, and more are visible. In a
- * mass reconnect, each class spreads its attempts over a longer time than the one before it.
+ * How urgently a device needs its connection, from the smallest class to the largest. In a mass
+ * reconnect, each class spreads its attempts over a longer time than the one before it.
  */
 export type Need = 'sending' | 'visible' | 'idle'
 
@@ -39,7 +39,7 @@ export class ReconnectDelay {
   readonly #random: Random
   /** Attempts since the last stable connection. */
   #attempts = 0
-  /** How many of those a server rejected for lack of capacity. */
+  /** How many of those attempts a server rejected for lack of capacity. */
   #refusals = 0
   /** Time from which the current connection counts as stable. */
   #stableAtMs = 0
@@ -52,12 +52,12 @@ export class ReconnectDelay {
     this.#random = random
   }
 
-  /** An attempt has started. */
+  /** Records the start of an attempt. */
   started(): void {
     this.#attempts++
   }
 
-  /** @param maxMs limit of the later delays. */
+  /** @param maxMs the upper bound for future delays. */
   connected(nowMs: number, maxMs: number): void {
     this.setWindow(maxMs)
     this.#stableAtMs = nowMs + stableMs
@@ -75,14 +75,17 @@ export class ReconnectDelay {
     if (nowMs >= this.#stableAtMs) this.#attempts = this.#refusals = 0
   }
 
-  /** The gateway asks the client to leave within this time. Returns the delay. */
+  /** Handles a gateway's request to disconnect within `withinMs`. Returns the chosen delay. */
   leave(withinMs: number): number {
     const delayMs = Math.min(withinMs, maxLeaveMs) * this.#random.float()
     this.#leftAfterMs = Math.max(delayMs, 1)
     return delayMs
   }
 
-  /** The delay before the next attempt, for each need. @param error the error of the last one. */
+  /**
+   * Returns the delay before the next attempt, for each `Need`.
+   * @param error the reason the previous attempt failed.
+   */
   nextMs({ code, facts }: RingsetError): Record<Need, number> {
     // Only refusals raise the limit: the attempts during an outage say nothing about the load.
     const doublings = overloadCodes.has(code) ? ++this.#refusals : 0

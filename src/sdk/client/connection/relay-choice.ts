@@ -2,12 +2,12 @@ import type { Clock } from '@ringset/core/base/ports.ts'
 import type { DialEvents, Route } from '../core-env.ts'
 import type { AddressBook } from './address-book.ts'
 
-/** Each relay tried can delay a direct connection by 250 ms. */
+/** The maximum relays per attempt. Each relay can delay a direct connection by 250 ms. */
 const relaysTried = 2
 /** A relay that has accepted a connection and delivered nothing is avoided for this long. */
 const avoidMs = 60_000
 
-/** Puts the relays of a client before its direct routes. */
+/** Orders a client's routes so that relays are tried before direct connections. */
 export class RelayChoice {
   /** The relay of the last connection; undefined if it was direct. */
   current: string | undefined
@@ -16,7 +16,7 @@ export class RelayChoice {
   readonly #clock: Clock
   readonly #avoidedUntilMs = new Map<string, number>()
 
-  /** @param configured relays that replace those of the entry point, unless there are none. */
+  /** @param configured if not empty, these relays replace those assigned by the entry point. */
   constructor(book: AddressBook, configured: readonly string[], clock: Clock) {
     this.#configured = configured
     this.#book = book

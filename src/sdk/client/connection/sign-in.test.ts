@@ -65,7 +65,7 @@ it('does not repeat a sign-in with an expired credential', async () => {
   await expect(signIn.token(false)).rejects.toMatchObject({ code: 'SIGN_IN_REFUSED' })
 })
 
-/** @param answers the gateways in the responses of the entry point, in sequence. */
+/** @param answers the gateway list for each successive entry point response. */
 function signInFor(answers: string[][]) {
   const answer = async () => {
     const gateways = answers.shift()!

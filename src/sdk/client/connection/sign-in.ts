@@ -31,7 +31,7 @@ export interface SignInOptions {
 interface Session extends SignedIn {
   /** The name with which the user signed in. It can differ from the uid. */
   readonly user: string | undefined
-  /** Wall clock. */
+  /** When the token expires, in wall-clock time. */
   readonly expiresAtMs: number
 }
 
@@ -80,7 +80,7 @@ export class SignIn {
     return this.#options.entry?.url
   }
 
-  /** Whether another token can be fetched after a refused one. */
+  /** Whether a new token can be fetched if the current token is refused. */
   get renews(): boolean {
     return typeof this.#options.token !== 'string'
   }
@@ -107,8 +107,9 @@ export class SignIn {
   }
 
   /**
-   * @param newer the last token was refused or expires soon.
-   * Rejects with SIGN_IN_REFUSED, NO_ENTRY_POINT, NO_GATEWAY, INVALID_ARGUMENT, UNREACHABLE …
+   * Returns a connect token. Rejects with SIGN_IN_REFUSED, NO_ENTRY_POINT, NO_GATEWAY,
+   * INVALID_ARGUMENT, UNREACHABLE …
+   * @param newer true if the last token was refused or is about to expire.
    */
   async token(newer: boolean): Promise<string> {
     const token = await this.#connectToken(newer)
@@ -116,7 +117,7 @@ export class SignIn {
     throw new RingsetError('NO_GATEWAY', 'the entry point has no gateway for the user')
   }
 
-  /** Ends the sign-in at the entry point, if that responds. */
+  /** Revokes the sign-in at the entry point, if the entry point is reachable. */
   async end(): Promise<void> {
     const { entry, renewal: given, log } = this.#options
     const renewal = this.#session?.renewal ?? given
@@ -143,13 +144,16 @@ export class SignIn {
     return answer
   }
 
-  /** After a failure, `SavedState` reports it and writes again. */
+  /** Saves the session. If the write fails, `SavedState` reports the error and retries. */
   async #keep(session: Session): Promise<void> {
     this.#session = session
     await this.#saved?.save({ [signInKey]: JSON.stringify(session) }).catch(() => {})
   }
 
-  /** Another tab may have exchanged this tab's secret, which would then count as stolen. */
+  /**
+   * Returns the latest renewal secret. Another tab may have rotated this tab's secret, and reusing
+   * the old secret would be treated as theft.
+   */
   async #newestRenewal(own: Session): Promise<string> {
     const { database } = this.#options
     if (database) await this.#saved?.save()
@@ -190,7 +194,7 @@ export class SignIn {
     }
   }
 
-  /** Waits only while no gateway is known: otherwise the client connects during the request. */
+  /** Fetches gateway addresses. Waits for the response only if no gateway is known yet. */
   async #findGateways(entry: EntryApi, token: string): Promise<void> {
     const { book, log } = this.#options
     if (this.#hasFreshGateways && !book.isExhausted) return
@@ -244,7 +248,7 @@ export class SignIn {
     const renewal = this.#session ? await this.#newestRenewal(this.#session) : this.#options.renewal
     if (renewal === undefined) return await this.#login(entry)
     try {
-      // While the store is failing, the secret in it must stay valid.
+      // Do not rotate while the store is failing, because the stored secret must stay valid.
       return await entry.renew(renewal, !this.#saved?.error)
     } catch (error) {
       if (!mustSignInAgain(error)) throw error
@@ -259,7 +263,7 @@ export class SignIn {
     }
   }
 
-  /** Without a store, each run would displace a known device of the user. */
+  /** Returns no key without a store: a new key on each run would evict a known device. */
   #ownDeviceKey(): string | undefined {
     if (this.#saved === undefined) return undefined
     this.#deviceKey ??= crypto.getRandomValues(new Uint32Array(8)).join('')
@@ -286,7 +290,7 @@ function mustSignInAgain(error: unknown): error is RingsetError {
   return error instanceof RingsetError && refusedTokens.has(error.code)
 }
 
-/** Undefined if there is none, or if it is damaged: the user then signs in again. */
+/** Returns undefined if the session is missing or corrupt. The user must then sign in again. */
 function storedSession(values: StoredValues): Session | undefined {
   return parseJson(values.get(signInKey))
 }
@@ -296,7 +300,7 @@ function tokenOrThrow(token: string | RingsetError): string {
   throw token
 }
 
-/** Rejects when the function of the application rejects or does not return a token. */
+/** Rejects when the application's callback rejects or does not return a token. */
 async function freshToken(fetch: () => string | Promise<string>): Promise<string> {
   const token: unknown = await fetch()
   if (typeof token === 'string' && token !== '' && token.isWellFormed()) return token
@@ -304,8 +308,8 @@ async function freshToken(fetch: () => string | Promise<string>): Promise<string
 }
 
 /**
- * The token, or INVALID_ARGUMENT when it belongs to another user: the gateway would deliver the
- * messages of that user. Tokens in an unknown format are accepted.
+ * Returns the token, or INVALID_ARGUMENT when it belongs to another user: the gateway would deliver
+ * the messages of that user. Tokens in an unknown format are accepted.
  */
 function ownToken(token: string, uid: string): string | RingsetError {
   const claimed = claimedUid(token)

@@ -8,7 +8,7 @@ afterEach(() => void vi.useRealTimers())
 const never = 1e9
 const of = (kind: string, payload = {}) => ({ kind, payload }) as Packet
 
-/** Sends a message each second. Returns the first move. */
+/** Sends one message per second, and returns the first gateway switch. */
 function moveOf({
   answerMs = never,
   pongMs = never,

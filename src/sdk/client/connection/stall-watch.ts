@@ -11,8 +11,8 @@ const slowBytesPerMs = 4
  */
 const comparisonMs = 1_000
 /**
- * The interval between comparisons doubles up to this. One may fail because it tried another broken
- * path, but their handshakes must not add to an overload of all gateways.
+ * The maximum interval between comparisons, which doubles each time. A comparison is retried
+ * because it may have picked another broken path, but the handshakes must not add to an overload.
  */
 const intervalMaxMs = 10_000
 /** A client's LINK_PING closes the connection if no packet follows in this time. */
@@ -26,7 +26,7 @@ export interface StallPorts {
    */
   compare(gateways: readonly string[], onAnswer: (address: string) => void): () => void
   move(address: string): void
-  /** The gateway, or the path to it, has failed. */
+  /** Called when the gateway, or the path to it, has failed. */
   giveUp(): void
 }
 
@@ -38,7 +38,7 @@ export class StallWatch {
   readonly #address: string
   readonly #ports: StallPorts
   #gateways: readonly string[] = []
-  /** Large pages of missed messages would cause the same silence on each new connection. */
+  /** Whether catch-up is done. Until then, large pages would stall any new connection too. */
   #hasCaughtUp = false
   /** Size of the largest recent message. */
   #bodyBytes = 0
@@ -50,7 +50,7 @@ export class StallWatch {
    * Not cleared on each response, because a timer per message would add significantly to its cost.
    */
   #silenceTimer: ReturnType<typeof setTimeout> | undefined
-  /** The next step after a silence. */
+  /** The timer for the next step after a silence is detected. */
   #timer: ReturnType<typeof setTimeout> | undefined
   #endComparison: (() => void) | undefined
   #giveUpTimer: ReturnType<typeof setTimeout> | undefined
@@ -80,7 +80,7 @@ export class StallWatch {
     if (kind === 'GATEWAYS') this.#gateways = payload.addresses
   }
 
-  /** The connection has closed. */
+  /** Call when the connection closes. */
   stop(): void {
     clearTimeout(this.#silenceTimer)
     this.#keepConnection()

@@ -13,18 +13,18 @@ const retryMs = 5_000
 export class TokenRenewal {
   readonly #env: CoreEnv
   readonly #post: (request: Packet<'TOKEN'>) => number
-  /** Changes with each fetch and each connection, to detect outdated tokens. */
+  /** Incremented on each fetch and each connection, to detect outdated tokens. */
   #fetchNumber = 0
   #dueAtMs = Number.POSITIVE_INFINITY
   #sequence = 0
 
-  /** @param post sends a request and returns its sequence, 0 when it was dropped. */
+  /** @param post sends a request and returns its sequence number, or 0 if it was dropped. */
   constructor(env: CoreEnv, post: (request: Packet<'TOKEN'>) => number) {
     this.#env = env
     this.#post = post
   }
 
-  /** The gateway requests a new token. */
+  /** Handles the gateway's request for a new token. */
   fetchToken(): void {
     const fetch = ++this.#fetchNumber
     this.#scheduleRetry(Number.POSITIVE_INFINITY)
@@ -39,7 +39,7 @@ export class TokenRenewal {
     if (nowMs >= this.#dueAtMs) this.fetchToken()
   }
 
-  /** Handles an ERROR on this connection. Returns false when it does not belong to the token. */
+  /** Handles an ERROR on this connection. Returns false if it is not about the token request. */
   refused(sequence: number, retryAfterMs: number): boolean {
     if (sequence !== this.#sequence) return false
     this.#scheduleRetry(Math.max(retryMs, retryAfterMs))

@@ -9,7 +9,7 @@ export function hasValidSessions(value: unknown): boolean {
   if (Array.isArray(value)) return value.every(hasValidSessions)
   const fields = value as Record<string, unknown>
   if (typeof fields.session === 'string' && !isSession(fields.session)) return false
-  // Messages are most of the data, and have no session id.
+  // Skip the messages, which make up most of the data and contain no session id.
   for (const name in fields)
     if (name !== 'messages' && !hasValidSessions(fields[name])) return false
   return true

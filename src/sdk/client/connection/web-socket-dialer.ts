@@ -6,7 +6,7 @@ import type { PollingHttp } from './long-polling.ts'
 import { PollingFallback } from './polling-fallback.ts'
 import { type CreateWebSocket, openWebSocket } from './web-sockets.ts'
 
-/** For platforms that have no other sockets. */
+/** The address rules for platforms that support only WebSocket. */
 export const webSocketAddresses: Pick<Platform, 'addressForm' | 'checkAddress'> = {
   addressForm: 'ws://host:port/path or wss://…',
   checkAddress: address => {
@@ -14,7 +14,7 @@ export const webSocketAddresses: Pick<Platform, 'addressForm' | 'checkAddress'> 
   }
 }
 
-/** `Network.dial` for these platforms. */
+/** Implements `Network.dial` for platforms that support only WebSocket. */
 export function webSocketDialer(
   create: CreateWebSocket,
   http: PollingHttp,

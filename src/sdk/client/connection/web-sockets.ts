@@ -10,7 +10,7 @@ import type { Transport, TransportOwner } from '@ringset/net/transports/transpor
 export interface StandardWebSocket {
   binaryType: string
   readonly readyState: number
-  /** React Native does not have it. */
+  /** Not available in React Native. */
   readonly bufferedAmount?: number
   onopen: ((event: never) => void) | null
   onmessage: ((event: never) => void) | null
@@ -68,10 +68,10 @@ function withOptions(address: string): string {
   return url.href
 }
 
-/** Each message has whole frames, or a part of one. */
+/** A transport over a WebSocket. Each message contains whole frames or part of a frame. */
 class WebSocketClientTransport implements Transport {
   owner!: TransportOwner
-  /** The standard has no way to stop reading. */
+  /** The standard WebSocket API cannot pause reading. */
   reading = true
   readonly full = false
   readonly error = null
@@ -98,7 +98,7 @@ class WebSocketClientTransport implements Transport {
     for (const message of queued) this.#receive(message)
   }
 
-  /** @param message undefined when the connection has closed. */
+  /** @param message the received message, or undefined if the connection has closed. */
   #receive(message: Message | undefined): void {
     if (this.#closed) return
     if (this.#queuedMessages !== undefined) this.#queuedMessages.push(message)
@@ -112,7 +112,7 @@ class WebSocketClientTransport implements Transport {
     const format = new DecompressionStream('deflate')
     const parts = new Blob([message]).stream().pipeThrough(format).getReader()
     let part = await readPart(parts)
-    // The owner gets each part immediately, because it limits the size of a frame.
+    // Pass on each part immediately, so that the owner can enforce the frame size limit.
     while (part instanceof Uint8Array && !this.#closed) {
       this.owner.received(platformBytes.view(part))
       part = await readPart(parts)
@@ -153,7 +153,7 @@ class WebSocketClientTransport implements Transport {
   }
 }
 
-/** The next part of a message, undefined after the last, or BAD_FRAME. */
+/** Returns the next part of a message, undefined at the end, or a BAD_FRAME error. */
 async function readPart(
   parts: ReadableStreamDefaultReader<Uint8Array>
 ): Promise<Uint8Array | RingsetError | undefined> {

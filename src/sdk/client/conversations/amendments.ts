@@ -48,7 +48,7 @@ const noStatus: MessageStatus = {
 export const emojiRule = rules.text(conversationLimits.emojiBytes)
 
 /**
- * The message that amends another one. Throws INVALID_ARGUMENT, BODY_TOO_LARGE.
+ * Encodes an amendment to a message. Throws INVALID_ARGUMENT, BODY_TOO_LARGE.
  * @param given the new body of an edit, or the emoji of a reaction.
  */
 export function encodeAmendment(
@@ -68,12 +68,12 @@ export function encodeAmendment(
   }
 }
 
-/** Undefined for a message that is not an amendment. */
+/** Returns undefined if the message is not an amendment. */
 export function amendmentKind({ header }: Message): AmendmentKind | undefined {
   return header && kindNames.get(header.kind)
 }
 
-/** An amendment as applications see it. */
+/** Converts an amendment to its public form. */
 export function updateOf(session: string, message: Message): MessageUpdate | undefined {
   const kind = amendmentKind(message)
   if (kind === undefined) return undefined
@@ -120,7 +120,7 @@ export function amended(message: Message, amendment: Message, uid: string): Mess
   return withStatus({ reactions: counts ?? reactionsAfter(status.reactions, change) })
 }
 
-/** The root of a thread after a reply, or after the recall of one. */
+/** Returns a thread's root, updated for a new or recalled reply. */
 export function withReply(root: Message, reply: Message): Message {
   const { asOf = 0, count = 0, uids = [] } = root.header?.replies ?? {}
   if (reply.msgid <= asOf) return root

@@ -51,16 +51,18 @@ interface ConversationsOptions {
 /** A conversation list entry, as reported by the cluster. */
 export type Listed = PayloadOf<'CONVERSATIONS_OK'>['conversations'][number]
 
-/** Called after each change to a conversation. `isOutdated`: `readState` has to follow. */
+/**
+ * Called after each change to a conversation. If `isOutdated`, the follower must call `readState`.
+ */
 type Follower = (isOutdated: boolean) => void
 
 /** Why an entry has to be reread. */
 interface Outdated {
-  /** The number of list requests made so far. Only the response to a later one is up to date. */
+  /** The list request count when the entry became outdated. Only later requests can refresh it. */
   readonly sinceRequest: number
-  /** Number of complete lists that did not have the session. */
+  /** The number of complete listings from which the session was missing. */
   misses: number
-  /** The newest msgid at that time, and the events of the group since then. */
+  /** The newest msgid when the entry became outdated, and the group events since then. */
   readonly sinceMsgid: number
   readonly events: GroupEvent[]
 }
@@ -72,11 +74,11 @@ interface Outdated {
 const keptMessagesMax = 10_000
 const pageSize = { min: 20, max: 200 }
 /**
- * A listing misses a session that receives a message while it is being read. The next list begins
- * with it.
+ * How many listings may miss a session before the client gives up. A listing misses a session that
+ * receives a message meanwhile, but the next listing starts with that session.
  */
 const missesMax = 3
-/** Above this many events of an outdated group, only a later list is up to date. */
+/** The maximum events buffered for an outdated group. Beyond this, a new listing is needed. */
 const eventsMax = 1_000
 /** A notification waits at most this long for the settings of its conversation. */
 const notifyTimeoutMs = 2_000
@@ -136,7 +138,7 @@ export class Conversations {
     })
   }
 
-  /** Read cursors from an earlier run. */
+  /** Restores the read cursors from an earlier run. */
   restore(values: StoredValues): void {
     this.#marks.restore(values)
   }
@@ -157,7 +159,7 @@ export class Conversations {
     return { state, message: entry.message, group: entry.group }
   }
 
-  /** A result of `listedOf` in an earlier run. It is reread after the first connection. */
+  /** Restores an entry that `listedOf` returned in an earlier run. It is reread once connected. */
   restoreListed({ state, message, group }: Listed): void {
     const entry = this.#entry(state.session)
     entry.state = state
@@ -170,7 +172,7 @@ export class Conversations {
     this.#markOutdated(state.session)
   }
 
-  /** The device has missed messages, which may have changed the preview. */
+  /** Call when the device has missed messages, which may have changed the preview. */
   invalidate(session: string): void {
     if (this.#entries.get(session)?.isShown) this.#markOutdated(session)
   }
@@ -190,12 +192,12 @@ export class Conversations {
     }
   }
 
-  /** Whether a session's entry is going to be read. */
+  /** Whether a session's entry is due to be reread. */
   isOutdated(session: string): boolean {
     return this.#outdatedEntries.has(session)
   }
 
-  /** Discards the read cursors, which belong to another cluster. */
+  /** Discards the read cursors. Call when they belong to a different cluster. */
   forget(): void {
     this.#marks.forget()
     this.preferences.forget()
@@ -236,7 +238,7 @@ export class Conversations {
     const items = conversations.map(listed => {
       const isNew = !this.#entries.has(listed.state.session)
       const entry = this.#entry(listed.state.session)
-      // The positions of a conversation that is new to the application are not changes.
+      // Do not report the initial positions of a newly listed conversation as changes.
       if (isNew) {
         entry.merge(listed.state)
         this.preferences.received(entry.state)
@@ -259,7 +261,7 @@ export class Conversations {
   /** Keeps `of` up to date for one session. Returns a function that cancels it. */
   follow(session: string, follower: Follower): () => void {
     const entry = this.#entry(session)
-    // Messages were not counted.
+    // Messages are not counted for unlisted conversations, so the state may be stale.
     if (!this.#isListed(entry)) entry.hasState = false
     this.#followers.set(session, follower)
     return () => this.#followers.delete(session)
@@ -318,7 +320,7 @@ export class Conversations {
     if (state.readTo < state.latest) this.update(await read(state.latest))
   }
 
-  /** The states of all conversations, in pages. */
+  /** Yields the states of all conversations, one page at a time. */
   async *states(options: CallOptions): AsyncGenerator<ReadState[]> {
     let after = ''
     do {
@@ -349,7 +351,7 @@ export class Conversations {
     return this.#marks.flush()
   }
 
-  /** The user has sent a message, so receipts may follow. */
+  /** Call when the user sends a message, since receipts may follow. */
   sent(session: string): void {
     if (this.#followsReceipts) this.#entry(session)
   }
@@ -397,7 +399,7 @@ export class Conversations {
     this.#reportChanges(entry)
   }
 
-  /** The cluster's state of a session. It may be older than the known one. */
+  /** Merges a session state from the cluster, which may be older than the local state. */
   update(state: ReadState): void {
     const entry = this.#entry(state.session)
     this.#mergeState(entry, state)
@@ -427,7 +429,7 @@ export class Conversations {
   }
 
   #markOutdated(session: string): void {
-    // The oldest marks come first.
+    // Delete and reinsert, to keep the map ordered from oldest to newest.
     this.#outdatedEntries.delete(session)
     const since = { sinceRequest: this.#requests, sinceMsgid: this.#entry(session).latestMsgid }
     this.#outdatedEntries.set(session, { ...since, misses: 0, events: [] })
@@ -451,7 +453,7 @@ export class Conversations {
     })
   }
 
-  /** Reads pages until they cover all entries that were outdated before the first one. */
+  /** Reads pages until they cover all entries that were outdated when the listing began. */
   async #readOutdatedEntries(): Promise<void> {
     this.#pass ??= { firstRequest: this.#requests + 1, after: '' }
     const pass = this.#pass
@@ -482,7 +484,7 @@ export class Conversations {
     }
   }
 
-  /** The list does not have the session, so the store must not keep it. */
+  /** Gives up on a session that is missing from the list, so that the store drops it. */
   #giveUp(session: string): void {
     this.#outdatedEntries.delete(session)
     if (this.#observer === undefined) return
@@ -490,7 +492,7 @@ export class Conversations {
     this.#observer(session)
   }
 
-  /** @param request the number of the list request that has returned it. */
+  /** @param request the sequence number of the list request that returned the entry. */
   #applyListEntry(
     entry: KnownConversation,
     { state, message, group }: Listed,
@@ -499,7 +501,7 @@ export class Conversations {
     const { session } = state
     const outdated = this.#outdatedEntries.get(session)
     if ((outdated?.sinceRequest ?? 0) < request) this.#outdatedEntries.delete(session)
-    // Otherwise newer messages arrived before the response.
+    // The response is stale if newer messages arrived before it.
     const isCurrent = state.latest >= entry.latestMsgid
     entry.latestMsgid = Math.max(entry.latestMsgid, state.latest)
     if (isCurrent || message.msgid > (entry.message?.msgid ?? 0)) this.#keepMessage(entry, message)
@@ -526,7 +528,7 @@ export class Conversations {
     oldest.message = undefined
   }
 
-  /** Emits an event for each position of the other user that is higher than before. */
+  /** Merges a state, and emits an event for each of the peer's positions that has advanced. */
   #mergeState(entry: KnownConversation, state: ReadState): void {
     const { events } = this.#options
     const { session, peerReadTo, peerDeliveredTo } = state
@@ -568,7 +570,7 @@ export class Conversations {
     events.emit('conversation', conversation)
   }
 
-  /** Whether a group that may be large notifies of each message. */
+  /** Whether this is a possibly large group in which every message triggers a notification. */
   #notifiesOfAll({ state, group, hasSummaries }: KnownConversation): boolean {
     const chosen = chosenLevel(state.settings)
     const { memberCount = Number.POSITIVE_INFINITY } = group ?? {}

@@ -22,7 +22,7 @@ function event(msgid: number, action: 'add' | 'remove', uid: string): Message {
   return { ...sent, msgid, body, header: { ...plainHeader, kind: messageKinds.membership } }
 }
 
-/** The conversations of bob, whose requests for the list wait for `answer`. */
+/** Creates bob's conversations. List requests stay pending until the test calls `answer`. */
 function ofBob() {
   const waiting: ((page: PayloadOf<'CONVERSATIONS_OK'>) => void)[] = []
   const shown: Conversation[] = []

@@ -21,23 +21,25 @@ import { amended, statusOf } from './amendments.ts'
 import type { Preferences } from './preferences.ts'
 import { removedBy } from './retention.ts'
 
-/** Above this many messages that were counted here, the cluster's count is reread. */
+/** The maximum number of messages counted locally before the count is reread from the cluster. */
 const newerMax = 1_000
 
 /** What this device knows about one session. */
 export class KnownConversation {
   /** The newest state from the cluster. */
   state: ReadState
-  /** Whether the cluster has reported the state since changes were last possibly missed. */
+  /** Whether `state` came from the cluster, with no chance of missed changes since. */
   hasState = false
-  /** The preview. Undefined before the session was listed, and above the limit of kept messages. */
+  /**
+   * The preview message. Undefined until the session is listed, or after the message is evicted.
+   */
   message: Message | undefined
   group: GroupSummary | undefined
   /** The list and the received messages cover the session up to this msgid. */
   latestMsgid = 0
   /** The user's last non-deferred message in a group. Sending it has moved the read cursor. */
   sentTo = 0
-  /** The application has listed the conversation, or expects an event for it. */
+  /** Whether the application has listed the conversation, or expects an event for it. */
   isShown = false
   /**
    * What was last reported to the application: a summary of the conversation, and the user's own
@@ -45,13 +47,16 @@ export class KnownConversation {
    */
   reported = ''
   reportedReadTo = 0
-  /** A request for the state. */
+  /** The pending request for the state, if any. */
   reading: Promise<void> | undefined
   isResettingMark = false
   hasSummaries = false
-  /** `state` comes from the store, and may include a read cursor that the cluster lacks. */
+  /** Whether `state` came from the store, and so may have a read cursor that the cluster lacks. */
   isRestored = false
-  /** Unread messages above `state.latest`. An entry with `counted` stands for these messages. */
+  /**
+   * Unread messages above `state.latest`. An entry with `counted` stands for all the messages in
+   * that list.
+   */
   #newer: {
     readonly msgid: number
     mentionBy?: string | undefined
@@ -66,12 +71,14 @@ export class KnownConversation {
     return Math.max(this.latestMsgid, this.state.latest)
   }
 
-  /** Heartbeats correct the counts of a large group. Its members must not all ask at once. */
+  /**
+   * Large groups rely on heartbeats to correct counts, so that members do not all query at once.
+   */
   get #isLarge(): boolean {
     return this.hasSummaries || isCrowded(this.group?.memberCount ?? 0)
   }
 
-  /** A notice can arrive before an older response. */
+  /** Merges a state that may be out of order: a notice can arrive before an older response. */
   merge(state: ReadState): void {
     const known = this.isRestored ? state : this.state
     this.isRestored = false
@@ -116,7 +123,7 @@ export class KnownConversation {
     const isRemoved = removedBy(message)
     if (isRemoved !== undefined) {
       const isGone = this.message !== undefined && isRemoved(this.message.msgid)
-      // The notice keeps the place in the list, and is not shown.
+      // The notice is not displayed, but preserves the conversation's position in the list.
       if (isGone)
         this.message = { ...message, msgid: this.message!.msgid, atMs: this.message!.atMs }
       return follows && (this.#isLarge || (this.state.unread === 0 && this.#newer.length === 0))
@@ -149,14 +156,14 @@ export class KnownConversation {
     return follows && latest > 0 && this.#newer.length < newerMax
   }
 
-  /** False if only the cluster knows whether the recalled message was an unread mention. */
+  /** Returns false if only the cluster knows whether the recalled message was an unread mention. */
   #dropMention(recalled: number): boolean {
     const { mentions = 0, readTo, latest } = this.state
     for (const one of this.#newer) if (one.msgid === recalled) one.mentionBy = undefined
     return mentions === 0 || recalled <= readTo || recalled > latest
   }
 
-  /** @param readTo includes a cursor that the cluster has not confirmed yet. */
+  /** @param readTo the read cursor, including any update that is not yet acknowledged. */
   conversation(
     uid: string,
     readTo: number,
@@ -170,7 +177,7 @@ export class KnownConversation {
     // Edits and events may follow the newest message.
     const hasNewest = message !== undefined && this.latestMsgid >= state.latest
     const hasReadAll = readTo >= state.latest || (hasNewest && readTo >= message.msgid)
-    // For an unconfirmed cursor in the middle, the exact count comes with the response.
+    // If an unacknowledged cursor is partway through, the response will supply the exact count.
     const known = hasReadAll ? undefined : state
     const newer = this.#newer.filter(({ msgid }) => msgid > readTo)
     const floor = Math.max(readTo, state.latest)

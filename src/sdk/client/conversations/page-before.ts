@@ -20,22 +20,23 @@ const maxReadMessages = 1_000
 
 /** Limits the work of a server for one page. */
 export interface PageBound {
-  /** A range that would need more reads is made smaller. */
+  /** The maximum reads per range. A range that would need more is narrowed. */
   readonly readsMax: number
-  /** Whether the page must end, although it has only this many messages that count. */
+  /** Whether the page must end early, given the number of counted messages so far. */
   isFull(count: number): boolean
   /**
-   * Returns the newest msgid from `lowest` on that may have a message that counts. It is called
-   * after a range without one.
-   * @param skipped the messages so far that do not count.
+   * Called after a range that has no counted messages. Returns the newest msgid, no lower than
+   * `lowest`, that may hold a counted message.
+   * @param skipped the number of uncounted messages seen so far.
    */
   skip(oldest: Message, skipped: number, lowest: number): Promise<number> | undefined
 }
 
 /**
- * The newest `limit` messages of a session before the msgid `before`. Handles breaks, where msgids
- * jump, and the parts of a group that the user may not read. If only older messages cannot be read,
- * ARCHIVE_UNAVAILABLE has the `archivedTo` fact. `last`: the newest msgid that it has not examined.
+ * Returns the newest `limit` messages of a session before the msgid `before`. Handles breaks, where
+ * msgids jump, and the parts of a group that the user may not read. If only older messages cannot
+ * be read, ARCHIVE_UNAVAILABLE has the `archivedTo` fact. `last` is the newest msgid not yet
+ * examined.
  */
 export async function pageBefore(
   read: ReadPage,
@@ -53,7 +54,7 @@ export async function pageBefore(
   let width = maxReadMessages
   const empty: Disappearance[] = []
   while (last >= Math.max(end.first, 1) && missing > 0) {
-    // The routers may have enough, so the archive is read separately.
+    // Read the archive separately, because the routers may have enough messages.
     const lowest = last > archivedTo ? archivedTo + 1 : 1
     const from = Math.max(last - Math.min(missing + skipped, width) + 1, lowest)
     const found = await readRange(read, from, last, bound?.readsMax).catch(error => {
@@ -85,7 +86,7 @@ export async function pageBefore(
     // An empty range may be a part of a gap, whose break follows it.
     const following = oldest ?? found.breakAfter
     const next = following ? endBefore(following, (oldest?.msgid ?? from) - 1) : 0
-    // A timer can leave any number of placeholders.
+    // Disappearing messages can leave any number of placeholders.
     const stubs = empty.find(range => range.emptyFrom <= next && next <= range.last)
     last = readableUpTo(end, stubs ? stubs.emptyFrom - 1 : next)
     if (bound?.isFull(limit - missing)) break
@@ -108,7 +109,7 @@ function withBoundary(error: unknown, archivedTo: number): unknown {
   return new RingsetError(error.code, text, { archivedTo })
 }
 
-/** Lets `pageBefore` end with the oldest message that the routers have. */
+/** Wraps `read` so that `pageBefore` stops at the oldest message on the routers. */
 export function withoutArchive(read: ReadPage): ReadPage {
   return async (from, limit) => {
     const page = await read(from, limit)
@@ -116,7 +117,7 @@ export function withoutArchive(read: ReadPage): ReadPage {
   }
 }
 
-/** The oldest `limit` messages from the msgid `from` on, or fewer if they are large. */
+/** Returns up to `limit` messages starting at msgid `from`, or fewer if they are large. */
 export async function pageFrom(
   read: ReadPage,
   from: number,
@@ -142,7 +143,7 @@ export async function pageFrom(
   }
 }
 
-/** The messages that one step of `msgidAt` reads. */
+/** The number of messages that one step of `msgidAt` reads. */
 const probeMessages = 8
 
 /**
@@ -182,15 +183,15 @@ function readableUpTo({ readable }: HistoryPage, msgid: number): number {
   return Math.min(readable.findLast(({ from }) => from <= msgid)?.to ?? 0, msgid)
 }
 
-/** At most `msgid`, and less if `next` is a break. */
+/** Returns `msgid`, capped at the last msgid before `next` if `next` is a break. */
 function endBefore(next: Message | undefined, msgid: number): number {
   return next !== undefined && isBreak(next) ? Math.min(lastBefore(next), msgid) : msgid
 }
 
 /**
- * The messages from `from` to `to`, in several pages if needed. `latest` is below `to` if the last
- * page comes from a copy that lacks messages. If that would take more than `readsMax` reads, the
- * result is a smaller number of messages to read instead.
+ * Reads the messages from `from` to `to`, in several pages if needed. `latest` is below `to` if the
+ * last page comes from a copy that lacks messages. If that would take more than `readsMax` reads,
+ * the result is a smaller number of messages to read instead.
  */
 async function readRange(
   read: ReadPage,

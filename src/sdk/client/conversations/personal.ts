@@ -26,7 +26,10 @@ export class Personal {
     return (await this.#post<{ messages: SavedMessage[] }>('list-saved', {}, options)).messages
   }
 
-  /** Saves a message, or removes it from the list. Rejects with BAD_REQUEST above 500. */
+  /**
+   * Saves a message, or removes it from the list. Rejects with BAD_REQUEST if the list would exceed
+   * 500 messages.
+   */
   async save(
     { session, msgid }: Omit<SavedMessage, 'savedAtMs'>,
     isSaved = true,
@@ -46,7 +49,7 @@ export class Personal {
     return days?.length ? hours : daily
   }
 
-  /** @param hours undefined removes them. */
+  /** @param hours the new quiet hours, or undefined to remove them. */
   async setQuietHours(hours: QuietHours | undefined, options?: CallOptions): Promise<void> {
     await this.#post('set-quiet-hours', { hours }, options)
   }
@@ -55,7 +58,7 @@ export class Personal {
    * Adds the preview of a link to the user's own message that was sent or edited in the last 10
    * minutes. Members get it as an update. Resolves with undefined if the page has none, the cluster
    * does not fetch it, or the text lacks the link or has it in `<…>`.
-   * @param link as it is written in the text.
+   * @param link the link exactly as it appears in the text.
    */
   async addPreview(
     { session, msgid }: Omit<SavedMessage, 'savedAtMs'>,

@@ -44,7 +44,7 @@ const privacyPatch = fields({
   firstMessage: optional(oneOf(['allow', 'request'] as const)),
   groupAdds: optional(oneOf(['everyone', 'contacts', 'none'] as const))
 })
-/** A change carries the version that it is based on, and is retried if there is a newer one. */
+/** The maximum attempts per change. A change is retried if its base version is outdated. */
 const attemptsMax = 8
 
 /**
@@ -67,9 +67,9 @@ export async function storeSettings(
 
 /** Changes the settings of conversations and the privacy settings, and tracks the blocked users. */
 export class Preferences {
-  /** Complete after `loadBlocked`. Each change creates a new set. */
+  /** The blocked users, complete once `loadBlocked` resolves. Each change creates a new set. */
   blocked: ReadonlySet<string> = new Set()
-  /** Included in every conversation state. */
+  /** The user's default notification level, which every conversation state includes. */
   userLevel = firstLevel
   readonly #options: PreferencesOptions
   #blockedRead: Promise<unknown> | undefined
@@ -89,7 +89,7 @@ export class Preferences {
     })
   }
 
-  /** An empty patch only reads. */
+  /** Updates the privacy settings. An empty patch just reads them. */
   async changePrivacy(given: unknown, options: CallOptions): Promise<Privacy> {
     const patch = privacyPatch(given, 'updatePrivacy.settings')
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
@@ -111,14 +111,14 @@ export class Preferences {
     throw new RingsetError('OVERLOADED')
   }
 
-  /** Responses and notices may arrive in any order. */
+  /** Keeps the newest level, because responses and notices may arrive in any order. */
   learnLevel(level: UserLevel | undefined): void {
     if (level === undefined || level.version <= this.userLevel.version) return
     this.userLevel = level
     this.#options.onUserLevel()
   }
 
-  /** Discards the level, which belongs to another cluster. */
+  /** Discards the level. Call when it belongs to a different cluster. */
   forget(): void {
     this.userLevel = firstLevel
   }
@@ -132,12 +132,12 @@ export class Preferences {
     await this.#blockedRead
   }
 
-  /** Changes may have been missed. */
+  /** Marks the blocked users for reloading, because changes may have been missed. */
   invalidate(): void {
     this.#blockedRead = undefined
   }
 
-  /** The newest state of a session whose settings have changed. */
+  /** Handles the newest state of a session whose settings have changed. */
   received({ session, settings }: ReadState): void {
     const peer = isGroup(session) ? undefined : peerOf(parseSession(session), this.#options.uid())
     if (peer === undefined || this.blocked.has(peer) === (settings?.blocked ?? false)) return

@@ -16,30 +16,29 @@ interface PresenceOptions {
 
 const requestMs = 10_000
 /**
- * The maximum attempts to bring the cluster to the desired state. The first one may have an
- * outdated number.
+ * The maximum attempts to change the visibility. The first may carry an outdated change counter.
  */
 const showAttempts = 5
 /** Delay after a request that has failed, for example because the user's set is unavailable. */
 const pauseMs = 3_000
-/** No notice reports that another device has changed the visibility, so it is reread. */
+/** How often the visibility is reread. Changes made on other devices trigger no notice. */
 const visibilityIntervalMs = 30_000
 
-/** Which of the watched users are online, and whether the contacts of this user see it. */
+/** Tracks which watched users are online, and whether this user's presence is visible. */
 export class Presence {
   readonly #options: PresenceOptions
   #watchedUids: string[] = []
-  /** What was reported to the application. */
+  /** The presence last reported to the application, by uid. */
   #reportedPresence = new Map<string, boolean>()
   #visibility: Visibility | undefined
   /**
    * The sequence number of the newest known visibility change. Responses can arrive out of order.
    */
   #newestChange = 0
-  /** The current list must be sent at this time. */
+  /** When the watch list must be sent next. */
   #dueAtMs = Number.POSITIVE_INFINITY
   #hasOpenRequest = false
-  /** The gateway has the current list. */
+  /** Whether the gateway has the current watch list. */
   #isListCurrent = false
 
   constructor(options: PresenceOptions) {
@@ -60,7 +59,7 @@ export class Presence {
   async show(visible: boolean, options: CallOptions): Promise<void> {
     const uid = this.#options.uid()
     let known = this.#visibility ?? { visible: !visible, changes: 0 }
-    // Another device may have changed it in the meantime.
+    // Retry, because another device may have changed the visibility in the meantime.
     for (let attempts = 0; attempts < showAttempts; attempts++) {
       const { changes } = known
       known = await this.#options.show({ uid, visible, changes }, options).catch(error => {
@@ -79,7 +78,7 @@ export class Presence {
     )
   }
 
-  /** The gateway of a new connection does not know the list. */
+  /** Resends the watch list, which the gateway of a new connection does not know. */
   connected(): void {
     this.#isListCurrent = false
     // The counter restarts if the user's set was lost.
@@ -110,7 +109,7 @@ export class Presence {
     })
   }
 
-  /** PRESENCE: all watched users that are online, including those of other tabs. */
+  /** Handles PRESENCE, which lists all online users that this tab or other tabs watch. */
   received(online: readonly string[]): void {
     if (!this.#isListCurrent) return
     const present = new Set(online)

@@ -13,9 +13,9 @@ interface ReadMarksOptions {
   /** A group's member count; 0 if unknown. */
   readonly memberCount: (session: string) => number
   readonly read: (session: string, msgid: number) => Promise<ReadState>
-  /** A page that begins with this message, if it exists. */
+  /** Fetches a page that begins with this message, if it exists. */
   readonly lookUp: (session: string, msgid: number) => Promise<HistoryPage>
-  /** The cursor of `readTo` has changed. */
+  /** Called when the result of `readTo` changes for a session. */
   readonly onChange: (session: string) => void
   readonly onState: (state: ReadState) => void
 }
@@ -28,7 +28,7 @@ interface Claim {
 }
 
 interface Mark {
-  /** A message that exists; 0 if none. */
+  /** The msgid of a message known to exist, or 0. */
   msgid: number
   claim: Claim | undefined
   /** The number of consecutive failed requests. */
@@ -41,11 +41,14 @@ export const readPrefix = 'read/'
 const requestsMax = 16
 /** A response within this time shows the session as it was when `markRead` was called. */
 const promptMs = 2_000
-/** Each READ is a log entry, and all members of a group would send one for each message. */
+/**
+ * The minimum interval between READs in a group. Each READ is a log entry, and every member would
+ * otherwise send one per message.
+ */
 const groupIntervalMs = 2_000
 /** In larger groups the interval grows, so that all members together stay at this rate. */
 const groupReadsPerSecond = 500
-/** Most members of the largest groups are not reading, so the interval stops growing. */
+/** The maximum interval. It can be capped because most members of huge groups are not reading. */
 const groupIntervalMaxMs = 10_000
 const firstRetryMs = 500
 const maxRetryMs = 10_000
@@ -62,14 +65,14 @@ export function retryDelayMs(failures: number): number {
 }
 
 /**
- * Read cursors that the cluster has not confirmed. They are stored and retried, so they must never
- * name a message that did not exist when the application set them. A msgid that the device does not
- * know is therefore looked up in the session first.
+ * Read cursors that the cluster has not acknowledged. They are stored and retried, so they must
+ * never name a message that did not exist when the application set them. A msgid that the device
+ * does not know is therefore looked up in the session first.
  */
 export class ReadCursorUpdates {
   readonly #options: ReadMarksOptions
   readonly #marks = new Map<string, Mark>()
-  /** Sessions whose request waits for its turn, is in progress, or waits for its retry. */
+  /** Sessions whose request is queued, in flight, or waiting to be retried, respectively. */
   readonly #queuedSessions = new Set<string>()
   readonly #activeSessions = new Set<string>()
   readonly #delayedMarks = new Map<string, Mark>()
@@ -81,7 +84,7 @@ export class ReadCursorUpdates {
     this.#options = options
   }
 
-  /** The unconfirmed cursor of a session; 0 if none. */
+  /** Returns a session's unacknowledged read cursor, or 0. */
   readTo(session: string): number {
     return this.#marks.get(session)?.msgid ?? 0
   }
@@ -97,7 +100,7 @@ export class ReadCursorUpdates {
     }
   }
 
-  /** Discards the pending cursors, which belong to another cluster. */
+  /** Discards the pending cursors. Call when they belong to a different cluster. */
   forget(): void {
     for (const session of this.#marks.keys()) this.#remove(session)
   }
@@ -110,7 +113,9 @@ export class ReadCursorUpdates {
     this.#sendQueuedMarks()
   }
 
-  /** A message has arrived, which the user's set may have lacked at the last request. */
+  /**
+   * Retries when a message arrives, since the user's set may have lacked it at the last attempt.
+   */
   received(session: string): void {
     if (!this.#delayedMarks.delete(session)) return
     this.#queuedSessions.add(session)
@@ -208,13 +213,13 @@ export class ReadCursorUpdates {
     if (this.#marks.get(session) !== mark) return true
     const readTo = state?.readTo ?? 0
     const isStored = readTo >= mark.msgid && mark.claim === undefined
-    // READ has no effect while the user blocks the other one.
+    // READ has no effect while the user blocks the peer.
     if (isStored || state?.settings?.blocked) this.#remove(session)
     if (state !== undefined) this.#options.onState(state)
     return isDecided && readTo >= msgid
   }
 
-  /** Replaces a claim with the cursor that it stands for. False if that cannot be known yet. */
+  /** Resolves a claim to a read cursor. Returns false if the cursor cannot be determined yet. */
   async #resolveClaim(session: string, mark: Mark, claim: Claim): Promise<boolean> {
     const { clock, lookUp, onChange } = this.#options
     const page = await lookUp(session, claim.msgid).catch(error => {

@@ -34,7 +34,10 @@ export async function exchangeRetention(
   return { ...after.policy, inherited: after.inherited }
 }
 
-/** Which content messages a notice has removed from the routers. Undefined for other kinds. */
+/**
+ * Returns a predicate for the content messages that a notice removed from the routers, or undefined
+ * for other kinds of messages.
+ */
 export function removedBy(message: Message): ((msgid: number) => boolean) | undefined {
   const expiry = expiryIn(message)
   if (expiry !== undefined) return msgid => msgid < expiry.first
@@ -46,7 +49,7 @@ export function removedBy(message: Message): ((msgid: number) => boolean) | unde
 export const endOfLifeMs = ({ atMs, header }: Message): number =>
   atMs + (header?.lifetimeMs ?? Number.POSITIVE_INFINITY)
 
-/** A placeholder that keeps the place of a conversation in the list, and has no content. */
+/** Returns an empty placeholder that preserves a conversation's position in the list. */
 export function withoutContent(message: Message): Message {
   const header = { ...plainHeader, kind: messageKinds.hidden }
   return { ...message, from: '', type: 0, header, body: platformBytes.allocate(0) }

@@ -10,7 +10,7 @@ import { ReceivedMessage } from '../receiving/received-message.ts'
 
 export type ReadResults = (request: PayloadOf<'SEARCH'>) => Promise<PayloadOf<'SEARCH_OK'>>
 
-/** Without an archive, each request examines about 5,000 messages. */
+/** The maximum requests per search. Without an archive, each examines about 5,000 messages. */
 const requestsMax = 20
 
 const time = rules.integer(0, 1e14 - 1)
@@ -25,7 +25,10 @@ const rangeFields = rules.fields({
   after: rules.optional(rules.text(440), '')
 })
 
-/** The user's own conversations are searched even if the home sets of open groups do not answer. */
+/**
+ * The timeout for searching open groups, so that the user's own conversations are searched even if
+ * those groups' home sets do not answer.
+ */
 const openTimeoutMs = 5_000
 const openGroupsMax = 1_000
 const groupNames = rules.optional(rules.list(rules.text(256), 0, openGroupsMax), [])
@@ -65,13 +68,13 @@ export function withOpenGroups(call: Call, range: SearchRange, options: CallOpti
   }
 }
 
-/** Merges several pages into one. It ends where the first of them ends. */
+/** Merges several pages into one, cut off at the earliest of their end positions. */
 function merged(answers: readonly Answer[], limit: number): Answer {
   const [end] = answers.flatMap(({ next }) => parsePlace(next) ?? []).sort(compare)
   const placed = answers
     .flatMap(({ results }) => results)
     .map(result => ({ ...result, atMs: result.message.atMs, msgid: result.message.msgid }))
-  // A former member finds a message in both ways. The later response has its current text.
+  // For a former member, both searches find the message. The later response has the current text.
   const all = [...new Map(placed.map(result => [placeText(result), result])).values()]
     .filter(result => !end || compare(result, end) <= 0)
     .sort(compare)
@@ -97,7 +100,10 @@ export async function searchMessages(
   return { messages, ...page }
 }
 
-/** Searches, and returns the messages as they are stored. @param isFull ends the page early. */
+/**
+ * Searches, and returns the messages as they are stored.
+ * @param isFull returns true to end the page early.
+ */
 export async function searchResults(
   read: ReadResults,
   uid: string,

@@ -8,7 +8,7 @@ import { changesMembership, groupEventOf } from '../groups/group-state.ts'
 import { RepeatedRead } from '../live/repeated-read.ts'
 import type { FollowedThread } from '../message-api.ts'
 
-/** Replies that are kept until it is known whether the user follows their threads. */
+/** The maximum replies buffered until it is known whether the user follows their threads. */
 const undecidedMax = 100
 
 interface Reply {
@@ -51,13 +51,13 @@ export class ThreadList {
     events.on('reset', () => this.refresh())
   }
 
-  /** @param session by default all. */
+  /** @param session the session to refresh. Defaults to all sessions. */
   refresh(session = ''): void {
     this.#outdated.add(session)
     this.update()
   }
 
-  /** The cluster's state of a session. Clearing a conversation also clears its threads. */
+  /** Handles a session state from the cluster. Clearing a conversation also clears its threads. */
   stated({ session, threadsVersion, settings }: ReadState): void {
     const version = threadsVersion && threadsVersion + (settings?.clearedTo ?? 0)
     if (!version) return
@@ -106,7 +106,10 @@ export class ThreadList {
     this.update()
   }
 
-  /** Calls `onUnread` for each followed thread that may have unread replies among them. */
+  /**
+   * Calls `onUnread` for each followed thread that may have unread replies among the skipped
+   * messages.
+   */
   findUnread(skipped: Skipped): void {
     this.#skipped = [...this.#skipped, skipped].slice(-undecidedMax)
     this.update()

@@ -5,7 +5,7 @@ import type { CallOptions } from '../message-api.ts'
 
 /** The cache TTL, and so the longest time before others see a profile change. */
 const keptMs = 300_000
-/** A user without a profile may sign in soon. */
+/** The cache TTL for a missing profile. It is short because the user may sign in soon. */
 const missingKeptMs = 30_000
 const keptProfiles = 10_000
 const batchUsers = 100
@@ -17,7 +17,7 @@ interface Kept {
 
 interface Picture {
   readonly type: string
-  /** Base64. */
+  /** The image data, in Base64. */
   readonly data: string
 }
 
@@ -39,7 +39,7 @@ interface Batch {
  */
 export class Directory {
   readonly #client: EntryClient
-  /** Oldest first. */
+  /** The cached profiles, oldest first. */
   readonly #kept = new Map<string, Kept>()
   #batch: Batch | undefined
 
@@ -48,8 +48,8 @@ export class Directory {
   }
 
   /**
-   * Undefined for a user without a profile, or in another, isolated tenant. Concurrent calls share
-   * requests, and the result is cached for five minutes.
+   * Returns a user's profile, or undefined if the user has none or is in another, isolated tenant.
+   * Concurrent calls share requests, and the result is cached for five minutes.
    */
   profile(uid: string): Promise<Profile | undefined> {
     const known = this.#kept.get(uid)
@@ -66,7 +66,7 @@ export class Directory {
     return kept.profile
   }
 
-  /** Creates the user's profile if it is missing. */
+  /** Returns the user's own profile, creating it if necessary. */
   async own(options?: CallOptions): Promise<OwnProfile> {
     return this.#learn(await this.#client.request<OwnProfile>('GET', 'profile', options))
   }
@@ -82,10 +82,11 @@ export class Directory {
   }
 
   /**
-   * Up to 20 people of the user's tenant, best match first. Each word of `text` must be a prefix of
-   * a word of the name, or of the handle. Rejects with DIRECTORY_SEARCH_OFF. The array has
-   * `isPartial` if people of an unavailable set may be missing, and `hasMore` if more people match.
-   * @param options `limit`: up to 100 instead of 20.
+   * Finds up to 20 people in the user's tenant, best match first. Each word of `text` must be a
+   * prefix of a word of the name, or of the handle. Rejects with DIRECTORY_SEARCH_OFF. The array
+   * has `isPartial` if people of an unavailable set may be missing, and `hasMore` if more people
+   * match.
+   * @param options set `limit` to get up to 100 results instead of 20.
    */
   async search(
     text: string,
@@ -105,7 +106,7 @@ export class Directory {
   }
 
   /**
-   * Up to 50 people of the user's tenant, by name. For the next page, pass `next` as `after`.
+   * Lists up to 50 people in the user's tenant, by name. For the next page, pass `next` as `after`.
    * `isPartial`: as for `search`. Rejects with DIRECTORY_SEARCH_OFF.
    */
   async list(options: CallOptions & { readonly after?: string | undefined } = {}) {
@@ -118,7 +119,7 @@ export class Directory {
     return { profiles: profiles.map(profile => this.#learn(profile)), next, isPartial }
   }
 
-  /** The user with this handle, even if `search` would not find it. Rejects with USER_UNKNOWN. */
+  /** Looks up a user by handle, even if `search` would not find them. Rejects with USER_UNKNOWN. */
   async resolve(handle: string, options?: CallOptions): Promise<Profile> {
     const [found] = (await this.#post<People>('find-profiles', { handle }, options)).profiles
     if (found) return this.#learn(found)

@@ -9,13 +9,13 @@ export interface TeamLink {
   readonly expiresAtMs: number
 }
 
-/** The link is the chat page's URL, `/#invitation=` and `code`. */
+/** A personal invitation. To build the link, append `/#invitation=` and `code` to the chat URL. */
 export interface PersonalLink {
   readonly uid: string
   /** Empty with an identity provider: the guest just signs in with the invited address. */
   readonly code: string
   readonly expiresAtMs: number
-  /** Missing if no mail was attempted. */
+  /** Whether the invitation was mailed. Absent if no attempt was made. */
   readonly mailed?: boolean
 }
 
@@ -35,7 +35,7 @@ export interface Guest {
   readonly groups: readonly string[]
 }
 
-/** What a guest may use. */
+/** The scope and duration of a guest's access. */
 export interface GuestAccess {
   /** Up to 50 groups, in which the caller is a member who may add users. */
   readonly groups: readonly string[]
@@ -43,7 +43,7 @@ export interface GuestAccess {
   readonly untilMs?: number | undefined
 }
 
-/** A slow mail server may take up to 8 s for each of several steps. */
+/** The timeout for an invitation. A slow mail server may take 8 s for each of several steps. */
 const inviteMs = 60_000
 const groupPagesMax = 10
 
@@ -60,9 +60,9 @@ export class Team {
   }
 
   /**
-   * Up to 50 open groups. Each word of `text` must be a prefix of a word of the name, title or
-   * description.
-   * @param after `next` of the previous page, which may have been empty.
+   * Lists up to 50 open groups. Each word of `text` must be a prefix of a word of the name, title
+   * or description.
+   * @param after the `next` cursor from the previous page, even if that page was empty.
    */
   groups(
     text?: string,
@@ -92,8 +92,8 @@ export class Team {
 
   /**
    * Sets `OwnProfile.teamName` for all users. Resolves with false if nothing was changed.
-   * @param options `ifNew`: only for the first user of a cluster. The team then also gets the
-   * default group `general`.
+   * @param options with `ifNew`, the call takes effect only for a cluster's first user. The team
+   *   then also gets the default group `general`.
    */
   async setName(name: string, { ifNew = false } = {}): Promise<boolean> {
     const request = { body: { name, ifNew }, idempotent: true }
@@ -122,8 +122,8 @@ export class Team {
   }
 
   /**
-   * Up to 50 guests, by uid.
-   * @param after `next` of the previous page, which may have been empty.
+   * Lists up to 50 guests, ordered by uid.
+   * @param after the `next` cursor from the previous page, even if that page was empty.
    */
   async guests(after?: string): Promise<{ guests: Guest[]; next?: string; isPartial: boolean }> {
     const { nextPageToken: next, ...page } = await this.#list<{ guests: Guest[] }>(
@@ -170,12 +170,15 @@ export class Team {
     })
   }
 
-  /** The link is the chat page's URL, `/#team=` and `code`, which is returned only here. */
+  /**
+   * Creates a team link. To build its URL, append `/#team=` and `code` to the chat page's URL. The
+   * code cannot be retrieved later.
+   */
   createLink(body: { limit: number; ttlSeconds: number }): Promise<TeamLink & { code: string }> {
     return this.#client.request('POST', 'admin/create-team-link', { body })
   }
 
-  /** The links that have not expired. */
+  /** Lists the team links that have not expired. */
   links(): Promise<{ links: TeamLink[]; isPartial: boolean }> {
     return allTeamLinks(body => this.#list('admin/list-team-links', body))
   }

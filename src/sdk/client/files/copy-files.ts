@@ -10,7 +10,7 @@ interface Copy {
   readonly to: ConversationId
 }
 
-/** A store may need this long for a large file. */
+/** The default copy timeout. The file store may need this long for a large file. */
 const copyMs = 120_000
 
 /** See `Files.copy`. It is separate, so that the core of the SDK does not need that class. */

@@ -21,7 +21,7 @@ export interface UploadOptions extends MediaDetails, CallOptions {
 }
 
 export interface AddressOptions extends CallOptions {
-  /** Browsers save the file under its name, even if they could show it. */
+  /** If true, browsers download the file under its name instead of displaying it. */
   readonly download?: boolean | undefined
 }
 
@@ -35,15 +35,15 @@ export interface FileAddress {
   readonly expiresAtMs: number
 }
 
-/** What the cluster accepts from this user. */
+/** The upload limits that apply to this user. */
 export interface FileLimits {
-  /** False: the cluster has no store, and applications offer no upload. */
+  /** False if the cluster has no file store. Applications should then hide uploads. */
   readonly enabled: boolean
   readonly maxBytes: number
-  /** Media types or families such as `image/*`. Empty: all are accepted. */
+  /** The accepted media types, or families such as `image/*`. If empty, all types are accepted. */
   readonly types: readonly string[]
   readonly usedBytes: number
-  /** 0: there is no limit. */
+  /** The user's quota, or 0 if unlimited. */
   readonly quotaBytes: number
 }
 

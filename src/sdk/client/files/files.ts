@@ -46,7 +46,10 @@ const temporary = [
 ]
 /** The statuses that a proxy returns while its entry point restarts. */
 const temporaryStatuses = [502, 503, 504]
-/** Browsers open only six connections to a server, and other calls need some. */
+/**
+ * The maximum concurrent uploads. Browsers open only six connections per server, and other calls
+ * need some of them.
+ */
 const concurrentUploads = 3
 const addressesMax = 500
 const anyType = 'application/octet-stream'
@@ -70,10 +73,10 @@ interface Part {
  */
 export class Files {
   readonly #client: Pick<BasicClient, 'uid' | 'request' | 'entry' | 'fetch'>
-  /** Oldest first. */
+  /** The cached signed URLs, oldest first. */
   readonly #addresses = new Map<string, FileAddress & { readonly reuseUntilMs: number }>()
 
-  /** The running uploads, then the waiting ones, each by the function that starts it. */
+  /** The start function of each upload: running uploads first, then queued uploads. */
   readonly #uploads: (() => void)[] = []
 
   constructor(client: Pick<BasicClient, 'uid' | 'request' | 'entry' | 'fetch'>) {
@@ -130,8 +133,8 @@ export class Files {
   }
 
   /**
-   * The address of a file or a thumbnail, if the user may read its message now. It is valid for a
-   * few minutes, and is cached for the first half of that time: call this again for each use.
+   * Returns the address of a file or a thumbnail, if the user may read its message now. It is valid
+   * for a few minutes, and is cached for the first half of that time: call this again for each use.
    * @throws FILE_NOT_FOUND
    */
   async address(
@@ -166,8 +169,8 @@ export class Files {
   }
 
   /**
-   * The content of a file or a thumbnail, as a `Response` whose body is not read yet. After a
-   * temporary failure, the request is retried up to three times, but not after `timeoutMs`.
+   * Downloads a file or a thumbnail, as a `Response` whose body is not read yet. After a temporary
+   * failure, the request is retried up to three times, but not after `timeoutMs`.
    * @throws FILE_NOT_FOUND
    */
   async download(
@@ -206,7 +209,7 @@ export class Files {
     const turn = new Promise<void>(resolve => {
       start = resolve
     })
-    // An aborted upload fails with its first request.
+    // An aborted upload skips the queue, since its first request fails anyway.
     if (this.#uploads.push(start) <= concurrentUploads || signal.aborted) start()
     signal.addEventListener('abort', start)
     try {
@@ -278,7 +281,7 @@ async function fetchFile(
   )
   if (status === 429) {
     const error = new RingsetError('RATE_LIMITED', 'too many downloads', { retryAfterMs })
-    // The wait may last a minute. The caller then decides.
+    // The requested delay may be a minute. If it is long, let the caller decide whether to retry.
     throw retryAfterMs > retryDelaysMs.at(-1)! ? new AbortError(error) : error
   }
   if (status === 404) throw new RingsetError('FILE_NOT_FOUND', undefined, { status })
@@ -290,7 +293,7 @@ function isTemporary({ code, facts }: RingsetError): boolean {
   return Number(facts?.retryAfterMs ?? 0) > 0 || temporary.includes(code)
 }
 
-/** The attempt reports an abort of `signal` itself, with a coded error. */
+/** Runs `attempt` with retries. If `signal` aborts, the attempt itself must throw a coded error. */
 function repeated<T>(signal: AbortSignal, attempt: () => Promise<T>): Promise<T> {
   return pRetry(attempt, {
     retries: retryDelaysMs.length,
@@ -305,7 +308,7 @@ function repeated<T>(signal: AbortSignal, attempt: () => Promise<T>): Promise<T>
   })
 }
 
-/** Keeps the end of the name, which has the extension. */
+/** Truncates a file name from the front, to preserve the extension. */
 function shortened(name: string): string {
   const characters = [...name.toWellFormed()].slice(-fileLimits.nameBytes)
   while (platformBytes.encodedLength(characters.join('')) > fileLimits.nameBytes) characters.shift()

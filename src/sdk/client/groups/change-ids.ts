@@ -2,8 +2,9 @@ import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
 import { idOfKey } from '../sending/message-key.ts'
 
 /**
- * Gives a group's changes the same ids in each sequence of calls with this key, and the digest by
- * which a router detects a reused key. Other requests get neither.
+ * Derives ids for group changes from an idempotency key, so that replaying the same calls yields
+ * the same ids. Also adds the digest that lets a router detect a reused key. Other requests get
+ * neither.
  */
 export function changeIds(
   key: string | undefined

@@ -23,13 +23,13 @@ export interface GroupInfo extends GroupSettings {
   readonly state: MemberState
   readonly role: GroupRole
   readonly mutedUntilMs: number
-  /** For admins: the users who wait for approval. */
+  /** The users awaiting approval. Visible only to admins. */
   readonly requests: readonly string[]
-  /** For those who may add users: the current invitation. */
+  /** The current invitation. Visible only to members who may add users. */
   readonly invitation: Invitation | undefined
 }
 
-/** Any user who knows the code can join the group. */
+/** A group invitation. Any user who knows the code can join the group. */
 export interface Invitation {
   readonly code: string
   /** Undefined if it does not expire. */
@@ -53,7 +53,7 @@ export interface GroupMember {
   readonly role: GroupRole
   /** When the member joined, in ms since 1970. */
   readonly sinceMs: number
-  /** 0 or in the past if the member may write. */
+  /** When the member's mute expires. It is 0 or in the past if the member is not muted. */
   readonly mutedUntilMs: number
 }
 
@@ -61,7 +61,7 @@ export interface GroupMember {
 export interface MemberQuery extends CallOptions {
   /** A case-insensitive uid prefix. */
   readonly prefix?: string | undefined
-  /** Which of these users are members; at most 200. */
+  /** Restricts the result to these users; at most 200. */
   readonly uids?: readonly string[] | undefined
   /** `admins` includes the owner. */
   readonly only?: 'admins' | 'bots' | undefined
@@ -70,7 +70,7 @@ export interface MemberQuery extends CallOptions {
 /** Some members of a group. A page may be short or empty even if more pages follow. */
 export interface MemberPage {
   readonly members: readonly GroupMember[]
-  /** `after` of the next page; undefined on the last one. */
+  /** Pass this as `after` to get the next page. Undefined on the last page. */
   readonly next: number | undefined
 }
 
@@ -115,7 +115,7 @@ export interface GroupResult {
   readonly changed: boolean
 }
 
-/** `invitation`: the code of an invitation. */
+/** Call options with an optional invitation code. */
 export interface InvitedOptions extends CallOptions {
   readonly invitation?: string | undefined
 }
@@ -132,12 +132,13 @@ export interface InvitedOptions extends CallOptions {
  * ```
  */
 export interface Group {
-  /** Unique in the cluster; 1 to 64 bytes. It never changes, unlike the title. */
+  /** The group name, unique in the cluster; 1 to 64 bytes. It never changes, unlike the title. */
   readonly name: string
   readonly session: string
 
   /**
-   * The caller becomes the owner; for a back end, the first of `members`.
+   * Creates the group. The caller becomes the owner or, if the caller is a back end, the first of
+   * `members` does.
    * @throws GROUP_EXISTS, TOO_MANY_NEW_GROUPS, USER_UNKNOWN, MESSAGE_REFUSED
    */
   create(
@@ -145,7 +146,8 @@ export interface Group {
     options?: CallOptions
   ): Promise<GroupResult>
   /**
-   * With an invitation, a user who is not a member can see a closed group.
+   * Returns the group's details. With an invitation, a user who is not a member can see a closed
+   * group.
    * @throws INVITE_INVALID, MEMBER_REMOVED
    */
   info(options?: InvitedOptions): Promise<GroupInfo>
@@ -159,8 +161,8 @@ export interface Group {
    */
   members(query?: MemberQuery & { readonly limit?: number | undefined }): Promise<GroupMember[]>
   /**
-   * Members in no particular order. The page ends soon after `enough` of them, or after 500. A user
-   * who is a member from the first page to the last is on exactly one of them.
+   * Returns a page of members, in no particular order. The page ends soon after `enough` members,
+   * or after 500. A user who stays a member throughout the listing appears on exactly one page.
    */
   memberPage(query?: MemberQuery & Patch<{ after: number; enough: number }>): Promise<MemberPage>
   /**
@@ -179,12 +181,15 @@ export interface Group {
    */
   remove(uids: readonly string[], options?: CallOptions): Promise<GroupResult>
   /**
-   * Resolves with `requested` if an admin must approve.
+   * Joins the group. Resolves with `requested` if an admin must approve.
    * @throws GROUP_CLOSED, GROUP_FULL, INVITE_INVALID, MEMBER_REMOVED, REQUEST_TOO_SOON,
-   * TOO_MANY_JOINS
+   *   TOO_MANY_JOINS
    */
   join(options?: InvitedOptions): Promise<'member' | 'requested'>
-  /** Also withdraws a request. If the owner leaves, the group passes to another member. */
+  /**
+   * Leaves the group or withdraws a join request. If the owner leaves, ownership passes to another
+   * member.
+   */
   leave(options?: CallOptions): Promise<GroupResult>
   /**
    * Declines these users' join requests.
@@ -236,7 +241,7 @@ export interface Group {
    * @throws NOT_OWNER
    */
   dissolve(options?: CallOptions): Promise<GroupResult>
-  /** Which members have read a message. Only in groups of up to 100 members. */
+  /** Returns which members have read a message. Available in groups of up to 100 members. */
   readBy(
     msgid: number,
     options?: CallOptions

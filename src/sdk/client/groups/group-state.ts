@@ -19,7 +19,7 @@ import type {
 
 type Action = GroupEvent['action']
 
-/** The state that an event gives to the users that it names. */
+/** The member state that each action assigns to the affected users. */
 const statesAfter: Partial<Record<Action, MemberState>> = {
   create: 'member',
   add: 'member',
@@ -36,7 +36,10 @@ export function groupInfoOf(name: string, stored: StoredInfo): GroupInfo {
   return { name, ...settings, ...info, invitation: invite === '' ? undefined : invitation }
 }
 
-/** Undefined for other kinds of messages, and for an event that this release cannot read. */
+/**
+ * Parses a group event. Returns undefined for other messages, and for events that this release
+ * cannot read.
+ */
 export function groupEventOf(session: string, message: Message): GroupEvent | undefined {
   if (message.header?.kind !== messageKinds.membership) return undefined
   const { msgid, from, atMs, body } = message
@@ -61,9 +64,9 @@ export function sortedMembers(members: Iterable<GroupMember>): GroupMember[] {
   return [...members].sort((a, b) => rank(b) - rank(a) || (a.uid < b.uid ? -1 : 1))
 }
 
-// Clients apply events themselves. Otherwise each one would make all members read the group again.
+// Clients apply events locally. Otherwise every event would make all members reread the group.
 
-/** The group as `uid` sees it after its next event. */
+/** Applies the next event to `uid`'s view of the group. */
 export function summaryAfter<T extends GroupSummary>(group: T, event: GroupEvent, uid: string): T {
   const { action, uids, title } = event
   const state = statesAfter[action]
@@ -78,7 +81,7 @@ export function summaryAfter<T extends GroupSummary>(group: T, event: GroupEvent
   }
 }
 
-/** The group as `uid` sees it after a summary of some of its messages. */
+/** Applies the group facts from a summary to `uid`'s view of the group. */
 export function withFacts<T extends GroupSummary>(
   group: T,
   facts: Summary['group'],

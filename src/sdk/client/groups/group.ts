@@ -149,7 +149,7 @@ export class GroupHandle implements Group {
   async join({ invitation, ...options }: InvitedOptions = {}): Promise<'member' | 'requested'> {
     const invite = invitationCode(invitation, 'join.invitation')
     await this.#change({ action: 'join', invite }, options)
-    // An invitation does not admit a removed user, for whom the join is a request too.
+    // For a removed user, joining creates a request even with an invitation.
     return (await this.info(options)).state === 'requested' ? 'requested' : 'member'
   }
 

@@ -11,7 +11,7 @@ export class ShownGroups {
     this.#onChange = onChange
   }
 
-  /** Above the limit, the conversations that were opened last have priority. */
+  /** The sessions to report. If there are too many, the most recently opened take priority. */
   get sessions(): string[] {
     const all = new Set([...this.#open.map(({ session }) => session), ...this.#notifying])
     return [...all].slice(0, groupLimits.shownGroups)

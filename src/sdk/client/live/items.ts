@@ -23,9 +23,9 @@ export interface Surroundings {
 
 /** Creates the items of a snapshot. An item that has not changed remains the same object. */
 export class Items {
-  /** By protocol message or unsent item. Each change replaces these objects. */
+  /** Cached items, keyed by protocol message or unsent item. Every change replaces the key. */
   readonly #listed = new WeakMap<object, ConversationItem | undefined>()
-  /** The same without `replied`, so that replies form no chains. */
+  /** Cached items without `replied`, so that replies do not form chains. */
   readonly #plain = new WeakMap<object, MessageItem>()
 
   stored(entry: TimelineMessage, around: Surroundings): ConversationItem | undefined {

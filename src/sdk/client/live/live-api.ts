@@ -37,11 +37,11 @@ export interface MessageItem extends Pick<Message, 'thread' | 'mentionsAll' | 'r
   readonly atMs: number
   readonly type: MessageType
   readonly body: Uint8Array
-  /** Both are empty after a recall. */
+  /** `text` and `content` are empty after a recall. */
   readonly text: string
   readonly content: Content
   readonly mentionsMe: boolean
-  /** This user has blocked the sender. In groups, applications hide such messages. */
+  /** Whether this user has blocked the sender. In groups, applications hide such messages. */
   readonly fromBlocked: boolean
   /**
    * The message that `content.replyTo` refers to. `unavailable`: the user cannot read it. Undefined
@@ -77,7 +77,7 @@ export interface BreakItem {
   readonly atMs: number
 }
 
-/** A member has set when the messages disappear. `from` is empty for a back end. */
+/** A change to the disappearing-message timer. `from` is empty if a back end made it. */
 export interface RetentionItem {
   readonly kind: 'retention'
   readonly key: string
@@ -97,12 +97,12 @@ export interface ConversationSnapshot {
   /** False until the first range is known. */
   readonly loaded: boolean
   /**
-   * The cluster has not answered yet, and `items` is this device's stored copy
+   * True while the cluster has not answered yet, and `items` is this device's stored copy
    * (`messageStoreBytes`). `hasOlder` and `hasNewer` tell where it is incomplete. The calls that
    * load have no effect, and neither does `markRead` if the copy lacks unread messages.
    */
   readonly isStored: boolean
-  /** A range is being read. */
+  /** Whether a range is being loaded. */
   readonly loading: boolean
   /**
    * Why the last read has failed. It is retried every 2 s and after a reconnect. A refusal, such as
@@ -111,10 +111,11 @@ export interface ConversationSnapshot {
    */
   readonly error: RingsetError | undefined
   /**
-   * The user's messages are pending because the home set is down. They are sent when it is back.
+   * Whether the user's messages are pending because the home set is down. They are sent when the
+   * set recovers.
    */
   readonly waitsForSet: boolean
-  /** The conversation has items before or after the range. */
+  /** Whether the conversation has items before or after the range. */
   readonly hasOlder: boolean
   readonly hasNewer: boolean
   /** The msgid at which the range ends, or 0. It may belong to an edit or a reaction. */
@@ -132,9 +133,9 @@ export interface ConversationSnapshot {
   /** The pinned messages, including those outside the range, oldest first. */
   readonly pinned: readonly MessageItem[]
   readonly settings: ConversationSettings
-  /** The other user has begun the conversation, and this user has not accepted it yet. */
+  /** Whether the other user started the conversation and this user has not accepted it yet. */
   readonly isRequest: boolean
-  /** This user has blocked the other one. */
+  /** Whether this user has blocked the other user. */
   readonly isBlocked: boolean
   /**
    * When new messages disappear; both limits are 0 if they never do. Undefined until it is known.
@@ -187,9 +188,9 @@ export interface LiveConversation {
    */
   loadOlder(): Promise<void>
   loadNewer(): Promise<void>
-  /** Replaces the range with the newest items, if it does not have them. */
+  /** Replaces the range with the newest items, unless they are already loaded. */
   loadNewest(): Promise<void>
-  /** Replaces the range with the items around a message, if it does not have that one. */
+  /** Replaces the range with the items around a message, unless that message is already loaded. */
   loadAround(msgid: number): Promise<void>
   /** Retries a failed read immediately. */
   reload(): Promise<void>
@@ -198,8 +199,9 @@ export interface LiveConversation {
   /** Reads the group's members. `snapshot.members` then follows the changes. */
   loadMembers(options?: CallOptions): Promise<void>
   /**
-   * After `loadMembers` in a group of more than 5,000: adds up to 200 members who match `prefix` or
-   * `uids` to `snapshot.members`, or without these the next page. They may displace others.
+   * Call after `loadMembers` in a group of more than 5,000. Adds up to 200 members who match
+   * `prefix` or `uids` to `snapshot.members` or, without a filter, adds the next page. The new
+   * members may evict others.
    */
   loadMoreMembers(query?: Omit<MemberQuery, 'only'>): Promise<void>
 
@@ -257,8 +259,8 @@ export interface ConversationCalls {
   thread(to: ConversationId, root: number): LiveConversation
 
   /**
-   * Up to 200 messages of a thread after a msgid, by default from its root on. Empty at the end of
-   * the thread.
+   * Returns up to 200 thread messages after a msgid, starting at the root by default. The result is
+   * empty at the end of the thread.
    * @throws NOT_MEMBER, ARCHIVE_UNAVAILABLE
    */
   threadHistory(
@@ -283,7 +285,7 @@ export interface ConversationCalls {
   threads(options?: CallOptions): Promise<readonly FollowedThread[]>
 
   /**
-   * Follows a thread, or with `following` false stops until the user replies or is mentioned.
+   * Follows a thread. If `following` is false, unfollows it until the user replies or is mentioned.
    * @throws NOT_MEMBER, MESSAGE_NOT_FOUND
    */
   follow(
@@ -293,10 +295,13 @@ export interface ConversationCalls {
     options?: CallOptions
   ): Promise<void>
 
-  /** Recent messages of groups that mention the user. @param after `next` of the previous page. */
+  /**
+   * Returns recent group messages that mention the user.
+   * @param after the `next` cursor from the previous page.
+   */
   mentions(after?: number, options?: CallOptions): Promise<MentionPage>
 
-  /** Throws BAD_SESSION for an invalid name. */
+  /** Returns a group handle. Throws BAD_SESSION for an invalid name. */
   group(name: string): Group
 
   /**
@@ -330,7 +335,7 @@ export interface ConversationCalls {
   unreact(to: ConversationId, msgid: number, emoji: string, options?: CallOptions): Promise<void>
 
   /**
-   * All users who have reacted to a message with this emoji, earliest first.
+   * Returns all users who have reacted to a message with this emoji, earliest first.
    * @throws NOT_MEMBER, ARCHIVE_UNAVAILABLE
    */
   reactors(
@@ -341,7 +346,7 @@ export interface ConversationCalls {
   ): Promise<string[]>
 
   /**
-   * Pins a message for all members. In groups only admins may.
+   * Pins a message for all members. In groups only admins may pin.
    * @throws MESSAGE_NOT_FOUND, MESSAGE_RECALLED, NOT_ADMIN, TOO_MANY_PINS
    */
   pin(to: ConversationId, msgid: number, options?: CallOptions): Promise<void>
@@ -352,14 +357,14 @@ export interface ConversationCalls {
   unpin(to: ConversationId, msgid: number, options?: CallOptions): Promise<void>
 
   /**
-   * The pinned messages, oldest first.
+   * Returns the pinned messages, oldest first.
    * @throws NOT_MEMBER
    */
   pinned(to: ConversationId, options?: CallOptions): Promise<Message[]>
 
   /**
-   * The messages that the user may read and that contain all words, newest first. Case and accents
-   * do not matter. Rejects with BAD_SEARCH if `words` has no letter or digit.
+   * Finds the messages that the user may read and that contain all words, newest first. Case and
+   * accents do not matter. Rejects with BAD_SEARCH if `words` has no letter or digit.
    */
   search(words: string, range?: SearchRange, options?: CallOptions): Promise<SearchPage>
 
@@ -373,7 +378,10 @@ export interface ConversationCalls {
     options?: CallOptions
   ): Promise<ConversationSettings>
 
-  /** The level of the conversations whose setting `notify` is `default`. Initially `all`. */
+  /**
+   * Returns the default notification level, which applies to conversations whose `notify` setting
+   * is `default`. It is initially `all`.
+   */
   notifyLevel(options?: CallOptions): Promise<NotifyLevel>
 
   /**
@@ -388,7 +396,7 @@ export interface ConversationCalls {
    */
   markConversationRead(to: ConversationId, options?: CallOptions): Promise<void>
 
-  /** The same for all conversations except requests. `timeoutMs` applies to each step. */
+  /** Marks all conversations except requests as read. `timeoutMs` applies to each step. */
   markAllRead(options?: CallOptions): Promise<void>
 
   /**
@@ -398,16 +406,16 @@ export interface ConversationCalls {
   clear(to: ConversationId, options?: CallOptions): Promise<void>
 
   /**
-   * When the messages of a conversation expire.
+   * Returns a conversation's retention policy.
    * @throws NOT_MEMBER
    */
   retention(to: ConversationId, options?: CallOptions): Promise<Retention>
 
   /**
    * Makes later messages of a conversation disappear for all members. Earlier ones are kept. An
-   * omitted limit is off. In groups only admins may. Returns the policy in effect, which differs if
-   * a concurrent change came first. Rejects with CONVERSATION_EMPTY, and with FORBIDDEN if the
-   * cluster does not allow it.
+   * omitted limit is off. In groups, only admins may call this. Returns the policy in effect, which
+   * differs if a concurrent change came first. Rejects with CONVERSATION_EMPTY, and with FORBIDDEN
+   * if the cluster does not allow it.
    */
   setRetention(
     to: ConversationId,

@@ -43,7 +43,8 @@ const none: readonly Live[] = []
 export class LiveConversations {
   readonly #env: LiveEnv
   /**
-   * By session: its threads, then its main timeline. The first one takes the key of a sent item.
+   * For each session, its threads followed by its main timeline. The first of these takes over a
+   * sent item's key.
    */
   readonly #known = new Map<string, Live[]>()
 
@@ -75,7 +76,7 @@ export class LiveConversations {
     for (const live of this.#of(session)) live.changed()
   }
 
-  /** Not every group change is an event, and only members get events. */
+  /** Rereads the group, because some changes have no event and only members receive events. */
   groupChanged(session: string): void {
     for (const { opened } of this.#of(session)) void opened?.group?.refresh()
   }
@@ -84,7 +85,7 @@ export class LiveConversations {
     for (const { opened } of this.#all) void opened?.retry()
   }
 
-  /** Discards the messages, which belong to another cluster. */
+  /** Discards the messages. Call when they belong to a different cluster. */
   reset(): void {
     for (const live of this.#all.filter(({ opened }) => opened)) {
       live.close()
@@ -97,7 +98,7 @@ export class LiveConversations {
     for (const { opened } of this.#all) opened?.expire(wallMs)
   }
 
-  /** The client has closed. The snapshots remain. */
+  /** Call when the client closes. The snapshots remain readable. */
   end(): void {
     for (const live of this.#all) {
       live.opened?.close()
@@ -128,7 +129,7 @@ class Live implements LiveConversation {
   /** Stores a thread's read cursor, even after `close`. */
   readonly #marking = new RepeatedRead(this.ended.signal, () => {})
   #markedTo = 0
-  /** Undefined after a change. */
+  /** The cached snapshot, cleared on each change. */
   #snapshot: ConversationSnapshot | undefined
   #isEmitDue = false
   #opening: Promise<void> | undefined

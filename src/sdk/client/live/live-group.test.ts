@@ -5,7 +5,7 @@ import { type GroupCall, GroupHandle } from '../groups/group.ts'
 import type { Group, GroupEvent, GroupInfo, GroupMember } from '../groups/group-api.ts'
 import { LiveGroup } from './live-group.ts'
 
-/** The live group of ann. Responses have the content of `state` at the time of the request. */
+/** Creates ann's live group. Each response reflects `state` at the time of the request. */
 function setUp() {
   const info = { version: 1, state: 'member', role: 'member', memberCount: 2, title: 'old' }
   const state = { info: { ...info, requests: [] } as Partial<GroupInfo>, uids: ['ann', 'bob'] }

@@ -11,10 +11,10 @@ import {
 import type { CallOptions } from '../message-api.ts'
 import { RepeatedRead } from './repeated-read.ts'
 
-/** A response can be older than events that have arrived before it. These are applied again. */
+/** The number of recent events kept, so that they can be reapplied on top of an older response. */
 const keptEvents = 200
 
-/** The group of an open conversation, and its members on request. It follows the events. */
+/** Tracks an open conversation's group, and optionally its members, by applying group events. */
 export class LiveGroup {
   info: GroupInfo | undefined
   members: readonly GroupMember[] | undefined
@@ -25,9 +25,9 @@ export class LiveGroup {
   #events: readonly GroupEvent[] = []
   #uid = ''
   #followsMembers = false
-  /** The page of members that `loadMore` reads. */
+  /** The cursor of the next member page for `loadMore`. */
   #next: number | undefined
-  /** Counts the user's joins and leaves. A read that spans one is outdated. */
+  /** Counts the user's joins and leaves. A read is outdated if the count changes meanwhile. */
   #membershipChanges = 0
 
   constructor(group: Group, signal: AbortSignal, onChange: () => void) {
@@ -41,11 +41,11 @@ export class LiveGroup {
     return this.read.run(async () => {
       const changes = this.#membershipChanges
       const info = await this.#group.info({ signal: this.#signal }).catch(error => {
-        // The group was closed while the user was viewing it as a non-member.
+        // The group may have been closed while the user was viewing it as a non-member.
         if (error.code === 'NOT_MEMBER' && this.info?.state === 'none') this.info = undefined
         throw error
       })
-      // The change has queued another read.
+      // If the membership changed meanwhile, another read is already queued.
       if (changes !== this.#membershipChanges) return
       // A user outside the group gets no version, and the response is newer than all events.
       const events = info.version === 0 ? [] : this.#events
@@ -60,7 +60,7 @@ export class LiveGroup {
     try {
       await this.#readMembers(options)
     } catch (error) {
-      // It is retried until the cluster answers.
+      // `refresh` retries the read until the cluster answers.
       if (!options.signal?.aborted) void this.refresh()
       throw error
     }
@@ -102,7 +102,7 @@ export class LiveGroup {
     return members
   }
 
-  /** @param read its first members have priority, among duplicates and at the limit. */
+  /** @param read fetches members. Earlier entries win when deduplicating and truncating. */
   async #read(options: CallOptions, read: () => Promise<readonly GroupMember[]>): Promise<void> {
     const after = this.#events.at(-1)?.msgid ?? 0
     const changes = this.#membershipChanges

@@ -36,7 +36,10 @@ export interface OpenEnv {
   readonly client: BasicClient
   uid(): string
   deviceId(): string
-  /** Waits until a new device has its positions: it would miss messages after an earlier read. */
+  /**
+   * Sends a request once a new device has its start positions. Reading any earlier could miss
+   * messages.
+   */
   readonly call: Call
   readonly conversations: Conversations
   readonly unsent: UnsentItems
@@ -62,7 +65,7 @@ const arrivalsMax = 10_000
 /** The delay between two polls doubles within these bounds. */
 const pollMinMs = 2_000
 const pollMaxMs = 60_000
-/** A visitor gets new messages only by polling. */
+/** The maximum poll delay for visitors, who get new messages only by polling. */
 const visitorPollMaxMs = 8_000
 /**
  * The stored copy is shown after this long without a response, or when a connection fails. People
@@ -85,9 +88,9 @@ export class OpenConversation {
   timer: RetentionPolicy | undefined
   /** The read state, if this is a thread. */
   thread: Pick<FollowedThread, 'readTo' | 'unread' | 'mentions'> | undefined
-  /** The timeline has the stored copy, until the first read succeeds. */
+  /** Whether the timeline shows the stored copy, which it does until the first read succeeds. */
   isStored = false
-  /** The stored copy begins after the first unread message. */
+  /** Whether the stored copy begins after the first unread message. */
   lacksUnread = false
   #hasFirstPage = false
   storedGroup: GroupInfo | undefined
@@ -164,7 +167,7 @@ export class OpenConversation {
     signal.addEventListener('abort', unfollow)
   }
 
-  /** The user has not joined the group, and has no read cursor in it. */
+  /** Whether the user is reading the group without having joined, and so has no read cursor. */
   get isVisitor(): boolean {
     return this.group?.info?.state === 'none'
   }
@@ -218,7 +221,7 @@ export class OpenConversation {
     void store.ready.then(consider)
   }
 
-  /** Shows the current copy. It is empty if the store has deleted the one that was shown. */
+  /** Shows the stored copy, or an empty timeline if the store has since deleted it. */
   #showCopy(): void {
     const { timeline } = this
     const copy = this.#env.store!.view(this.#session, this.#root ?? 0)
@@ -274,7 +277,7 @@ export class OpenConversation {
     this.#state = page.hasOlder ? 'current' : 'partial'
   }
 
-  /** Reads the range again, and the messages that follow it as far as they fit. */
+  /** Rereads the range, plus as many subsequent messages as fit. */
   async #renew(read: ReadPage): Promise<void> {
     const { timeline } = this
     const { entries, to } = timeline
@@ -341,7 +344,7 @@ export class OpenConversation {
     else this.#pollTimer ??= setTimeout(() => this.#poll(), this.#pollDelayMs)
   }
 
-  /** Other reads have priority. A failure changes nothing, and the next poll follows. */
+  /** Polls unless another read is pending. Failures are ignored, since the next poll retries. */
   async #poll(): Promise<void> {
     if (!this.range.running && !this.range.error) {
       this.#polling = this.#readRange(read => this.#reread(read).catch(this.#endVisitIfRefused))
@@ -353,7 +356,7 @@ export class OpenConversation {
     this.#schedulePoll()
   }
 
-  /** The group was closed, or has hidden its history. A visitor gets no event about that. */
+  /** Ends a visit if the group was closed or hid its history. Visitors get no event for that. */
   readonly #endVisitIfRefused = (error: RingsetError): void => {
     if (!this.isVisitor || error.code !== 'NOT_MEMBER') return
     void this.group!.refresh()
@@ -361,8 +364,8 @@ export class OpenConversation {
   }
 
   /**
-   * Reads the shown messages again. Unlike `#renew`, it keeps named messages visible, and extends
-   * only the range of a visitor.
+   * Reads the shown messages again. Unlike `#renew`, it keeps referenced messages visible, and
+   * extends only the range of a visitor.
    */
   async #reread(read: ReadPage): Promise<void> {
     const { timeline } = this
@@ -518,7 +521,7 @@ export class OpenConversation {
     if (isRemoved !== undefined) {
       this.pins = { ...this.pins, msgids: this.pins.msgids.filter(msgid => !isRemoved(msgid)) }
       const expiry = expiryIn(message)
-      // A root that is older than the timer stays, and loses replies.
+      // A thread root that predates the timer is kept, but its replies may disappear.
       if (!expiry && timeline.entries.some(entry => entry.message.header?.replies))
         this.#readAgain()
       if (expiry === undefined) timeline.removeContent(isRemoved)
@@ -557,7 +560,7 @@ export class OpenConversation {
     })
   }
 
-  /** Nothing waits for it, because only the home set can answer. */
+  /** Reads the retention policy in the background, because only the home set can answer. */
   #readTimer(): void {
     void this.#timerRead.run(async () => {
       const request = {
@@ -607,7 +610,7 @@ export class OpenConversation {
     })
   }
 
-  /** A response can be older than messages that have arrived before it. These are applied again. */
+  /** Runs a read, then reapplies messages that arrived meanwhile, as the response may be older. */
   async #catchingUp(read: () => Promise<void>): Promise<void> {
     const arrivals: Message[] = []
     this.#arrivals.add(arrivals)
@@ -665,7 +668,7 @@ export class OpenConversation {
   }
 }
 
-/** The page comes from a copy that lacks messages, because the home set does not respond. */
+/** The error for a page that came from a lagging copy because the home set is not responding. */
 function copyIsBehind(): RingsetError {
   return new RingsetError('SET_UNAVAILABLE')
 }

@@ -18,7 +18,7 @@ export class RepeatedRead {
   #failed: Read | undefined
   #timer: ReturnType<typeof setTimeout> | undefined
 
-  /** @param signal ends all reads. */
+  /** @param signal aborts all reads. */
   constructor(signal: AbortSignal, onChange: () => void) {
     this.#signal = signal
     this.#onChange = onChange

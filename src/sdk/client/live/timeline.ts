@@ -17,7 +17,7 @@ export interface TimelineMessage {
   message: Message
 }
 
-/** Whether the main timeline shows a message, or the thread of this root. */
+/** Whether a message belongs in the main timeline or, if `root` is given, in that thread. */
 export function isItem(message: Partial<Message>, root?: number): boolean {
   const { kind, thread } = message.header ?? {}
   if (root) return isContent(message) && (thread?.root ?? message.msgid) === root
@@ -25,7 +25,7 @@ export function isItem(message: Partial<Message>, root?: number): boolean {
   return kind === messageKinds.membership || kind === messageKinds.retention
 }
 
-/** Whether nothing that a timeline needs is missing between `msgid` and a message. */
+/** Whether `message` follows `msgid` without skipping anything that a timeline needs. */
 export function continues(message: Message, msgid: number): boolean {
   return isNext(message, msgid) && !omitsContent(message)
 }
@@ -33,7 +33,7 @@ export function continues(message: Message, msgid: number): boolean {
 /** A range of one session without gaps, and single messages outside it. Synchronous. */
 export class Timeline {
   entries: TimelineMessage[] = []
-  /** Messages that replies and pins refer to. Undefined for one that the user cannot read. */
+  /** Messages that replies and pins refer to. The value is undefined if it is unreadable. */
   readonly others = new Map<number, TimelineMessage | undefined>()
   loaded = false
   hasOlder = false
@@ -65,7 +65,7 @@ export class Timeline {
     return entries[low]?.message.msgid === msgid ? entries[low] : this.others.get(msgid)
   }
 
-  /** Replaces the range with `older`, which `newer` continues. */
+  /** Replaces the range with `older` followed by `newer`. */
   replace(older: Range & { readonly hasOlder: boolean }, newer?: Range): void {
     this.entries = []
     this.to = 0
@@ -105,14 +105,14 @@ export class Timeline {
     this.keepLast(timelineLimits.keptItems)
   }
 
-  /** The messages before `first` no longer exist. */
+  /** Removes the messages before `first`, which have expired. */
   expire(first: number): void {
     if ((this.entries[0]?.message.msgid ?? 0) <= first) this.hasOlder = false
     this.entries = this.entries.filter(({ message }) => message.msgid >= first)
     for (const msgid of this.others.keys()) if (msgid < first) this.others.set(msgid, undefined)
   }
 
-  /** These messages have disappeared. Events and breaks among them are kept. */
+  /** Removes the content messages that have disappeared. Events and breaks are kept. */
   removeContent(isRemoved: (msgid: number) => boolean): void {
     this.entries = this.entries.filter(
       ({ message }) => !isRemoved(message.msgid) || !isContent(message) || isBreak(message)
@@ -120,7 +120,7 @@ export class Timeline {
     for (const msgid of this.others.keys()) if (isRemoved(msgid)) this.others.set(msgid, undefined)
   }
 
-  /** The messages before `first` have moved to the archive, which unpins them. */
+  /** Unpins the messages before `first`, which have moved to the archive. */
   archive(first: number): void {
     for (const entry of [...this.entries, ...this.others.values()]) {
       const header = entry?.message.header
@@ -130,7 +130,7 @@ export class Timeline {
     }
   }
 
-  /** The user may read no message after the range. */
+  /** Records that there are no readable messages after the range. */
   endReached(): void {
     this.newest = this.to
   }

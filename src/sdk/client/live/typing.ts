@@ -7,7 +7,7 @@ const intervalMs = 3_000
 /** The names of the signals. */
 export const typingSignals = { begin: 'typing', end: 'typing-end' } as const
 
-/** Who is typing in one conversation, and the signals of this user. */
+/** Tracks who is typing in one conversation, and sends this user's typing signals. */
 export class Typing {
   uids: readonly string[] = []
   readonly #timers = new Map<string, ReturnType<typeof setTimeout>>()
@@ -27,7 +27,7 @@ export class Typing {
     this.#send(isTyping ? typingSignals.begin : typingSignals.end)
   }
 
-  /** This user has sent a message, which clears the typing indicator without a signal. */
+  /** Call when the user sends a message, which clears the typing indicator without a signal. */
   sent(): void {
     this.#sentAtMs = Number.NEGATIVE_INFINITY
   }

@@ -7,7 +7,7 @@ import { RingsetError } from '@ringset/core/base/errors.ts'
 
 /** How long to wait for the lock holder to respond. */
 const answerMs = 1_000
-/** With the folder and the number, a socket with a longer name would exceed the path limit. */
+/** The maximum name length that keeps a socket path, with folder and number, within the limit. */
 const nameBytesMax = 68
 
 /**
@@ -99,9 +99,7 @@ async function numbers(path: string): Promise<number[]> {
   return names.map(name => Number(name.slice(start.length))).filter(Number.isSafeInteger)
 }
 
-/**
- * The identity of the holder, empty when it does not respond. Undefined when there is no holder.
- */
+/** Returns the lock holder's identity, '' if it does not respond, or undefined if there is none. */
 function holderOf(socketPath: string): Promise<string | undefined> {
   return new Promise(tell => {
     let text = ''

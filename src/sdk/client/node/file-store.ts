@@ -75,7 +75,7 @@ export class FileStore implements ClientStore {
 
   async clear(): Promise<void> {
     this.#values = new Map()
-    // A crash may have left the file of an unfinished write.
+    // Also remove the temporary file that a crash may have left behind.
     for (const path of [`${this.#path}.new`, this.#path]) await rm(path, { force: true })
   }
 
@@ -91,8 +91,8 @@ export class FileStore implements ClientStore {
 }
 
 /**
- * The target of a symbolic link. It may not exist yet. Clients that use a link and its target would
- * otherwise have different locks, and a write would replace the link.
+ * Resolves a symbolic link, whose target may not exist yet. Clients that use a link and its target
+ * would otherwise have different locks, and a write would replace the link.
  */
 async function linkedFile(path: string): Promise<string> {
   try {
@@ -103,7 +103,7 @@ async function linkedFile(path: string): Promise<string> {
   }
 }
 
-/** Undefined if the file system does not support locks. */
+/** Locks the file. Returns undefined if the file system does not support locks. */
 async function lockFile(path: string): Promise<FileLock | undefined> {
   try {
     await mkdir(dirname(path), { recursive: true })

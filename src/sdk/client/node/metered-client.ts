@@ -43,7 +43,7 @@ export class MeteredClient {
     this.silence()
   }
 
-  /** The network drops all further packets of the current connections. New ones are possible. */
+  /** Drops all further packets on the current connections. New connections still work. */
   silence(): void {
     for (const { transport } of this.#connections) {
       this.#silentConnections.push(transport.destroy.bind(transport))

@@ -16,7 +16,7 @@ export function nodePolling(
       const headers = { ...request.headers, ...(origin && { origin }) }
       const sent = outbound.requestGateway(new URL(address), { method, headers, signal })
       let hasResponse = false
-      // A request that waits for its tunnel reports no error.
+      // Reject explicitly, because a request that is waiting for its tunnel reports no error.
       signal.addEventListener('abort', () => reject(signal.reason))
       sent.on('response', response => {
         hasResponse = true
@@ -24,7 +24,7 @@ export function nodePolling(
       })
       sent.on('error', error => {
         if (hasResponse) return
-        // The server or a proxy had closed the idle connection.
+        // Retry on a reused socket, which the server or a proxy may have closed while it was idle.
         if (sent.reusedSocket && !signal.aborted) resolve(send(address, request))
         else reject(error)
       })

@@ -9,7 +9,7 @@ import { refusedDial } from '../connection/busy-server.ts'
 import { type CreateWebSocket, openWebSocket } from '../connection/web-sockets.ts'
 import { Outbound } from './outbound.ts'
 
-/** The origin of the page that connects to a gateway; undefined: no browser. */
+/** Returns the page origin to present to a gateway, or undefined for a non-browser client. */
 export type OriginFor = (gateway: URL) => string | undefined
 
 const turn = new WriteTurn(turnEnd)
@@ -22,7 +22,7 @@ export function webSockets(
   const trust = { secureContext: contextTrusting(outbound.ca), agent: outbound.agent }
   const open: ClientTransports['open'] = async address => {
     const connection = await outbound.connectTo(address)
-    // The proxy at this IP address may not reach the gateway. Until it has, others are preferred.
+    // The proxy at this IP address may not reach the gateway, so avoid it until it succeeds.
     const restore = avoid({
       host: connection?.remoteAddress ?? '',
       port: connection?.remotePort ?? 0

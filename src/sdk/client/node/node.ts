@@ -37,7 +37,10 @@ export class Onboarding extends PlainOnboarding {
 
 /** Verifies and manages the second factors of a built-in account. See its base class. */
 export class SecondFactor extends PlainSecondFactor {
-  /** @param ticket `facts.ticket` of SECOND_FACTOR_REQUIRED, or from `Account.factorTicket`. */
+  /**
+   * @param ticket the `facts.ticket` of a SECOND_FACTOR_REQUIRED error, or the result of
+   *   `Account.factorTicket`.
+   */
   constructor(
     entry: string | readonly string[],
     ticket: string,

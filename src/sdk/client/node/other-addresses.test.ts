@@ -7,7 +7,7 @@ import { expect, it, type Mock, onTestFinished, vi } from 'vitest'
 import { EntryApi } from '../connection/entry-api.ts'
 import { Outbound } from './outbound.ts'
 
-// Other systems have only one loopback address.
+// Linux only, because other systems have just one loopback address.
 it.runIf(process.platform === 'linux')(
   "a call that an isolated server refuses goes to the hostname's next address, as do later ones",
   async () => {

@@ -29,9 +29,9 @@ export interface PushDevice {
 }
 
 export interface PushTestResult extends PushDevice {
-  /** `sent`: the push service has accepted it. `ended`: it no longer knows the subscription. */
+  /** `sent` if the push service accepted it, `ended` if the subscription no longer exists. */
   readonly result: 'sent' | 'ended' | 'failed' | 'skipped'
-  /** The status of the response, or why there is none. */
+  /** The response status, or the reason that no response arrived. */
   readonly detail: string
 }
 

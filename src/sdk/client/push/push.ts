@@ -13,7 +13,7 @@ import type {
   SubscribeOptions
 } from './push-api.ts'
 
-/** The entry point waits up to 10 s for a push service. */
+/** The timeout for a test push. The entry point waits up to 10 s for the push service. */
 const testTimeoutMs = 15_000
 
 /**
@@ -38,7 +38,7 @@ export class Push {
    */
   async subscribe(target: PushTarget, options: SubscribeOptions = {}): Promise<PushDevice> {
     const { showsText, ...call } = options
-    // A browser's subscription has more fields, which the method would refuse.
+    // Pick the known fields, because the server rejects a browser subscription's other fields.
     const { endpoint, keys, service, token }: Record<string, unknown> = target
     const body = {
       ...deviceField(this.#client.deviceId),
@@ -80,7 +80,10 @@ function deviceField(deviceId: string): { deviceId: string } {
   )
 }
 
-/** Decodes the content of a notification. @param payload such as `event.data.json()`. */
+/**
+ * Decodes the content of a notification.
+ * @param payload the push payload, such as `event.data.json()`.
+ */
 export function readPush(payload: PushPayload): PushMessage {
   const { text, body, bodyType } = payload
   if (bodyType !== messageTypes.structured || body === undefined) {

@@ -9,7 +9,7 @@ export interface KeyValueStorage {
   removeItem(key: string): Promise<unknown>
 }
 
-/** Android cannot read a value above 2 MB. */
+/** The maximum length of one part. Android cannot read values larger than 2 MB. */
 const partLength = 500_000
 
 /** The names of the stores that are in use. */
@@ -38,7 +38,7 @@ export class KeyValueStore implements ClientStore {
     return this.#inTurn(async () => {
       const head = await this.#storage.getItem(this.#name)
       const [, named, count = 0] = /^([01]) (\d{1,3})$/.exec(head ?? '') ?? []
-      // Except during a write, only one copy exists, so a damaged head costs nothing.
+      // Only one copy exists except during a write, so it can be found even if the head is corrupt.
       this.#copy = Number(
         named ?? (head && (await this.#storage.getItem(this.#keyOf(1, 0))) ? 1 : 0)
       )
@@ -84,13 +84,16 @@ export class KeyValueStore implements ClientStore {
     this.#unlock()
   }
 
-  /** The text of a copy. A zero byte stands for a missing part, so that no value spans the gap. */
+  /**
+   * Reads the text of a copy. A zero byte stands for a missing part, so that no value spans the
+   * gap.
+   */
   async #read(copy: number, count: number): Promise<string> {
     let json = ''
     for (let i = 0; ; i++) {
       const part = await this.#storage.getItem(this.#keyOf(copy, i))
       if (!part && i >= count) return json
-      // `#remove` finds the parts only up to the first missing one.
+      // Fill the gap, because `#remove` stops at the first missing part.
       if (!part) await this.#storage.setItem(this.#keyOf(copy, i), '\0')
       json += part || '\0'
     }

@@ -14,9 +14,12 @@ import { type KeyValueStorage, KeyValueStore } from './key-value-store.ts'
 export * from '../sdk.ts'
 
 export interface NativeSettings {
-  /** Such as `AsyncStorage`. Required unless `store` is false or a custom store. */
+  /**
+   * The backing storage, such as `AsyncStorage`. Required unless `store` is false or a custom
+   * store.
+   */
   readonly storage?: KeyValueStorage | undefined
-  /** `AppState` of React Native. */
+  /** React Native's `AppState`. */
   readonly appState: {
     readonly currentState?: string | null
     addEventListener(type: 'change', listener: (state: string) => void): { remove(): void }

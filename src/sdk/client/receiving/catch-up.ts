@@ -32,8 +32,8 @@ const probeAfterMs = 5_500
 const minPauseMs = 200
 const maxPauseMs = 10_000
 /**
- * Where halving stops. Shares are numbered as in a binary heap: `n` has the halves `2n` and `2n +
- * 1`, so this one covers about a millionth of the sessions.
+ * The share at which halving stops. Shares are numbered as in a binary heap, where `n` splits into
+ * `2n` and `2n + 1`, so this share covers about a millionth of the sessions.
  */
 const smallestShare = 2 ** 20
 /**
@@ -74,11 +74,11 @@ export class CatchUp {
   readonly #inbox: Inbox
   readonly #send: (ping: PayloadOf<'PING'>) => number
   readonly #heartbeat: Heartbeat
-  /** When the next PING is sent at the latest. Only a PING finds a lost last message. */
+  /** The deadline for the next PING. Only a PING can detect that the newest message was lost. */
   #heartbeatAtMs = Number.POSITIVE_INFINITY
-  /** The part of the interval after which a connection's first heartbeat is sent; then 1. */
+  /** The fraction of the interval to wait before a heartbeat. It is 1 after the first heartbeat. */
   #phase = 1
-  /** End of the pause; infinite: no pause. */
+  /** When the current pause ends, or infinity if not paused. */
   #pausedUntilMs = Number.POSITIVE_INFINITY
   #pauses = 0
   /** Sequence of the unanswered PING; 0 if none. */
@@ -96,10 +96,10 @@ export class CatchUp {
   #refillsAtPing = 0
   #movesAtPing = 0
   #hadGapsAtPing = false
-  /** The last response reported more messages. */
+  /** Whether the last response reported more messages. */
   #hasMoreMessages = false
   #limitBytes = cursorBytes.min
-  /** While all sessions are compared: the share whose cursors the next PING contains. */
+  /** During a full comparison, the share of the sessions whose cursors go into the next PING. */
   #share = wholeShare
   /** The cursors of the unanswered PING. */
   #reported: readonly Cursor[] = []
@@ -108,7 +108,7 @@ export class CatchUp {
   /** Set while the device skips messages from before its start. */
   #onStarted: (() => void) | undefined
 
-  /** @param send returns the sequence of the PING, 0 when it was dropped. */
+  /** @param send sends a PING, and returns its sequence number, or 0 if it was dropped. */
   constructor(env: CatchUpEnv, inbox: Inbox, send: (ping: PayloadOf<'PING'>) => number) {
     this.#env = env
     this.#heartbeat = new Heartbeat(env.random)
@@ -131,12 +131,12 @@ export class CatchUp {
     this.#ping(nowMs)
   }
 
-  /** The device has lost its cursors. See `CatchUpEnv.onStarted`. */
+  /** Call when the device has lost its cursors. See `CatchUpEnv.onStarted`. */
   restart(onStarted: (() => void) | undefined): void {
     this.#onStarted = onStarted
   }
 
-  /** The other side, or a middlebox, has closed the connection. */
+  /** Call when the gateway or a middlebox closes the connection. */
   closed(nowMs: number): void {
     this.#heartbeat.closed(nowMs - this.#receivedAtMs)
   }
@@ -161,15 +161,15 @@ export class CatchUp {
   }
 
   /**
-   * A request other than PING was sent, or must wait because too many bytes are unsent. A response
-   * is expected.
+   * Call when a request other than PING is sent or is held back by a full send buffer. A response
+   * is then expected.
    */
   requestSent(nowMs: number): void {
     this.#requestedAtMs = Math.min(this.#requestedAtMs, nowMs)
   }
 
   /**
-   * Messages have arrived.
+   * Call when messages arrive.
    * @param anythingNew false when all of them were duplicates or exceeded the buffer.
    */
   pushed(nowMs: number, anythingNew: boolean): void {
@@ -185,14 +185,12 @@ export class CatchUp {
   /** Checks immediately whether the connection works, and requests missing messages. */
   probe(nowMs: number): void {
     if (this.#sequence === 0) this.#ping(nowMs)
-    // What arrived after an earlier PING does not show that the connection still works.
+    // Packets received before this probe do not prove that the connection still works.
     this.#sentAtMs = nowMs
     this.#answerByMs = Math.min(this.#answerByMs, nowMs + probeTimeoutMs)
   }
 
-  /**
-   * @param rarely `tick` is called only once a minute. The gateway must expect fewer heartbeats.
-   */
+  /** @param rarely whether `tick` runs only once a minute, which means fewer heartbeats. */
   ticksRarely(nowMs: number, rarely: boolean): void {
     this.#heartbeat.ticksRarely = rarely
     const connected = this.#heartbeatAtMs < Number.POSITIVE_INFINITY
@@ -211,7 +209,7 @@ export class CatchUp {
     // A response with `more` has not examined all cursors.
     const { unconfirmed } = inbox
     inbox.confirm(more ? [] : this.#reported, heads)
-    // The cursors did not fit into one PING. Without progress the others wait for the heartbeat.
+    // Not all cursors fit in one PING. If it made no progress, the rest wait for the heartbeat.
     const hasBacklog =
       unconfirmed > this.#reported.length + messagesPerPing && inbox.unconfirmed < unconfirmed
     this.#reported = []
@@ -237,7 +235,7 @@ export class CatchUp {
     }
   }
 
-  /** An ERROR arrived. Returns true when it belongs to the unanswered PING. */
+  /** Handles an ERROR. Returns true if it is the response to the pending PING. */
   refused(nowMs: number, sequence: number, retryAfterMs: number): boolean {
     if (sequence !== this.#sequence || sequence === 0) return false
     this.#sequence = 0
@@ -302,7 +300,7 @@ export class CatchUp {
     return !isPaused && (moves >= messagesPerPing || this.#isShownOutdated)
   }
 
-  /** The listener has processed the buffered messages of a session that has more. */
+  /** Whether the listener has drained the buffer of a session that has more messages to fetch. */
   #hasRoomAgain(): boolean {
     return (
       this.#inbox.refills > this.#refillsAtPing && (this.#hasMoreMessages || this.#inbox.hasGaps)
@@ -339,8 +337,8 @@ export class CatchUp {
   }
 
   /**
-   * Halves the share until its cursors fit. Undefined if that does not help, because an attacker
-   * has chosen uids with the same checksum.
+   * Halves the share until its cursors fit. Returns undefined if that does not help, because an
+   * attacker has chosen uids with the same checksum.
    */
   #shareCursors(): Cursor[] | undefined {
     for (;;) {

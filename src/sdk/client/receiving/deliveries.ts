@@ -8,7 +8,7 @@ import { ReceivedMessage } from './received-message.ts'
 
 const firstRetryMs = 1_000
 const maxRetryMs = 60_000
-/** A call that takes longer is logged, and again each time the duration has doubled. */
+/** A listener call is logged as slow after this long, and again whenever its duration doubles. */
 const slowMs = 30_000
 /**
  * The maximum number of processed messages without saved cursors. A crash delivers them again, so
@@ -27,16 +27,13 @@ export interface DeliveriesOptions {
   readonly nowMs: () => number
   /** Persists the cursors; undefined without a store. */
   readonly save: (() => Promise<void>) | undefined
-  /**
-   * Sees each message, including those that are not content, before the consumers. May see it
-   * again.
-   */
+  /** Called before the consumers for every kind of message, possibly more than once. */
   readonly onMessage?: (session: string, message: Message) => void
-  /** A message that was `pending` is processed. */
+  /** Called when a `pending` message has been processed. */
   readonly onSettled: (session: string) => void
 }
 
-/** The calls of one consumer for one message. */
+/** One consumer's attempts to process one message. */
 interface Run {
   readonly consumer: Consumer
   attempt: number
@@ -52,16 +49,17 @@ interface Pending {
   readonly session: string
   readonly message: Message
   /**
-   * Unfinished runs; undefined: not started, because there was no consumer or messages were held.
+   * The unfinished runs. Undefined if delivery has not started, because there was no consumer or
+   * deliveries were paused.
    */
   runs: Run[] | undefined
-  /** A consumer has processed it. */
+  /** Whether any consumer has processed the message. */
   processed: boolean
 }
 
 type Unfinished = { readonly error: unknown } | { readonly promise: PromiseLike<unknown> }
 
-/** Returns undefined when the consumer has already succeeded. */
+/** Calls a consumer. Returns undefined if it succeeded synchronously. */
 function call(consumer: Consumer, pending: Pending, attempt: number): Unfinished | undefined {
   try {
     const result = consumer(new ReceivedMessage(pending.session, pending.message, attempt))
@@ -81,7 +79,7 @@ export class Deliveries {
   readonly #consumers = new Set<Consumer>()
   /** Keyed by session. A session has at most one delivery at a time. */
   readonly #pending = new Map<string, Pending>()
-  /** Processed messages since the cursors were saved. */
+  /** The number of messages processed since the cursors were last saved. */
   #unsavedCount = 0
   #saving = false
   #closing = false
@@ -91,14 +89,16 @@ export class Deliveries {
     this.#options = options
   }
 
-  /** The consumer gets all further messages, and those that have waited for one. */
+  /** Adds a consumer. It receives future messages, and any that were waiting for a consumer. */
   add(consumer: Consumer): void {
     this.#consumers.add(consumer)
-    // Consumers that are added in the same turn get the same messages.
+    // Defer, so that consumers added in the same turn receive the same messages.
     queueMicrotask(() => this.tick())
   }
 
-  /** A message that no other consumer has processed waits for the next consumer. */
+  /**
+   * Removes a consumer. A message that no other consumer has processed waits for the next consumer.
+   */
   remove(consumer: Consumer): void {
     this.#consumers.delete(consumer)
     for (const pending of this.#pending.values()) {
@@ -107,7 +107,10 @@ export class Deliveries {
     }
   }
 
-  /** Delivers a session's next message. `done`: it is processed. `pending`: `onSettled` follows. */
+  /**
+   * Delivers a session's next message. Returns `done` if it was processed synchronously, or
+   * `pending` if `onSettled` will be called later.
+   */
   offer(session: string, message: Message): 'done' | 'pending' {
     const pending: Pending = { session, message, runs: undefined, processed: false }
     if (this.#unsavedCount >= unsavedMax) this.#save()
@@ -136,7 +139,7 @@ export class Deliveries {
     }
   }
 
-  /** Starts no more deliveries. Resolves when the running consumers have finished. */
+  /** Stops starting deliveries. Resolves when the running consumers have finished. */
   close(): Promise<void> {
     this.#closing = true
     return new Promise(resolve => {
@@ -149,7 +152,7 @@ export class Deliveries {
     return this.#closing || this.#saving
   }
 
-  /** Returns true when the message is already processed. */
+  /** Starts a delivery. Returns true if the message was processed synchronously. */
   #start(pending: Pending): boolean {
     if (this.#isPaused || this.#consumers.size === 0) return false
     this.#options.onMessage?.(pending.session, pending.message)
@@ -168,7 +171,7 @@ export class Deliveries {
     return pending.runs === undefined
   }
 
-  /** Returns true when the consumer has already succeeded. */
+  /** Makes one attempt. Returns true if the consumer succeeded synchronously. */
   #attempt(pending: Pending, run: Run): boolean {
     run.running = true
     const outcome = call(run.consumer, pending, ++run.attempt)
@@ -225,8 +228,8 @@ export class Deliveries {
   }
 
   /**
-   * Stops further deliveries until the cursors are saved. They continue after an error, which the
-   * store has logged.
+   * Stops further deliveries until the cursors are saved. They also resume if saving fails, which
+   * the store logs.
    */
   #save(): void {
     const { save } = this.#options

@@ -1,6 +1,6 @@
 import type { Cursor, LogPosition } from '@ringset/core/protocol/packets/layouts.ts'
 
-/** A position that can be stored when the device is done with these messages. */
+/** A position that can be stored once the device has processed all messages up to `openHeads`. */
 interface Candidate {
   readonly position: LogPosition
   readonly openHeads: readonly Cursor[]
@@ -17,24 +17,24 @@ export class DevicePosition {
   current: LogPosition | undefined
   /** See `startMs` of PING. Only an owner that stores it with the cursors may set it. */
   startMs: number | undefined
-  /** The device knows the latest msgid of all its sessions at `current`. */
+  /** Whether the device knows the latest msgid of all its sessions at `current`. */
   #isComplete: boolean
   #candidate: Candidate | undefined
 
-  /** @param stored a result of `takeStorable` in an earlier run. */
+  /** @param stored the position that `takeStorable` returned in an earlier run. */
   constructor(stored?: LogPosition) {
     this.current = stored
     this.#isComplete = stored !== undefined
   }
 
-  /** False: the device must compare all of its sessions, and then call `compared`. */
+  /** If false, the device must compare all of its sessions, and then call `compared`. */
   get isComplete(): boolean {
     return this.#isComplete
   }
 
   /**
-   * The changes before this position are unknown; undefined: the position belongs to another
-   * cluster.
+   * Restarts at `position`, with all earlier changes unknown. Pass undefined if the old position
+   * belongs to another cluster.
    */
   restart(position: LogPosition | undefined): void {
     this.current = position
@@ -49,11 +49,11 @@ export class DevicePosition {
   /** @param openHeads returns the latest msgids of the sessions that are not confirmed. */
   advance(position: LogPosition, openHeads: () => readonly Cursor[]): void {
     this.current = position
-    // A newer candidate would keep replacing the older one on a device that is always busy.
+    // Keep the existing candidate. Otherwise a constantly busy device would never store a position.
     if (this.#isComplete) this.#candidate ??= { position, openHeads: openHeads(), done: 0 }
   }
 
-  /** A position that is valid together with the current cursors, if there is a new one. */
+  /** Returns a new position that is safe to store with the current cursors, if there is one. */
   takeStorable(isDone: (head: Cursor) => boolean): LogPosition | undefined {
     const candidate = this.#candidate
     if (candidate === undefined) return undefined

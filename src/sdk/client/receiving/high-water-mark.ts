@@ -1,14 +1,14 @@
 import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
 import type { LogPosition } from '@ringset/core/protocol/packets/layouts.ts'
 
-/** What a device keeps of its high-water mark. */
+/** The stored form of a device's high-water mark. */
 export interface StoredMark {
   readonly position: LogPosition
   /** A cluster wall-clock time. The device has no message that was stored later. */
   readonly atMs: number
 }
 
-/** A mark as text, for stores and for the positions of HTTP clients. */
+/** Serializes a mark as text, for stores and for the positions of HTTP clients. */
 export function markText({ position: { slotEpoch, index, branch }, atMs }: StoredMark): string {
   return [slotEpoch, index, branch ?? 0, atMs].map(value => value.toString(36)).join('/')
 }
@@ -39,7 +39,7 @@ export class HighWaterMark {
     return this.#position && { position: this.#position, atMs: this.#atMs }
   }
 
-  /** Replaces the mark: the set has either confirmed it, or has refuted it. */
+  /** Replaces the mark on connecting, since the set has now either verified or rejected it. */
   connected({ position, serverTimeMs }: PayloadOf<'CONNECTED'>): void {
     this.#position = position
     this.#atMs = Math.floor(serverTimeMs)

@@ -24,8 +24,8 @@ import { DevicePosition } from './device-position.ts'
 import { HighWaterMark } from './high-water-mark.ts'
 
 /**
- * Delivers a message of any kind. `done`: it is complete. `pending`: `settled` will be
- * called when it is complete.
+ * Delivers a message of any kind. Returns `done` if it was processed, or `pending` if `settled`
+ * will be called once it has been.
  */
 export type Deliver = (session: string, message: Message) => 'done' | 'pending'
 
@@ -51,7 +51,7 @@ const noCursors: readonly Cursor[] = []
 
 class SessionState {
   readonly session: string
-  /** All messages up to this msgid are complete. */
+  /** All messages up to this msgid have been processed. */
   cursor: number
   /** The highest msgid received. */
   seen: number
@@ -100,7 +100,7 @@ class CursorList {
     this.#roomBytes = limitBytes
   }
 
-  /** False when it does not fit. */
+  /** Adds a session's cursor. Returns false if it does not fit. */
   add(state: SessionState): boolean {
     const { session, cursor } = state
     this.#roomBytes -= platformBytes.encodedLength(session) + cursorExtraBytes
@@ -149,14 +149,14 @@ export class Inbox {
     }
   }
 
-  /** Whether a session lacks a message before one that has arrived. */
+  /** Whether any session is missing a message that precedes a received message. */
   get hasGaps(): boolean {
     return this.#gaps.size > 0
   }
 
   /**
-   * Number of times that the listener has processed all buffered messages of a session that has
-   * more. Dropped messages fit into the buffer then.
+   * Counts how often the listener has drained the buffer of a session that has more messages.
+   * Dropped messages can then be fetched again.
    */
   get refills(): number {
     return this.#refills
@@ -180,7 +180,7 @@ export class Inbox {
     return !this.#unreportedSessions.isEmpty
   }
 
-  /** Whether a sender waits for one of these acknowledgements. */
+  /** Whether a sender is waiting for a receipt from any pending acknowledgement. */
   get hasReceipts(): boolean {
     return this.#unreportedSessions.find(hasReceipts) !== undefined
   }
@@ -202,8 +202,8 @@ export class Inbox {
   }
 
   /**
-   * The cluster was restored from a backup, and its new messages begin at this msgid. The cursors
-   * stay, except those of an earlier restore, which has used the same msgids for other messages.
+   * Handles a restore from backup, after which new messages start at `firstNewMsgid`. Cursors are
+   * kept, except those from an earlier restore, which used the same msgids for other messages.
    */
   continueBefore(firstNewMsgid: number): void {
     const highest = firstNewMsgid - 1
@@ -238,14 +238,14 @@ export class Inbox {
     return state === undefined ? 0 : Math.max(state.seen, state.latest)
   }
 
-  /** False when none of the pages had anything new. */
+  /** Returns false if none of the pages contained anything new. */
   acceptAll(pages: readonly Page[]): boolean {
     let anythingNew = false
     for (const page of pages) anythingNew = this.accept(page) || anythingNew
     return anythingNew
   }
 
-  /** False when all messages were duplicates or exceeded the buffer. */
+  /** Returns false if all messages were duplicates or exceeded the buffer. */
   accept(page: Page): boolean {
     const state = this.#state(page.session)
     const before = state.cursor
@@ -289,9 +289,9 @@ export class Inbox {
   }
 
   /**
-   * A PING was answered.
-   * @param reported its cursors.
-   * @param heads the latest msgids of the response.
+   * Handles the response to a PING.
+   * @param reported the cursors that the PING contained.
+   * @param heads the sessions' latest msgids, from the response.
    */
   confirm(reported: readonly Cursor[], heads: readonly Cursor[]): void {
     for (const { session, msgid } of reported) {
@@ -313,7 +313,7 @@ export class Inbox {
     }
   }
 
-  /** The device knows all changes up to this position, and has or will fetch their messages. */
+  /** Records that all changes up to `position` are known, even if some messages are unfetched. */
   advance(position: LogPosition): void {
     this.position.advance(position, () =>
       [...this.#unconfirmedSessions].map(({ session, cursor, latest }) => {
@@ -322,18 +322,18 @@ export class Inbox {
     )
   }
 
-  /** A new position for the store. It must be saved with the results of `takeChanged`, or later. */
+  /** Returns a new position to store. Save it with or after the results of `takeChanged`. */
   takePosition(): LogPosition | undefined {
     return this.position.takeStorable(this.#isDone)
   }
 
   readonly #isDone = ({ session, msgid }: Cursor): boolean => {
     const state = this.#state(session)
-    // After a later message, the next run finds the session among the changes since the position.
+    // If a later message exists, the next run finds the session among the reported changes.
     return state.cursor > msgid || !this.#unconfirmedSessions.has(state)
   }
 
-  /** The message of a `pending` delivery is complete. */
+  /** Call when a `pending` delivery has been processed. */
   settled(session: string): void {
     const state = this.#sessions.get(session)
     const { offered } = state ?? {}
@@ -369,7 +369,7 @@ export class Inbox {
     return cursors
   }
 
-  /** Cursors of the sessions with gaps, then those that are not confirmed, as many as fit. */
+  /** Returns as many cursors as fit: sessions with gaps first, then unconfirmed sessions. */
   changedCursors(limitBytes: number): Cursor[] {
     const list = new CursorList(limitBytes)
     for (const state of this.#gaps) if (!list.add(state)) return list.cursors
@@ -381,8 +381,8 @@ export class Inbox {
   }
 
   /**
-   * Cursors of all sessions in a share, and of other sessions with gaps as far as they fit.
-   * Undefined when the share does not fit.
+   * Returns the cursors of all sessions in a share, plus as many other sessions with gaps as fit.
+   * Returns undefined if the share itself does not fit.
    */
   shareCursors(share: number, limitBytes: number): Cursor[] | undefined {
     const list = new CursorList(limitBytes)
@@ -399,14 +399,14 @@ export class Inbox {
     return getOrInsert(this.#sessions, session, newSession)
   }
 
-  /** The listener is ready again. Includes messages that were not requested while it was busy. */
+  /** Resumes when the listener is ready, including messages not requested while it was busy. */
   #resume(state: SessionState): void {
     state.seen = Math.max(state.seen, state.latest)
     this.#drain(state)
     if (this.#gaps.has(state)) this.#refills++
   }
 
-  /** False when the message is a duplicate or exceeds the buffer. */
+  /** Returns false if the message is a duplicate or exceeds the buffer. */
   #takeMessage(state: SessionState, message: Message): boolean {
     const { msgid } = message
     if (msgid <= state.cursor) return false

@@ -9,7 +9,7 @@ interface Held {
 
 type Result = IteratorResult<AckableDelivery>
 
-/** A call to `next`. */
+/** A pending call to `next`. */
 interface Waiting {
   readonly resolve: (result: Result) => void
   readonly reject: (error: RingsetError) => void
@@ -60,7 +60,7 @@ export class MessageLoop implements AsyncIterableIterator<AckableDelivery> {
 
   /**
    * Stops delivering. Messages that the loop has taken can still be acknowledged.
-   * @param error that the loop throws.
+   * @param error the error for the loop to throw.
    */
   end(error?: RingsetError): void {
     if (this.#ended) return

@@ -52,8 +52,8 @@ export class Receiver {
   }
 
   /**
-   * The positions belong to another cluster, or to another history of this one.
-   * @param startMs the device wants no message up to this time; 0: it wants all.
+   * Discards positions that belong to another cluster, or to another history of this cluster.
+   * @param startMs messages up to this time are skipped. With 0, none are skipped.
    */
   forget(startMs = 0): void {
     for (const session of this.#inbox.clear()) this.#saved?.set(cursorKey(session), undefined)
@@ -63,7 +63,7 @@ export class Receiver {
     this.#inbox.position.startMs = startMs
   }
 
-  /** Saves where a device has started at the newest messages. */
+  /** Saves the start point of a device that started at the newest messages. */
   saveStart(): Promise<void> {
     const { startMs } = this.#inbox.position
     if (startMs) this.#saved?.set(startKey, `${startMs}`)
@@ -81,7 +81,7 @@ export class Receiver {
 
   /** Returns a function that removes the consumer. */
   add(consumer: Consumer): () => void {
-    // The same function may be added more than once.
+    // Wrap the consumer, because the same function may be added more than once.
     const own = (message: Delivery): unknown => consumer(message)
     this.#deliveries.add(own)
     return () => this.#deliveries.remove(own)
@@ -116,7 +116,8 @@ export class Receiver {
   }
 
   /**
-   * Ends all loops, including future ones. @param error that they throw; undefined after `close`.
+   * Ends all loops, including future ones.
+   * @param error the error for the loops to throw, or undefined after `close`.
    */
   endLoops(error: RingsetError | undefined): void {
     this.#end ??= { error }

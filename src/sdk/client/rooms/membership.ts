@@ -37,7 +37,7 @@ export class Membership {
   #joinAtMs = Number.POSITIVE_INFINITY
   #cancelJoin: (() => void) | undefined
 
-  /** @param onChange receives the new messages, if there are any. */
+  /** @param onChange called after each change, with any new messages. */
   constructor(
     room: string,
     env: MembershipEnv,
@@ -55,31 +55,31 @@ export class Membership {
     this.tick()
   }
 
-  /** @param error why the client cannot stay. */
+  /** @param error the reason, if the client is forced to leave. */
   leave(error?: RingsetError): void {
     if (this.state !== 'left') this.#env.core()?.post(packet('ROOM_LEAVE', { room: this.#room }))
     if (error === undefined) this.#newestId = 0
     this.#enter('left', error)
   }
 
-  /** The connection has closed, and the membership with it. */
+  /** Call when the connection closes, which also ends the membership. */
   disconnected(error: RingsetError | undefined): void {
     if (this.state === 'joined') this.#enter('joining', error ?? new RingsetError('UNREACHABLE'), 0)
   }
 
-  /** The core retries a pending join. */
+  /** Rejoins after a reconnect, unless a join is pending, which the core retries itself. */
   connected(): void {
     if (this.state === 'joining' && this.#cancelJoin === undefined) this.#joinAtMs = 0
   }
 
-  /** The cluster was recreated, so its ids start over. */
+  /** Call when the cluster was recreated, which restarts its message ids. */
   reset(): void {
     this.#newestId = 0
     if (this.state !== 'left') this.#enter('joining', undefined, 0)
   }
 
   received(notice: Packet<'ROOM_PUSH' | 'ROOM_LEFT'>): void {
-    // Another tab on the same connection may be in the room.
+    // Ignore notices that are meant for another tab on the same connection.
     if (this.state !== 'joined') return
     if (notice.kind === 'ROOM_PUSH') this.#update(notice.payload)
     else this.#failed(new RingsetError(errorCodeOf(notice.payload.code)))

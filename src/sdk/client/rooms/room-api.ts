@@ -7,7 +7,7 @@ export interface RoomMessage {
   readonly id: number
   /** The sender's uid. */
   readonly from: string
-  /** `other`: a type that this version of the SDK does not know. */
+  /** The body type. It is `other` for types that this SDK version does not know. */
   readonly type: 'text' | 'bytes' | 'url' | 'other'
   readonly body: Uint8Array
   /** The body, decoded as UTF-8. */
@@ -27,7 +27,7 @@ export interface RoomSnapshot {
   readonly error: RingsetError | undefined
   /** Approximate number of connections in the room; 0 unless the state is `joined`. */
   readonly listeners: number
-  /** Only back ends may send to the room. */
+  /** Whether only back ends may send to the room. */
   readonly readOnly: boolean
   /** The newest 200 received messages, oldest first. `leave` empties the list. */
   readonly messages: readonly RoomMessage[]
@@ -35,17 +35,17 @@ export interface RoomSnapshot {
 
 /** The events of a room, and the value that a listener receives. */
 export interface RoomEvents {
-  /** Each message at most once, in the order of the room. Kept messages come first. */
+  /** Emitted at most once per message, in room order. Retained messages come first. */
   message: RoomMessage
-  /** Once for all messages that have arrived together, and for each other change. */
+  /** Emitted once per batch of messages, and once for every other change. */
   change: RoomSnapshot
 }
 
 /** Options of a room's calls. */
 export interface RoomCallOptions {
-  /** Rejects the call with CANCELLED. */
+  /** Aborting this signal rejects the call with CANCELLED. */
   readonly signal?: AbortSignal | undefined
-  /** Rejects the call with TIMEOUT. Default: 10 s. */
+  /** The call rejects with TIMEOUT after this long. Default: 10 s. */
   readonly timeoutMs?: number | undefined
 }
 

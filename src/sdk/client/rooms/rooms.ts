@@ -73,7 +73,7 @@ export class Rooms {
     this.#memberships.get(notice.payload.room)?.received(notice)
   }
 
-  /** The connection's state has changed, or the client has closed. */
+  /** Call when the connection state changes or the client closes. */
   onConnection(isConnected: boolean, error: RingsetError | undefined): void {
     const closeError = this.#env.closeError()
     for (const membership of this.#memberships.values()) {
@@ -187,7 +187,7 @@ class ClientRoom implements Room {
     if (state === 'left' && error === undefined) messages = []
     else if (fresh.length > 0) messages = [...messages, ...fresh].slice(-shownMessages)
     this.snapshot = { state, error, listeners, readOnly, messages }
-    // A listener may leave the room.
+    // Check the state each time, because a listener may leave the room.
     for (const message of fresh) {
       if (this.#membership.state === 'joined') this.#events.emit('message', message)
     }

@@ -19,8 +19,8 @@ export interface ScheduleOptions extends CallOptions {
 export interface Reminder {
   readonly text?: string | undefined
   /**
-   * The message that the reminder refers to. The reminder has none of its text, so a recall or a
-   * loss of access needs no second step.
+   * The message that the reminder refers to. Its text is not copied, so nothing needs cleaning up
+   * after a recall or a loss of access.
    */
   readonly about?: MessageRef | undefined
 }
@@ -45,9 +45,9 @@ export class Schedule {
   /**
    * Schedules a message. It is sent with the permissions that the user has at send time. After a
    * refusal it stays in `list`, and the user's own notes get a notice.
-   * @param body its `fields` cannot have bytes.
+   * @param body the message content. Its `fields` must not contain binary data.
    * @throws BODY_TOO_LARGE, FILE_NOT_ATTACHABLE, STORAGE_QUOTA_EXCEEDED, BAD_REQUEST for a time
-   * that is not within the next 366 days, and refusals such as NOT_MEMBER
+   *   that is not within the next 366 days, and refusals such as NOT_MEMBER
    */
   async send(
     to: Recipient | string,
@@ -61,7 +61,7 @@ export class Schedule {
 
   /**
    * Sets a reminder. It arrives in the user's own notes, as an unread message with `isReminder`.
-   * @throws like `send`
+   * @throws the same errors as `send`
    */
   remind(
     { text, about }: Reminder,
@@ -72,14 +72,14 @@ export class Schedule {
     return this.#add('create-reminder', { text, about: ref, ...time }, options)
   }
 
-  /** The pending and failed items, earliest first. */
+  /** Lists the pending and failed items, earliest first. */
   async list(options?: CallOptions): Promise<Scheduled[]> {
     return scheduledItems(await this.#post('list-scheduled', {}, options))
   }
 
   /**
    * Changes the time, the whole content, or both. A failed message is rescheduled.
-   * @throws ALREADY_SENT, SCHEDULED_NOT_FOUND, and like `send`
+   * @throws ALREADY_SENT, SCHEDULED_NOT_FOUND, and the same errors as `send`
    */
   async change(
     id: string,
@@ -122,7 +122,7 @@ export function scheduledItems({ items }: { items: Scheduled[] }): Scheduled[] {
 
 function fieldsOf(body: string | Content): object {
   if (typeof body === 'string') return { text: body }
-  // JSON would change bytes into an object with a field for each of them.
+  // Reject binary data, which JSON would turn into an object with one field per byte.
   JSON.stringify(body, function (this: Record<string, unknown>, name, value) {
     if (this[name] instanceof Uint8Array) throw rules.invalid('body', 'without bytes', this[name])
     return value

@@ -2,7 +2,7 @@ import { sha256 } from '@noble/hashes/sha2.js'
 import { platformBytes } from '@ringset/core/base/platform-bytes.ts'
 import { firstKeyId } from '@ringset/core/protocol/message-key.ts'
 
-/** The clientMsgId of an idempotency key. It is the same in every process. */
+/** Derives a clientMsgId from an idempotency key. Every process derives the same id. */
 export function idOfKey(key: string): number {
   return idOf(sha256(platformBytes.encode(key)))
 }
@@ -21,7 +21,7 @@ const idsPerMs = 1_024
  */
 export function firstIdAt(wallMs: number): number {
   const id = Math.floor(wallMs) * idsPerMs + (freshKeyId() % idsPerMs)
-  // A clock far in the future must leave room for the counter.
+  // Cap the id, to leave room for the counter even if the clock is far in the future.
   return Math.min(id, firstKeyId - 2 ** 40)
 }
 
@@ -30,7 +30,7 @@ export function freshStream(): number {
   return freshKeyId() % 2 ** 48
 }
 
-/** The first 52 bits. */
+/** Builds an id from the first 52 bits of `bytes`. */
 function idOf(bytes: Uint8Array): number {
   const view = new DataView(bytes.buffer, bytes.byteOffset)
   return firstKeyId + view.getUint32(0) * 2 ** 20 + (view.getUint32(4) >>> 12)

@@ -15,7 +15,7 @@ import {
 class Harness {
   now = 0
   connected = true
-  /** The connection accepts no more data. */
+  /** If true, the connection accepts no more data. */
   full = false
   sequence = 0
   readonly sent: { clientMsgId: number; session: string; sequence: number; name: string }[] = []

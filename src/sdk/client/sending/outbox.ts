@@ -38,7 +38,7 @@ export interface OutboxOptions {
   readonly total: number
   /** Sending pauses while the unacknowledged bodies total at least this size. */
   readonly totalBytes: number
-  /** The maximum number of waiting messages. Above it, messages are rejected. */
+  /** The maximum number of waiting messages. Further messages are rejected. */
   readonly queued: number
   /** Time without an acknowledgement after which a message is resent on the same connection. */
   readonly repeatMs: number
@@ -81,12 +81,12 @@ export class Outgoing extends OrderedMessage implements WheelEntry {
   readonly onDone: OnDone
   /** Assigned at the first transmission unless the message has a key. Retries keep it. */
   clientMsgId: number
-  /** 0 while it waits for its first transmission. */
+  /** The request's sequence number, or 0 before the first transmission. */
   sequence = 0
   failures = 0
-  /** The message has waited, so its sender may not have seen the messages before it. */
+  /** Whether the message was delayed, so that its sender may not have seen earlier messages. */
   isDeferred = false
-  /** The last error after which the message is resent. */
+  /** The most recent retryable error. */
   refusedWith: ErrorCode | undefined
   /** Called when `refusedWith` has changed. */
   onRefused: ((session: string) => void) | undefined
@@ -150,7 +150,7 @@ export class Outbox {
   /** Queues that may have a message to send again. */
   readonly #due = new Set<SessionQueue>()
   readonly #throttle = new Throttle()
-  /** Queues that have a message to send when the throttle opens. */
+  /** Queues that are waiting for the throttle to allow sending. */
   readonly #throttled = new Set<SessionQueue>()
   #highestPosition = 0
   #queued = 0
@@ -158,15 +158,15 @@ export class Outbox {
   /** First id of a new queue. */
   #baseId: number
   #highestId: number
-  /** The ids from here on are not reserved yet. */
+  /** The lowest id that is not reserved yet. */
   #idCeiling: number
   /** The largest message that the gateway accepts. */
   #bodyLimitBytes: number = hardLimits.bodyBytes
 
   /**
-   * @param stream see `MessageOrder`.
+   * @param stream the stream id; see `MessageOrder`.
    * @param firstId the first id to use.
-   * @param idCeiling the first id that must not be used until `raiseCeiling`.
+   * @param idCeiling the exclusive upper bound on ids, until `raiseCeiling` is called.
    */
   constructor(
     nowMs: number,
@@ -276,7 +276,7 @@ export class Outbox {
     this.#finish(item, ack)
   }
 
-  /** An ERROR with a message's sequence. Returns false when the sequence is unknown. */
+  /** Handles an ERROR response to a message. Returns false if the sequence number is unknown. */
   refused(
     nowMs: number,
     sequence: number,
@@ -290,7 +290,7 @@ export class Outbox {
       this.#throttle.pause(nowMs + retryAfterMs, code === 'OVERLOADED' ? undefined : item.session)
     } else if (!errorCodes[code].retry) this.#throttle.answered(item.session)
     const { outcome, retry } = errorCodes[code]
-    // The error belongs to one transmission. The results of the others remain unknown.
+    // The error covers only one transmission. Other transmissions may still have taken effect.
     if (outcome === 'not-done' && item.inDoubt > 0) item.inDoubt--
     if (!retry) {
       this.#giveUp(item, new RingsetError(code, text))
@@ -313,7 +313,7 @@ export class Outbox {
     return true
   }
 
-  /** After a reconnect, all unacknowledged messages are resent. */
+  /** Resends all unacknowledged messages after a reconnect. */
   reconnected(bodyLimitBytes: number): void {
     this.#bodyLimitBytes = bodyLimitBytes
     this.#throttle.end()
@@ -373,7 +373,7 @@ export class Outbox {
     else this.#ready.add(queue.readyLink)
   }
 
-  /** False when the connection accepts no more data. */
+  /** Resends the messages that are due. Returns false if the connection accepts no more data. */
   #repeatDue(nowMs: number, send: Send): boolean {
     for (const queue of this.#due) {
       for (let item = queue.window.nextDue(); item; item = queue.window.nextDue()) {
@@ -407,7 +407,7 @@ export class Outbox {
       )
       return
     }
-    // While earlier messages are acknowledged, this one is probably in a queue behind them.
+    // If earlier messages are still being acknowledged, this one is probably queued behind them.
     const repeatAtMs = this.#queues.get(item.session)!.progressAtMs + this.#options.repeatMs
     item.isDeferred = true
     if (item.phase !== 'sent' || nowMs >= repeatAtMs) this.#makeDue(item)
@@ -457,7 +457,7 @@ export class Outbox {
     return window.admits(next.clientMsgId || nextId)
   }
 
-  /** False when the connection accepts no more data. The message stays `due`. */
+  /** Returns false if the connection accepts no more data. The message then stays `due`. */
   #transmit({ window }: SessionQueue, item: Outgoing, nowMs: number, send: Send): boolean {
     if (item.body.length > this.#bodyLimitBytes) {
       // The gateway would close the connection after each attempt.

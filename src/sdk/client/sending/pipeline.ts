@@ -8,8 +8,8 @@ const openMax = 1_000
 export type Source<T> = Iterable<T> | AsyncIterable<T>
 
 /**
- * Sends one item, and must not reject. `halt` makes it the last one: later items are aborted
- * immediately, and the pipeline throws the error after this item's result.
+ * Sends one item, and must not reject. Calling `halt` makes this item the last: later items are
+ * aborted immediately, and the pipeline throws the error after this item's result.
  */
 type Send<T, R> = (item: T, signal: AbortSignal, halt: (error: unknown) => void) => Promise<R>
 

@@ -52,17 +52,20 @@ interface SendRequest {
   readonly key: string | undefined
   readonly signal: AbortSignal | undefined
   readonly timeoutMs: number | undefined
-  /** See `Unsent`. */
+  /** See `Unsent.outlastsFailure`. */
   readonly outlastsFailure?: boolean | undefined
 }
 
 interface SenderOptions {
   readonly clock: Clock
-  /** Sequential ids cannot be shared with other tabs, or with runs that send unsent messages. */
+  /**
+   * Whether message ids are random. Sequential ids cannot be shared with other tabs, or with later
+   * runs that resend unsent messages.
+   */
   readonly hasRandomIds: boolean
   /** Undefined if unsent messages are discarded when the client closes. */
   readonly saved: SavedState | undefined
-  /** A message was added. */
+  /** Called when a message is added. */
   readonly onAdded: () => void
   /** Called when one of the application's messages in this session is stored. */
   readonly onSent: (session: string) => void
@@ -86,7 +89,7 @@ export class Sender {
   })
   readonly #options: SenderOptions
   readonly #unsent: UnsentMessages | undefined
-  /** Times are unique, so that restored messages keep their order. */
+  /** The last timestamp used. Timestamps are unique, so restored messages keep their order. */
   #lastAtMs = 0
   #ended: RingsetError | undefined
   /** Whether the store keeps messages that are interrupted when the client closes. */
@@ -96,7 +99,7 @@ export class Sender {
   constructor(options: SenderOptions) {
     this.#options = options
     this.#unsent = options.saved && new UnsentMessages(options.saved)
-    // Has no message ids until the device has started.
+    // The outbox has no message ids until the device has started.
     this.outbox = new Outbox(options.clock.nowMs(), freshStream(), 1, 1, defaultOutboxOptions)
   }
 
@@ -110,7 +113,7 @@ export class Sender {
     return this.items.failed.map(item => new UnsentView(item))
   }
 
-  /** Number of its waiting messages and of those with these ids, except its failed ones. */
+  /** Counts the waiting messages together with those in `storedIds`, excluding failed messages. */
   countUnsent(storedIds: readonly number[]): number {
     const ids = this.#waiting().map(({ clientMsgId }) => clientMsgId)
     if (!this.#options.hasRandomIds) return ids.length
@@ -119,7 +122,7 @@ export class Sender {
     return new Set([...ids, ...this.#interruptedIds, ...others]).size
   }
 
-  /** Sends the messages from earlier runs before those of this one. */
+  /** Restores unsent messages from earlier runs, to be sent before this run's messages. */
   restore(values: StoredValues): void {
     for (const unsent of this.#unsent?.restore(values) ?? []) {
       const item = this.#newItem(unsent, Number.POSITIVE_INFINITY)
@@ -133,7 +136,10 @@ export class Sender {
     }
   }
 
-  /** See `Client.send`. @param id for a message without a key. */
+  /**
+   * See `Client.send`.
+   * @param id the clientMsgId to use if the message has no key.
+   */
   send(request: SendRequest, id?: number): Promise<Sent> {
     return new Promise((resolve, reject) => {
       const item = this.#itemFor(request, id)
@@ -147,7 +153,10 @@ export class Sender {
     })
   }
 
-  /** Sends an edit, a reaction … It is neither kept in the store nor listed as `outgoing`. */
+  /**
+   * Sends an amendment, such as an edit or a reaction. It is neither kept in the store nor listed
+   * as `outgoing`.
+   */
   amend(
     { session, type, body, header }: Pick<Outgoing, 'session' | 'type' | 'body' | 'header'>,
     { signal, timeoutMs = amendTimeoutMs }: CallOptions
@@ -203,7 +212,7 @@ export class Sender {
 
   /**
    * Refuses further messages.
-   * @param keepsInterrupted whether the store keeps the current ones for the next run.
+   * @param keepsInterrupted whether the store keeps pending messages for the next run.
    */
   end(error: RingsetError, keepsInterrupted: boolean): void {
     if (this.#ended !== undefined) return
@@ -275,7 +284,7 @@ export class Sender {
       return
     }
     void dropped.then(isGone => {
-      // The user has discarded it meanwhile.
+      // Drop the stored copy if the user discarded the message in the meantime.
       if (stays && !item.unsentLink.isListed) kept.dropFailed(item.clientMsgId)
       this.#report(item, isGone ? result : keptForNextRun(result))
     })

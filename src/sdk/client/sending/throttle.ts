@@ -1,4 +1,4 @@
-/** The transmission credits granted per response, until this many are unused. */
+/** The transmission credits granted per response, and the maximum number of unused credits. */
 const creditsPerAnswer = 4
 const creditsMax = 64
 /** Without a response, one more transmission is allowed after this long. */
@@ -7,7 +7,7 @@ const probeMs = 1_000
 const answerMs = 750
 /** The set is assumed to stay overloaded for this long after a pause. */
 const overloadLastsMs = 2_000
-/** Above this many refused sessions, all are throttled. */
+/** If more sessions than this are refused, all sessions are throttled. */
 const sessionsMax = 10_000
 
 /**
@@ -18,13 +18,13 @@ const sessionsMax = 10_000
 export class Throttle {
   #sessions: Set<string> | 'all' | undefined
   #credits = 0
-  /** Without credits, one message may be sent at this time. */
+  /** When the next probe message may be sent if there are no credits. */
   #probeAtMs = 0
-  /** Nothing was sent since the refusal, so responses do not show that the overload has ended. */
+  /** True until the first send after a refusal. Earlier responses do not indicate recovery. */
   #isPaused = false
   #overloadEndMs = 0
 
-  /** @param session undefined: all sessions. */
+  /** @param session the session to throttle, or undefined for all sessions. */
   pause(untilMs: number, session: string | undefined): void {
     const sessions = this.#sessions ?? new Set()
     const isAll = session === undefined || sessions === 'all' || sessions.size >= sessionsMax
@@ -43,7 +43,7 @@ export class Throttle {
     return this.#sessions === 'all' || this.#sessions?.has(session) === true
   }
 
-  /** Whether no message of a covered session may be sent now. */
+  /** Whether sending is currently blocked for the throttled sessions. */
   isClosed(nowMs: number): boolean {
     return this.#sessions !== undefined && this.#credits === 0 && nowMs < this.#probeAtMs
   }

@@ -21,13 +21,13 @@ export class OwnMessage extends Outgoing {
   // `UnsentItems` maintains the following fields.
   readonly unsentLink: Link<OwnMessage> = new Link(this)
   result: SendResult | undefined
-  /** See `Unsent`. */
+  /** See `Unsent.outlastsFailure`. */
   outlastsFailure: boolean | undefined
   /** Created lazily, when a conversation asks for it. */
   item: UnsentItem | undefined
 }
 
-/** The user's own message that the range of its conversation does not contain. */
+/** One of the user's own messages that is not yet in its conversation's loaded range. */
 export interface UnsentItem {
   readonly key: string
   readonly outgoing: OwnMessage
@@ -68,7 +68,7 @@ export class UnsentItems {
     this.#waiting++
   }
 
-  /** @param isShown a sent message remains until its conversation has received it. */
+  /** @param isShown if true, a sent message remains until its conversation has received it. */
   settle(outgoing: OwnMessage, result: SendResult, isShown: boolean): void {
     // The message may have arrived before its acknowledgement.
     if (!outgoing.unsentLink.isListed) return
@@ -116,7 +116,7 @@ export class UnsentItems {
 }
 
 function itemOf(outgoing: OwnMessage): UnsentItem {
-  // The times of a client's messages are unique.
+  // The timestamp works as a key, because it is unique among a client's messages.
   outgoing.item ??= { key: `unsent ${outgoing.atMs}`, outgoing, result: outgoing.result }
   return outgoing.item
 }

@@ -12,7 +12,7 @@ export type Unsent = Pick<
   Outgoing,
   'clientMsgId' | 'key' | 'session' | 'type' | 'body' | 'atMs'
 > & {
-  /** A conversation has sent it, so it is also kept after a failure. */
+  /** Whether the message is kept after a failure, as messages sent from a conversation are. */
   readonly outlastsFailure?: boolean | undefined
   readonly failure?: RingsetError | undefined
 }
@@ -21,7 +21,7 @@ const unsentPrefix = 'unsent/'
 /** Messages under these keys are not sent again automatically. */
 const failedPrefix = 'failed/'
 
-/** The message id in a store key. Undefined for other keys. */
+/** Extracts the message id from a store key. Returns undefined for other keys. */
 export function unsentIdOf(key: string): number | undefined {
   const prefix = [unsentPrefix, failedPrefix].find(prefix => key.startsWith(prefix))
   return prefix === undefined ? undefined : Number(key.slice(prefix.length))
@@ -38,7 +38,7 @@ export class UnsentMessages {
     this.#saved = saved
   }
 
-  /** Oldest first. Damaged entries are dropped. */
+  /** Returns the stored messages, oldest first. Corrupt entries are dropped. */
   restore(values: StoredValues): Unsent[] {
     const found: Unsent[] = []
     for (const [key, value] of values) {
@@ -51,7 +51,7 @@ export class UnsentMessages {
     return found.sort((a, b) => a.atMs - b.atMs)
   }
 
-  /** While the store is failing, the message would be lost with this run. */
+  /** Persists a message. If the store is failing, the message is lost when this run ends. */
   keep(message: Unsent): void {
     this.#saved.save({ [`${unsentPrefix}${message.clientMsgId}`]: encode(message) }).catch(() => {})
   }
@@ -93,7 +93,7 @@ function decode(clientMsgId: number, value: string): Unsent | undefined {
   try {
     const { key, session, type, text, atMs, outlastsFailure, error }: StoredMessage =
       JSON.parse(value)
-    // A later release may have stored the code.
+    // The code may be unknown if a newer release stored it.
     const failure =
       error &&
       new RingsetError(error.code in errorCodes ? error.code : 'INTERNAL', error.text, error.facts)
@@ -108,7 +108,7 @@ function isBinary(type: number): boolean {
   return type === messageTypes.bytes || type === messageTypes.structured
 }
 
-/** The ids of the unsent messages in a store from which the client has not restored them. */
+/** Returns the ids of the unsent messages in a store that the client has not restored. */
 export async function storedUnsentIds(saved: SavedState | undefined): Promise<number[]> {
   return ((await saved?.keys()) ?? []).flatMap(key => unsentIdOf(key) ?? [])
 }

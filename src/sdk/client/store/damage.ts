@@ -32,7 +32,7 @@ const stringRest = String.raw`[^"\\\0-\x1f]*(?:\\.[^"\\\0-\x1f]*)*"`
 /** `"key":"value"` in an object, or `["key","value"]` in a list. */
 const pairPattern = String.raw`[{,]("\w${stringRest}):("${stringRest})(?=[,}])|\[("\w${stringRest}),("${stringRest})\]`
 
-/** The entries that are intact in a JSON text which cannot be parsed as a whole. */
+/** Recovers the intact entries from JSON text that cannot be parsed as a whole. */
 export function salvage(json: string): Map<string, string> {
   const values = new Map([[salvagedKey, '']])
   for (const match of json.matchAll(new RegExp(pairPattern, 'g'))) {
@@ -55,12 +55,12 @@ export function repair(found: StoredValues): { values: Map<string, string>; dama
   const values = new Map([...found].filter(([key, value]) => !isDamaged(key, value)))
   if (values.size === found.size) return { values }
   const isSalvaged = found.has(salvagedKey)
-  // Without their owner, the secret and the outbox could reach another server or user.
+  // If the owner is unknown, the secret and the outbox could leak to another server or user.
   const isOwnerLost = ['uid', serverKey].some(
     key => !values.has(key) && (isSalvaged || found.has(key))
   )
   for (const key of values.keys()) {
-    // The position would claim that the cursors are complete.
+    // Drop the position too, because it would imply that the cursors are complete.
     if (isOwnerLost || key.startsWith(keptPrefix) || key === positionKey) values.delete(key)
   }
   const countIn = (some: StoredValues): number => [...some.keys()].filter(isUnsent).length

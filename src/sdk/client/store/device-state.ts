@@ -24,7 +24,7 @@ export interface DeviceState extends Progress {
   readonly formerClusters: readonly string[]
   /** Lower bound of the unused message ids. */
   readonly nextClientMsgId: number
-  /** Sequence of the last connection; 0: the device has not started yet. */
+  /** The last connection's sequence number, or 0 if the device has not started yet. */
   readonly connSeq: number
 }
 
@@ -45,7 +45,7 @@ export function positionText({ slotEpoch, index }: LogPosition): string {
   return `${slotEpoch}/${index}`
 }
 
-/** A device without a valid position only has to compare its cursors. */
+/** Parses a position. If it is invalid, the device just has to compare all its cursors. */
 function positionOf(text = ''): LogPosition | undefined {
   const [, slotEpoch, index] = /^(\d{1,15})\/(\d{1,15})$/.exec(text) ?? []
   return index === undefined ? undefined : { slotEpoch: Number(slotEpoch), index: Number(index) }

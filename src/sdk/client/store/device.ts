@@ -18,7 +18,7 @@ interface DeviceStartOptions {
   readonly conversations: Conversations
   readonly events: Emitter<ClientEvents>
   readonly log: Log
-  /** Sequence of the current connection. */
+  /** Returns the current connection's sequence number. */
   readonly connSeq: () => number
 }
 
@@ -37,7 +37,7 @@ export class DeviceStart {
     this.#options = options
   }
 
-  /** Resolves when the start of all sessions is persistent. */
+  /** Resolves once the start positions of all sessions are persisted. */
   get done(): Promise<void> {
     return this.#done
   }
@@ -72,7 +72,7 @@ export class DeviceStart {
   }
 
   /**
-   * The cluster has rolled back to a state earlier than the device's. The msgids of the cursors may
+   * Handles a cluster rollback to a state earlier than the device's. The msgids of the cursors may
    * refer to other messages now. All new messages are stored after those that the device has, so it
    * resumes by timestamp.
    */
@@ -86,8 +86,8 @@ export class DeviceStart {
   }
 
   /**
-   * The application has added a listener for `reset`. Returns the event that it has missed: the
-   * first connection emits it before `connect` resolves.
+   * Call when the application adds a `reset` listener. Returns any event that it missed, since the
+   * first connection emits the event before `connect` resolves.
    */
   takeEarlyReset(): ClientEvents['reset'] | undefined {
     const event = this.#earlyReset
@@ -164,9 +164,9 @@ export class Device {
   #uid = ''
   #cluster: string | undefined
   #formerClusters: readonly string[] = []
-  /** Sequence of the last connection from earlier runs. */
+  /** The sequence number of the last connection made by an earlier run. */
   connSeq = 0
-  /** Set while a device that starts at the newest messages does not know them all yet. */
+  /** Set while a device that starts at the newest messages is still finding its start positions. */
   starting = false
 
   constructor(options: DeviceOptions, outbox: Outbox, saved: SavedState | undefined) {
@@ -249,10 +249,10 @@ export class Device {
     return 'replaced'
   }
 
-  /** The positions of all sessions are in the store. */
+  /** Call once the positions of all sessions are stored. */
   async started(connSeq: number): Promise<void> {
     this.starting = false
-    // Above the ceiling of any save in progress.
+    // Use a ceiling above that of any save in progress.
     const idCeiling = this.#outbox.idCeiling + idBlock
     await this.#saved?.save({ nextClientMsgId: `${idCeiling}`, connSeq: `${connSeq}` })
   }
@@ -267,15 +267,18 @@ export class Device {
   }
 
   /**
-   * The value for the store. It is 0 until the device has started, so that an interrupted start is
-   * repeated.
+   * Returns the `connSeq` to store. It is 0 until the device has started, so that an interrupted
+   * start is repeated.
    */
   #connSeqToStore(connSeq: number): number {
     return this.starting ? 0 : connSeq
   }
 }
 
-/** Unlike `crypto.randomUUID`, this also works on pages that were not loaded over HTTPS. */
+/**
+ * Returns a random id. Unlike `crypto.randomUUID`, this also works on pages that were not loaded
+ * over HTTPS.
+ */
 function randomId(): string {
   const bytes = crypto.getRandomValues(new Uint8Array(idBytes))
   return Array.from(bytes, byte => byte.toString(16).padStart(2, '0')).join('')

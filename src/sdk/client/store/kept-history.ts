@@ -68,7 +68,7 @@ export class KeptHistory {
     this.#from = to + 1
   }
 
-  /** Reads the result of `encode`. Throws for a damaged text. */
+  /** Parses the output of `encode`. Throws if the text is corrupt. */
   static decode(text: string): KeptHistory {
     const { to, from, usedAtMs, hasPage, threads, messages } = JSON.parse(text)
     assert([to, from, usedAtMs, ...threads.flat()].every(Number.isSafeInteger), 'no number')
@@ -104,7 +104,7 @@ export class KeptHistory {
     return Math.min(this.#from, this.#threads.get(root) ?? this.#from)
   }
 
-  /** The items of the complete range of the main timeline (0) or a thread, oldest first. */
+  /** Returns the items in the complete range of a thread or the main timeline (0), oldest first. */
   view(root: number): Message[] {
     const from = this.completeFrom(root)
     return this.#sorted().flatMap(({ message }) =>
@@ -147,7 +147,7 @@ export class KeptHistory {
     return this.#rows.size < size
   }
 
-  /** The user can no longer read the messages up to this one. */
+  /** Deletes the messages up to `msgid`, which the user can no longer read. */
   deleteThrough(msgid: number): void {
     this.#deleteWhere(message => message.msgid <= msgid)
     if (this.#from <= msgid + 1) this.#from = 0
@@ -202,7 +202,10 @@ export class KeptHistory {
     }
   }
 
-  /** A notice does not name the threads of its replies. The range of a root has all that remain. */
+  /**
+   * Recounts replies, because a notice does not say which threads it affects. The range that
+   * contains a root also contains all of its remaining replies.
+   */
   #recountReplies(before: number, asOf: number): void {
     const all = this.all()
     for (const root of all) {

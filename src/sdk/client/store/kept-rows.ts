@@ -7,7 +7,7 @@ export const keptPrefix = 'kept/'
 interface Row {
   readonly value: string
   readonly sizeBytes: number
-  /** Above the limit, the row with the lowest rank is dropped first. */
+  /** The eviction priority. Rows with the lowest rank are evicted first. */
   readonly rank: number
 }
 
@@ -17,10 +17,10 @@ export class KeptRows {
   limitBytes: number
   sizeBytes = 0
   readonly #rows = new Map<string, Row>()
-  /** What the store has, or is writing. */
+  /** The rows that are already in the store or are being written. */
   #written = new Map<string, string>()
   readonly #unsaved = new Set<string>()
-  /** The store has refused the last attempt to write rows. */
+  /** Whether the store rejected the last write. */
   #wasRefused = false
 
   constructor(limitBytes: number) {
@@ -58,7 +58,7 @@ export class KeptRows {
     return dropped
   }
 
-  /** The store has these values, which an earlier run or another tab has written. */
+  /** Records the values found in the store, which an earlier run or another tab wrote. */
   found(values: StoredValues): void {
     const earlier = this.#written
     this.#written = new Map([...values].filter(([key]) => key.startsWith(keptPrefix)))
@@ -93,8 +93,8 @@ export class KeptRows {
   }
 
   /**
-   * The store has refused a write. Returns the keys to delete from it. All rows are then written
-   * again, and if that fails too, half as many bytes.
+   * Handles a rejected write, and returns the keys to delete from the store. All rows are then
+   * rewritten. If that also fails, the size limit is halved.
    */
   refused(): string[] {
     const keys = [...this.#written.keys()]

@@ -11,10 +11,10 @@ import { ReceivedMessage } from '../receiving/received-message.ts'
 import { keptPrefix } from './kept-rows.ts'
 import { fromWireText, wireText } from './wire-text.ts'
 
-/** A row for each conversation. The row without a session says that the server was restored. */
+/** The key prefix, with one row per conversation. The bare prefix records the restore itself. */
 export const lostPrefix = `${keptPrefix}lost/`
 
-/** After these errors, a device keeps nothing of a conversation. */
+/** Errors after which the device deletes everything it stored for the conversation. */
 export const refusals = new Set(['NOT_MEMBER', 'GROUP_CLOSED', 'GROUP_NOT_FOUND', 'FORBIDDEN'])
 
 const retryMs = 5_000
@@ -68,13 +68,15 @@ export class LostMessages {
     this.#ports.onChange()
   }
 
-  /** @param messages what the store had of the former history, oldest first. */
+  /** @param messages the stored messages from before the reset, oldest first. */
   add(session: string, messages: readonly Message[]): void {
     const readable = messages.filter(one => isContent(one) && !isBreak(one) && !isRecalled(one))
     this.#set(session, [...(this.#copies.get(session) ?? [[]]), readable])
   }
 
-  /** The user can no longer read a conversation, or its messages up to a msgid. */
+  /**
+   * Deletes a conversation, or its messages up to a msgid, when the user can no longer read them.
+   */
   delete(session: string, throughMsgid = Number.POSITIVE_INFINITY): void {
     this.#deleteWhere(session, ({ msgid }) => msgid <= throughMsgid)
   }
@@ -110,7 +112,7 @@ export class LostMessages {
     const copies = this.#copies.get(session)
     const [lost = [], unchecked = [], ...later] = copies ?? []
     const keptCount = await this.#countKept(session, unchecked).catch(error =>
-      // The group itself was created after the backup.
+      // If the group is unknown, it was created after the backup.
       error.code === 'GROUP_NOT_FOUND' ? 0 : Promise.reject(error)
     )
     if (copies !== this.#copies.get(session) || keptCount === undefined) return
@@ -118,8 +120,9 @@ export class LostMessages {
   }
 
   /**
-   * How many of the messages are not lost; undefined if only an outdated copy answers. Two
-   * histories share a prefix, so this is a binary search. Usually its first read settles it.
+   * Counts the messages that the server still has, or returns undefined if only a stale copy
+   * answers. The two histories share a prefix, so this is a binary search, which usually needs only
+   * one read.
    */
   async #countKept(session: string, messages: readonly Message[]): Promise<number | undefined> {
     const { call, uid } = this.#ports

@@ -46,11 +46,11 @@ interface MessageStoreOptions {
   readonly conversations: Conversations
   readonly call: Call
   uid(): string
-  /** The device has received the messages of a session up to this msgid. */
+  /** Returns the msgid up to which the device has received a session's messages. */
   cursorOf(session: string): number
 }
 
-/** What the device has of a main timeline or a thread. */
+/** The locally stored part of a main timeline or a thread. */
 export interface StoredRange {
   readonly messages: Message[]
   /** No item is missing between these msgids. */
@@ -73,7 +73,7 @@ const userKey = `${keptPrefix}user`
  * This number is added to the rank of a list entry, so that all histories are dropped before it.
  */
 const listedRank = 2 ** 50
-/** A larger preview is stored only with its conversation's messages. */
+/** The maximum preview size. Larger previews are stored only with the conversation's messages. */
 const previewBytes = 2_048
 /** The maximum fraction of the store that one conversation may use. */
 const historyShare = 1 / 8
@@ -103,7 +103,7 @@ export class MessageStore implements Copies {
   /** Sessions whose rows must be encoded again. */
   readonly #changed = new Set<string>()
   #threads: readonly FollowedThread[] = []
-  /** The values from which the row of the user was encoded. */
+  /** The values from which the user's row was encoded. */
   #userParts: readonly unknown[] = []
   #isEnabled: boolean
   #setReady = (): void => {}
@@ -144,7 +144,7 @@ export class MessageStore implements Copies {
 
   /**
    * Reads the rows from an earlier run.
-   * @param isNewDevice the cursors are unknown, so the rows may lack changes.
+   * @param isNewDevice true if the cursors are unknown, so the rows may lack changes.
    */
   restore(values: StoredValues, isNewDevice: boolean): void {
     const rows = this.#isEnabled && !isNewDevice ? [...values] : []
@@ -154,7 +154,7 @@ export class MessageStore implements Copies {
         try {
           this.#restoreRow(prefix, key.slice(prefix.length), value)
         } catch {
-          // The next write deletes a damaged row, and the cluster has its content.
+          // Skip a corrupt row. The next write deletes it, and the cluster still has the content.
         }
       }
     }
@@ -178,7 +178,7 @@ export class MessageStore implements Copies {
     this.#setReady()
   }
 
-  /** The user has signed out, or the sign-in was revoked. Nothing more is kept. */
+  /** Erases the store and disables it, after a sign-out or a revocation. */
   erase(): void {
     this.#isEnabled = false
     this.#lost.clear()
@@ -257,7 +257,7 @@ export class MessageStore implements Copies {
       expiry && expiry.outcome !== 'archived' ? expiry.first - 1 : disappearanceIn(message)?.last
     if (deletedTo !== undefined) this.#lost.delete(session, deletedTo)
     if (before && message.msgid <= before.to) return
-    // A former member gets no recalls, and a new one may read more than before.
+    // A former member gets no recalls, and a new member may read more than before.
     const isNewAccess = event && (changesMembership(event, uid()) || event.action === 'dissolve')
     const isGap = isMissedRange(message) || omitsContent(message)
     if (isGap || isNewAccess || isBreak(message) || (before && !continues(message, before.to)))
@@ -279,7 +279,8 @@ export class MessageStore implements Copies {
 
   /**
    * Stores the result of a read.
-   * @param spanOf the msgids of which the page has all messages. It may end after the newest one.
+   * @param spanOf returns the msgid range that the page fully covers. The range may extend past the
+   *   newest message.
    */
   async keep<T extends Range>(
     session: string,
@@ -323,12 +324,12 @@ export class MessageStore implements Copies {
     return this.#isWriter ? this.#rows.refused() : []
   }
 
-  /** With several tabs, the one with the connection writes, as it does for the cursors. */
+  /** Whether this tab writes the store. As with cursors, only the primary tab does. */
   get #isWriter(): boolean {
     return this.#options.place.network.primary
   }
 
-  /** Another tab may have written the store until this one became the primary. */
+  /** Rereads the store, which another tab may have written before this tab became the primary. */
   async #compareWithStore(): Promise<void> {
     const { database } = this.#options.place
     if (database && this.#isWriter) this.#rows.found(await database.peek())
@@ -376,7 +377,10 @@ export class MessageStore implements Copies {
     this.#changed.add(session)
   }
 
-  /** Large groups are left out: a passive device would lose their pages with the next summary. */
+  /**
+   * Returns the sessions to prefetch. Large groups are excluded, because a passive device would
+   * lose their pages with the next summary.
+   */
   #withoutPage(): string[] {
     if (this.#rows.sizeBytes > this.#rows.limitBytes / 2) return []
     const newest = [...this.#listed].sort(([, a], [, b]) => b - a).slice(0, prefetchedMax)
@@ -429,7 +433,7 @@ export class MessageStore implements Copies {
     this.#changed.clear()
   }
 
-  /** Only the list tells whether the user is a member, and how far the user has cleared it. */
+  /** Encodes a session's rows. Only the list entry has the membership and the cleared position. */
   #encode(session: string): void {
     const listed = this.#options.conversations.listedOf(session)
     const isReadable = listed !== undefined && isMember(listed)
@@ -457,13 +461,13 @@ export class MessageStore implements Copies {
     this.#rows.set(listedPrefix + session, JSON.stringify(row), listedRank + atMs)
   }
 
-  /** A response with the list may be older than an edit that the history has applied. */
+  /** Prefers the history's copy of the preview, because the list response may predate an edit. */
   #previewOf({ state, message }: Listed): Message {
     const history = this.#histories.get(state.session)
     return (history && history.to >= state.latest && history.find(message.msgid)) || message
   }
 
-  /** Pages that are being read may be outdated too. */
+  /** Drops a session's history, and any pages being read, which may also be outdated. */
   #drop(session: string): void {
     this.#reads.get(session)?.clear()
     if (this.#histories.delete(session)) this.#changed.add(session)
@@ -477,7 +481,7 @@ export class MessageStore implements Copies {
     this.#clear()
   }
 
-  /** Deletes all copies of what the server has. */
+  /** Deletes all cached server data. */
   #clear(): void {
     for (const reads of this.#reads.values()) reads.clear()
     for (const known of [this.#histories, this.#groups, this.#listed, this.#changed]) known.clear()

@@ -1,10 +1,10 @@
 /** How many of the newest conversations a device prefetches messages for. */
 export const prefetchedMax = 100
-/** The pause leaves most of the user's rate limit to the application. */
+/** The pause between reads, which leaves most of the user's rate limit to the application. */
 const pauseMs = 250
 
 interface PrefetchOptions {
-  /** The sessions that need a page, the most important one first. */
+  /** Returns the sessions that need a page, most important first. */
   wanted(): readonly string[]
   read(session: string): Promise<unknown>
   nowMs(): number

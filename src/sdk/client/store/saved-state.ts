@@ -13,11 +13,13 @@ const retryMs = 2_000
 
 interface SavedStateOptions {
   readonly clock: Pick<Clock, 'nowMs'>
-  /** The client continues in memory if the store fails: `load` and `save` do not reject. */
+  /**
+   * If true, the client continues in memory if the store fails: `load` and `save` do not reject.
+   */
   readonly isOptional: boolean
   /** Turns the loaded values into those to use and store. If it throws, nothing is written. */
   readonly admit?: (found: StoredValues) => StoredValues
-  /** The store has started failing, or has recovered (undefined). */
+  /** Called with an error when the store starts failing, and with undefined when it recovers. */
   readonly onError: (error: RingsetError | undefined) => void
 }
 
@@ -28,19 +30,19 @@ interface SharedStore {
 type Changes = Map<string, string | undefined>
 
 /**
- * Values that the cluster has too. They are written together with the others, and are deleted if a
- * write fails: they must neither crowd out unsent messages, nor remain in an outdated form.
+ * Cached copies of cluster data. They are written together with the other values, and are deleted
+ * if a write fails: they must neither crowd out unsent messages, nor remain in an outdated form.
  */
 export interface Copies {
   readonly hasChanges: boolean
   /**
    * Takes the changes to write.
-   * @param isFailing the last write has failed, so only the other values are tried.
+   * @param isFailing true if the last write failed, in which case no copies are written.
    */
   takeChanges(isFailing: boolean): ReadonlyMap<string, string | undefined>
-  /** The store has written the last changes. */
+  /** Called when the last changes have been written. */
   accepted(): void
-  /** A write has failed. Returns the keys of the copies in the store. */
+  /** Called when a write fails. Returns the keys of the copies in the store. */
   refused(): readonly string[]
 }
 
@@ -59,7 +61,7 @@ export class SavedState {
     this.#allowWrites = resolve
   })
   #dueAtMs = Number.POSITIVE_INFINITY
-  /** Settles with `load`; undefined before its call. */
+  /** Settles when `load` does. Undefined until `load` is called. */
   #loading: Promise<unknown> | undefined
   #loaded = false
   #closed = false
@@ -76,7 +78,7 @@ export class SavedState {
     this.#options = options
   }
 
-  /** Why the state is only in memory at present. */
+  /** The store error that currently prevents the state from being persisted. */
   get error(): RingsetError | undefined {
     return this.#error
   }
@@ -93,7 +95,7 @@ export class SavedState {
     return values
   }
 
-  /** The keys in the store, for a client that has ended. Loads the store if the client has not. */
+  /** Returns the stored keys after the client has closed, loading the store first if necessary. */
   async keys(): Promise<string[]> {
     await withTimeout(this.#loading ?? this.load(), storeTimeoutMs, storeTimeoutError)
     return [...this.#keys]
@@ -131,7 +133,7 @@ export class SavedState {
     return values
   }
 
-  /** Written within half a second. Later values replace earlier ones. */
+  /** Sets a value, to be written within half a second. Later values replace earlier ones. */
   set(key: string, value: string | undefined): void {
     this.#changes.set(key, value)
     this.#scheduleWrite(this.#error === undefined ? pauseMs : retryMs)
@@ -141,7 +143,7 @@ export class SavedState {
     if (this.#copies?.hasChanges) this.#scheduleWrite(this.#error === undefined ? pauseMs : retryMs)
     if (nowMs < this.#dueAtMs) return
     this.#dueAtMs = Number.POSITIVE_INFINITY
-    // Until the next attempt, the store is only outdated: a restart delivers some messages again.
+    // A failure only leaves the store outdated, so a restart would redeliver some messages.
     this.save().catch(() => {})
   }
 
@@ -156,7 +158,7 @@ export class SavedState {
   remove(key: string): Promise<void> {
     this.#changes.set(key, undefined)
     if (!this.#loaded) return Promise.resolve()
-    // A store that is full refuses the other changes, but not a deletion.
+    // A full store rejects the other changes, but still accepts a deletion on its own.
     const deleteAlone = () => callWithTimeout(() => this.#store.save(new Map([[key, undefined]])))
     return this.#enqueue(() => this.#write().catch(deleteAlone))
   }
@@ -172,7 +174,7 @@ export class SavedState {
       const deletions: Changes = new Map(
         [...this.#keys].filter(selects).map(key => [key, undefined])
       )
-      // They are written alone, because a store that is full refuses other changes.
+      // Write the deletions separately, because a full store rejects other changes.
       await callWithTimeout(() => shared?.erase(selects) ?? this.#store.save(deletions))
     })
   }
@@ -194,7 +196,7 @@ export class SavedState {
   async close(): Promise<void> {
     this.#closed = true
     if (this.#loaded) await this.#close()
-    // Messages of a client that has never connected.
+    // Save the messages of a client that never connected.
     else if (!this.#loading && this.#changes.size > 0) {
       await withTimeout(this.load(), storeTimeoutMs, storeTimeoutError)
     }
@@ -248,7 +250,7 @@ export class SavedState {
       const keys = [...(this.#copies?.refused() ?? []), ...copies.keys()]
       if (keys.length === 0) throw error
       for (const key of keys) changes.set(key, undefined)
-      // A store that is full refuses the other changes, but not a deletion.
+      // A full store rejects the other changes, but still accepts deletions on their own.
       await this.#saveNow(new Map(keys.map(key => [key, undefined])))
       await this.#saveNow(changes)
     }

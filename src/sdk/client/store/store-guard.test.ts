@@ -20,7 +20,7 @@ function newClient(options: Partial<ClientOptions> = {}) {
   return client
 }
 
-/** The store has been connected to the cluster, and has one unsent message. */
+/** Start with a store that has been connected to the cluster, and has one unsent message. */
 beforeEach(async () => {
   vi.useFakeTimers()
   cluster = new ModelCluster(1)

@@ -31,7 +31,7 @@ interface ServerAddresses {
  * those addresses change often. Its outbox may also go to new addresses of the same cluster.
  */
 export class StoreGuard {
-  /** What the store had lost when it was loaded. */
+  /** The damage found when the store was loaded, if any. */
   damage: StoreDamage | undefined
   /** Whether `admit` has seen the store. */
   hasDecided = false
@@ -39,14 +39,14 @@ export class StoreGuard {
   refusal: RingsetError | undefined
   readonly #options: GuardOptions
   #owner: ServerAddresses | undefined
-  /** Set while the outbox was written for other addresses: the only cluster that may get it. */
+  /** If the outbox was written for other addresses, the only cluster that may receive it. */
   #required: { readonly cluster: string | undefined } | undefined
 
   constructor(options: GuardOptions) {
     this.#options = options
   }
 
-  /** The values that the store should have. Throws STORE_OF_OTHER_SERVER and FORMAT_TOO_NEW. */
+  /** Returns the values to keep. Throws STORE_OF_OTHER_SERVER and FORMAT_TOO_NEW. */
   readonly admit = (found: StoredValues): StoredValues => {
     const { entry, addresses, movedFrom, log } = this.#options
     this.hasDecided = true
@@ -84,7 +84,9 @@ export class StoreGuard {
     await read?.catch(() => {})
   }
 
-  /** The client has reached a cluster, and has sent it nothing yet. Returns why it must not. */
+  /**
+   * Call after reaching a cluster, before sending to it. Returns an error if it is the wrong one.
+   */
   checkCluster(clusterId: number, saved: SavedState | undefined): RingsetError | undefined {
     if (this.#required === undefined) return undefined
     if (Number.parseInt(this.#required.cluster ?? '', 16) !== clusterId) return this.#refuse()

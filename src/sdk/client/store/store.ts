@@ -1,4 +1,4 @@
-/** A value by its key. Both are short strings, except those with messages. */
+/** Stored values by key. Keys and values are short strings, except values that hold messages. */
 export type StoredValues = ReadonlyMap<string, string>
 
 /**
@@ -6,13 +6,13 @@ export type StoredValues = ReadonlyMap<string, string>
  * It must not be used by two clients at the same time.
  */
 export interface ClientStore {
-  /** All values. */
+  /** Loads all values. */
   load(): Promise<StoredValues>
   /** Resolves when the changes are persisted atomically. `undefined` deletes a value. */
   save(changes: ReadonlyMap<string, string | undefined>): Promise<void>
   /** Deletes all values. */
   clear(): Promise<void>
-  /** The client has closed and has saved everything. Another client may load the state. */
+  /** Called once the client has closed and saved everything. Another client may then load it. */
   close?(): Promise<void>
 }
 

@@ -16,7 +16,7 @@ export function bytesOf(text: string): Buffer {
   return bytes
 }
 
-/** A value in the protocol's wire encoding, which later releases can read. */
+/** Serializes a value in the protocol's wire encoding, which later releases can also read. */
 export function wireText<T>(codec: Codec<T>, value: T): string {
   const writer = new ByteWriter(256)
   codec.write(writer, value)
