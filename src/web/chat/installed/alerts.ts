@@ -4,7 +4,7 @@ import { localValues } from '../model/browser-storage.ts'
 import type { Chat } from '../model/chat.ts'
 import { isAttentive, isWide } from '../view/page-state.ts'
 
-/** This key of `localValues` turns the sound off. */
+/** The `localValues` key that mutes the sound. */
 export const silentKey = 'ringset silent'
 /** How long quiet hours are cached, since another device may change them. */
 const keptMs = 60_000
@@ -23,7 +23,7 @@ export async function isQuietNow(chat: Chat): Promise<boolean> {
   return hours !== undefined && isQuiet(hours, Date.now())
 }
 
-/** The user is at this device, so the quiet hours follow its time zone. */
+/** Moves the quiet hours to this device's time zone, since the user is at this device. */
 export async function followTimeZone(chat: Chat): Promise<void> {
   const { timeZone } = new Intl.DateTimeFormat().resolvedOptions()
   const differs = (hours: QuietHours | undefined): hours is QuietHours =>
@@ -36,12 +36,12 @@ export async function followTimeZone(chat: Chat): Promise<void> {
   forgetQuietHours(chat)
 }
 
-/** Runtimes have different names for some zones. */
+/** Normalizes a time zone name, because runtimes name some zones differently. */
 function canonical(timeZone: string): string {
   return new Intl.DateTimeFormat('en', { timeZone }).resolvedOptions().timeZone
 }
 
-/** After a failure, the previous hours apply. */
+/** Returns the quiet hours. If the request fails, the previously cached hours are used. */
 function quietHoursOf(chat: Chat): Promise<QuietHours | undefined> {
   const before = known.get(chat)
   if (!before || Date.now() - before.atMs > keptMs) {

@@ -1,4 +1,4 @@
-/** The page as an app: see "Install the app" in docs/use/chat-page.md. */
+/** Runs the page as an installed app. See "Install the app" in docs/use/chat-page.md. */
 import { computed, effect } from '@preact/signals'
 import { language } from '../language/language.ts'
 import type { Account } from '../model/account.ts'
@@ -13,7 +13,7 @@ import { trustedScriptUrl } from './script-url.ts'
 import { closeNotifications, userParameter } from './shown-notifications.ts'
 import { pageUrl, UserStore, updateBadge } from './user-store.ts'
 
-/** A click on a notification has opened this tab for one of the signed-in users. */
+/** If a notification click opened this tab, selects the user whom the notification was for. */
 export function selectNotifiedUser(remembered: Remembered): void {
   const uid = new URLSearchParams(location.search).get(userParameter)
   if (uid === null) return
@@ -50,7 +50,7 @@ async function follow(chat: Chat, signal: AbortSignal): Promise<void> {
   untilEnd(effect(() => void store.set('language', language.value).catch(() => {})))
 
   const { serviceWorker } = navigator
-  // See `askTab` of the service worker.
+  // Answers the service worker's `askTab`.
   const answer = ({ data: uid, ports: [port] }: MessageEvent<string>): void => {
     port!.onmessage = ({ data: session }) => session !== '' && goTo(placeOfSession(uid, session))
     port!.postMessage(uid === chat.uid)
@@ -68,7 +68,7 @@ async function follow(chat: Chat, signal: AbortSignal): Promise<void> {
   })
 }
 
-/** This also works offline, and completes what a closed tab has left unfinished. */
+/** Deletes the data of signed-out users, including what a closed tab left behind. Works offline. */
 async function forgetSignedOut(remembered: Remembered): Promise<void> {
   const stored = await UserStore.uids()
   const isGone = (uid: unknown): boolean => !remembered.users.some(user => user.uid === uid)

@@ -20,10 +20,10 @@ export interface NotificationSettings {
  */
 export type PushState = 'pending' | 'subscribed' | 'taken' | 'disabled' | 'unsupported' | 'failed'
 
-/** A subscription expires unless it is renewed. */
+/** How often the subscription is renewed, so that it does not expire. */
 const renewalMs = 86_400_000
 
-/** A browser has one push subscription for the page. This key of `localValues` names its user. */
+/** The `localValues` key that records which user owns the browser's single push subscription. */
 export const pushUserKey = `ringset push user ${pageUrl}`
 
 /** The notifications of a user in this browser: those of an open tab, and the push subscription. */
@@ -33,7 +33,7 @@ export class Notifications {
   readonly isOn = computed(
     () => this.permission.value === 'granted' && this.settings.value?.isOn === true
   )
-  /** The user has not answered the notification prompt in this browser. */
+  /** Whether the user has yet to answer the notification prompt in this browser. */
   readonly isUndecided = signal(false)
   readonly push = signal<PushState>('pending')
   readonly #chat: Chat
@@ -90,7 +90,7 @@ export class Notifications {
     await this.#updateSubscription()
   }
 
-  /** Another tab, or the settings of the browser, may have changed them. */
+  /** Rereads the settings, which may have changed in another tab or in the browser itself. */
   async readSettings(): Promise<NotificationSettings> {
     const stored = await this.#store.get<NotificationSettings>('notifications')
     this.permission.value = Notification.permission

@@ -1,8 +1,8 @@
 import { pageUrl } from './user-store.ts'
 
-/** One build of the page. The paths are relative to it. */
+/** One build of the page. Paths are relative to the page. */
 export interface Release {
-  /** Changes with the content of any file. */
+  /** The build id, which changes whenever any file's content does. */
   readonly id: string
   /** The script that `index.html` loads. */
   readonly script: string
@@ -27,8 +27,9 @@ export class PageCache {
   }
 
   /**
-   * Rejects unless it downloads all files of this release. During an upgrade, another entry point
-   * may answer. The previous worker then remains, and the browser tries again later.
+   * Downloads all files of this release, or rejects. That can happen during an upgrade, when
+   * another entry point may answer. The previous worker then remains, and the browser tries again
+   * later.
    */
   async install(): Promise<void> {
     const cache = await caches.open(this.#name)
@@ -42,13 +43,15 @@ export class PageCache {
     }
   }
 
-  /** Keeps the previous release too: open tabs still load its chunks. */
+  /** Deletes old releases, except the previous one, whose chunks open tabs may still load. */
   async deleteOld(): Promise<void> {
     const old = (await caches.keys()).filter(name => name.startsWith(prefix) && name !== this.#name)
     await Promise.all(old.slice(0, -1).map(name => caches.delete(name)))
   }
 
-  /** Undefined for requests that are not for the page, such as those of the API and the console. */
+  /**
+   * Serves a request for the page. Returns undefined for others, such as API and console requests.
+   */
   answer(request: Request): Promise<Response> | undefined {
     const [address = ''] = request.url.split(/[?#]/)
     if (request.method !== 'GET' || !address.startsWith(pageUrl)) return undefined
@@ -66,7 +69,7 @@ export class PageCache {
     const late = new Promise<undefined>(resolve => setTimeout(resolve, networkTimeoutMs))
     const response = await Promise.race([fetched.catch(() => undefined), late])
     if (response && response.status < 500) {
-      // The policy in its headers names the gateways, which can change within a release.
+      // Recache the page, because its CSP header lists the gateways, which can change at any time.
       this.#keepPage(response.clone()).catch(() => {})
       return response
     }

@@ -10,7 +10,7 @@ export async function subscribe(
   try {
     const options = { userVisibleOnly: true, applicationServerKey: await push.key() }
     const subscription = await manager.subscribe(options).catch(async error => {
-      // The browser has a subscription for another key: the cluster was re-created.
+      // This error means that a subscription exists for another key: the cluster was recreated.
       if (error.name !== 'InvalidStateError') throw error
       await (await manager.getSubscription())?.unsubscribe()
       return await manager.subscribe(options)
@@ -23,7 +23,7 @@ export async function subscribe(
   }
 }
 
-/** The first step also works offline. The push service then cancels the subscription. */
+/** Unsubscribes in the browser first, which works offline and makes the push service cancel it. */
 export async function unsubscribe(client: BasicClient, manager: PushManager): Promise<void> {
   await (await manager.getSubscription())?.unsubscribe()
   await new Push(client).unsubscribe()

@@ -5,8 +5,8 @@ interface TrustedTypes {
 let policy: ReturnType<TrustedTypes['createPolicy']> | undefined
 
 /**
- * The Content-Security-Policy allows only this Trusted Types policy, and it can be created only
- * once.
+ * Wraps a worker URL in a Trusted Type. The Content-Security-Policy allows only this Trusted Types
+ * policy, and it can be created only once.
  * @param url the URL of one of the page's workers. It must be a constant.
  */
 export function trustedScriptUrl(url: string): string {

@@ -16,11 +16,11 @@ declare const self: ServiceWorkerGlobalScope
 /** Defined by the build. */
 declare const RELEASE: Release
 
-/** A tab that is frozen, or has no user, does not answer. */
+/** How long to wait for a tab. Frozen and signed-out tabs never answer. */
 const tabTimeoutMs = 1_000
 
 const pageCache = new PageCache(RELEASE)
-/** Pushes are shown one after the other, because each one changes the counts. */
+/** Serializes the handling of pushes, because each push changes the unread counts. */
 let lastPush: Promise<unknown> = Promise.resolve()
 
 self.addEventListener('install', event => {
@@ -70,7 +70,7 @@ async function showPush(payload: PushPayload): Promise<void> {
     group: place?.kind === 'group' ? (message.title ?? place.name) : undefined,
     isMention: message.mentioned === true
   })
-  // A sign-out in the meantime could not close this notification.
+  // If the user signed out in the meantime, close the notification that the sign-out missed.
   if (!(await UserStore.uids()).includes(uid))
     return await closeNotifications(self.registration, shown => shown.uid === uid)
   if (type === 'test') return
@@ -92,8 +92,8 @@ async function openTarget({ uid, session, thread }: NotificationTarget): Promise
 }
 
 /**
- * Resolves if the tab is signed in as this user. It then opens the session that it gets from the
- * port.
+ * Resolves if the tab is signed in as this user. The tab then opens the session that is posted to
+ * the returned port.
  */
 function askTab(tab: WindowClient, uid: string): Promise<{ tab: WindowClient; port: MessagePort }> {
   const { port1, port2 } = new MessageChannel()

@@ -22,7 +22,7 @@ export interface News extends NotificationTarget {
   readonly unread: number
   readonly isMention: boolean
   readonly call?: 'ringing' | 'over' | undefined
-  /** Undefined if it must not be shown. */
+  /** The message content, or undefined if it must not be shown. */
   readonly content: Content | undefined
 }
 

@@ -3,7 +3,7 @@
 /** The page's folder. One origin may serve several clusters. */
 export const pageUrl = new URL('./', location.href).href
 
-/** The number is the version of the value format. */
+/** The cache name prefix. The number in it is the format version. */
 const prefix = `ringset user ${pageUrl} 1 `
 
 /**
@@ -28,7 +28,7 @@ export class UserStore {
     return new UserStore(await caches.open(prefix + uid))
   }
 
-  /** Undefined if the user is not signed in. */
+  /** Opens a user's store. Returns undefined if the user is not signed in. */
   static async find(uid: string): Promise<UserStore | undefined> {
     // Opening a cache creates it, so a deletion must not run between the two steps.
     return await navigator.locks.request(prefix + uid, async () =>
@@ -65,7 +65,7 @@ export class UserStore {
     await this.#cache.delete(addressOf(key))
   }
 
-  /** Releases up to 2.1.0 kept conversations here. They are now in the SDK's store. */
+  /** Deletes the conversations that releases up to 2.1.0 kept here. The SDK stores them now. */
   async deleteOldCopy(): Promise<void> {
     const old = (await this.keys()).filter(key => key === 'list' || key.startsWith('items '))
     await Promise.all(old.map(key => this.delete(key)))

@@ -155,5 +155,5 @@ const chinese: typeof english = {
   }
 }
 
-/** UI strings for the settings and of the emoji picker. They load with these dialogs. */
+/** UI strings for the settings and the emoji picker. They load with these dialogs. */
 export const dialogTexts = () => ({ en: english, zh: chinese })[language.value]

@@ -7,7 +7,7 @@ import { englishCauses, englishErrors } from './english-errors.ts'
 const list = new Intl.ListFormat('en-GB')
 const number = new Intl.NumberFormat('en').format
 
-/** "1 member", "5,000 members" */
+/** Formats a count, such as "1 member" or "5,000 members". */
 function count(value: number, noun: string, plural = `${noun}s`): string {
   return `${number(value)} ${value === 1 ? noun : plural}`
 }
@@ -52,7 +52,7 @@ export const english = {
     today: 'Today',
     yesterday: 'Yesterday',
     writeTo: (name: string) => `Write to ${name}`,
-    /** "ann, bob and 7 others" */
+    /** Formats a list of names, such as "ann, bob and 7 others". */
     names: (names: readonly string[], others: number) =>
       list.format(
         others === 0 ? names : [...names, others === 1 ? 'one other' : count(others, 'other')]
@@ -339,7 +339,7 @@ export const english = {
       delivered: 'Delivered',
       read: 'Read'
     },
-    /** @param name undefined for the user's own message */
+    /** @param name the sender's name, or undefined for the user's own message */
     actions: (name: string | undefined, text: string) =>
       `Actions for the message of ${name ?? 'you'}: ${text}`,
     recalled: 'This message was deleted.',
@@ -469,7 +469,7 @@ export const english = {
     findMember: 'Search members',
     showMore: 'Show more',
     notes: { own: 'you', owner: 'owner', admin: 'admin' },
-    /** @param until a time or a date; undefined for an indefinite mute */
+    /** @param until the formatted end time or date, or undefined for an indefinite mute */
     muted: (until: string | undefined) => (until ? `muted until ${until}` : 'muted'),
     settings: 'Settings',
     requests: 'Join requests',

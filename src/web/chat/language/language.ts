@@ -26,7 +26,7 @@ const shown = signal<{ language: Language; locale: string; texts: Texts } | unde
 let loadCount = 0
 
 export const language = computed(() => shown.value!.language)
-/** For dates and numbers. */
+/** The locale for formatting dates and numbers. */
 export const locale = computed(() => shown.value!.locale)
 
 /**
@@ -40,7 +40,7 @@ export const t = new Proxy({} as Texts, {
 /**
  * Shows the page in the chosen language, or else in the browser's first supported language. Rejects
  * if the texts cannot be loaded; the previous language then remains.
- * @param preferred `navigator.languages`
+ * @param preferred the browser's preferred languages, from `navigator.languages`
  */
 export async function loadLanguage(chosen: unknown, preferred: readonly string[]): Promise<void> {
   const languageOf = (tag: string) => tag.split('-')[0]

@@ -13,15 +13,15 @@ import type { Remembered, User } from './remembered.ts'
 export interface SignInOffer {
   readonly cluster: string
   readonly method: 'demo' | 'password' | 'token' | 'oidc' | 'none'
-  /** The claim of a token that contains the user's id. */
+  /** The token claim that contains the user's id. */
   readonly uidClaim?: string | undefined
   /** The name of the identity provider. */
   readonly provider?: string | undefined
-  /** Only with built-in accounts. */
+  /** Set only for built-in accounts. */
   readonly passwordMinLength?: number | undefined
 }
 
-/** What the user has entered. */
+/** The credentials that the user entered. */
 export interface Proof {
   readonly user: string
   readonly password?: string | undefined
@@ -61,12 +61,12 @@ const sessionErrors = new Set([
 ])
 /** The maximum timeout, because the page waits indefinitely for its first connection. */
 const foreverMs = 2 ** 31 - 1
-/** Short, because the user is waiting for the result. */
+/** The sign-in timeout. It is short because the user is waiting for the result. */
 const signInTimeoutMs = 10_000
-/** The size of the messages that the browser keeps for offline reading. */
+/** The size limit for messages stored in the browser for offline reading. */
 const messageStoreBytes = 8_388_608
 
-/** The user of this tab. */
+/** Manages the user who is signed in to this tab. */
 export class Account {
   readonly screen = signal<Screen>({ kind: 'sign-in' })
   /**
@@ -116,8 +116,9 @@ export class Account {
   }
 
   /**
-   * Rejects with the RingsetError of the sign-in.
-   * @param staysSignedIn false: the browser stores nothing, and the session ends with the page
+   * Signs in, or rejects with the sign-in's RingsetError.
+   * @param staysSignedIn if false, the browser stores nothing, and closing the page ends the
+   *   session
    */
   async signIn(proof: Proof, staysSignedIn: boolean): Promise<void> {
     const { entry, remembered, createClient } = this.#options
@@ -209,7 +210,7 @@ export class Account {
     return await response.json()
   }
 
-  /** A user who has left the group does not join it again. */
+  /** Joins the demo group, unless the user has previously left it. */
   async #joinDemoGroup(client: BasicClient): Promise<void> {
     const { name } = await this.#request<{ name: string }>('POST', 'v1/demo-group')
     const group = client.group(name)
@@ -267,12 +268,12 @@ export class Account {
   }
 }
 
-/** @param store the store for a shared computer, which keeps no messages. */
+/** @param store an in-memory store, given on a shared computer. No messages are cached then. */
 function settingsOf(entry: string, store: MemoryStore | undefined) {
   return { entry, store, passive: true, messageStoreBytes: store ? 0 : messageStoreBytes }
 }
 
-/** Password verification may be queued. Other failures are reported after the usual time. */
+/** Connects, allowing extra time for a queued password check. Other failures time out as usual. */
 async function connectFirst(client: BasicClient, { password }: Proof): Promise<void> {
   if (!password) return await client.connect({ timeoutMs: signInTimeoutMs })
   const stop = new AbortController()

@@ -7,15 +7,17 @@ export type WebStorage = Pick<Storage, 'getItem' | 'setItem' | 'removeItem'>
  */
 export class BrowserStorage {
   readonly #open: () => WebStorage
-  /** Values that could not be written. Undefined if the value could not be removed. */
+  /** Changes that could not be written. An undefined value stands for a failed removal. */
   readonly #unwritten = new Map<string, unknown>()
 
-  /** @param open may throw: with blocked cookies, even reading `localStorage` does */
+  /**
+   * @param open returns the storage. It may throw, as `localStorage` does if cookies are blocked
+   */
   constructor(open: () => WebStorage) {
     this.#open = open
   }
 
-  /** Undefined if the value is missing or malformed. */
+  /** Returns undefined if the value is missing or malformed. */
   get(key: string): unknown {
     if (this.#unwritten.has(key)) return this.#unwritten.get(key)
     try {
@@ -25,11 +27,11 @@ export class BrowserStorage {
     }
   }
 
-  /** @param value undefined removes the key */
+  /** @param value the value to store, or undefined to remove the key */
   set(key: string, value: unknown): void {
     this.#unwritten.set(key, value)
     try {
-      // Removed first, so that a full storage does not keep the old value.
+      // Remove the old value first, so that it does not survive if the storage is full.
       this.#open().removeItem(key)
       if (value !== undefined) this.#open().setItem(key, JSON.stringify(value))
       this.#unwritten.delete(key)
@@ -39,9 +41,9 @@ export class BrowserStorage {
   }
 }
 
-/** Shared by all tabs. */
+/** Values shared by all tabs. */
 export const localValues = new BrowserStorage(() => localStorage)
-/** Belongs to this tab, and survives a reload. */
+/** Values that belong to this tab and survive a reload. */
 export const tabValues = new BrowserStorage(() => sessionStorage)
 
 /** Keys of `localValues`. public/theme.js also reads the theme. */

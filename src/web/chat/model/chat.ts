@@ -56,7 +56,7 @@ export class Chat {
   readonly lost = signal<LostHistory | undefined>(undefined)
   readonly rooms = signal<readonly OpenRoom[]>([])
   readonly open = signal<OpenConversation | OpenRoom | undefined>(undefined)
-  /** A thread of the open conversation. */
+  /** The open thread, which belongs to the open conversation. */
   readonly thread = signal<OpenConversation | undefined>(undefined)
   readonly catchUp = new CatchUp(
     () => {
@@ -73,7 +73,7 @@ export class Chat {
   readonly unreadMentions = computed(() =>
     this.conversations.items.value.reduce((sum, one) => sum + this.countsOf(one).mentions, 0)
   )
-  /** The people of each open dialog that shows who is online. */
+  /** For each open dialog that shows presence, the uids that it displays. */
   readonly shownPeople = signal<readonly (readonly string[])[]>([])
   /** When this page learned of the user's last message in each session, for slow mode. */
   readonly wroteAtMs = signal<ReadonlyMap<string, number>>(new Map())
@@ -110,7 +110,7 @@ export class Chat {
     this.uploads = new Uploads(client, () => import('./files/uploader.ts'))
     this.drafts = new UnsentWork(drafts, client, this.uploads)
     this.bodyLimitBytes = computed(() => {
-      // The limit is reported on each connection.
+      // Recompute on each connection, which is when the limit is reported.
       void this.connection.status.value
       return client.bodyLimitBytes
     })
@@ -118,7 +118,7 @@ export class Chat {
       if (this.#isWanted(message)) this.incoming.value = message
       // Each scheduled item results in a message from the user: the scheduled one, or a notice.
       if (message.from === uid && (message.isDeferred || message.isReminder)) this.later.refresh()
-      // Imported messages are older.
+      // Consider only recent messages, to exclude imported history.
       if (Date.now() - message.atMs < 60_000) this.people.noteWriter(message.from)
     })
     client.on('outgoing', ({ sent, message }) => {
@@ -161,13 +161,13 @@ export class Chat {
     ]
   }
 
-  /** Undefined if it is unknown, for example while the page is disconnected. */
+  /** Returns undefined if presence is unknown, for example while the page is disconnected. */
   isOnline(uid: string): boolean | undefined {
     const isConnected = this.connection.status.value.state === 'connected'
     return isConnected ? this.contacts.online.value.get(uid) : undefined
   }
 
-  /** The unread messages of a conversation and of its followed threads, each counted once. */
+  /** Counts the unread messages in a conversation and its followed threads, without duplicates. */
   countsOf(conversation: Conversation): Record<'unread' | 'mentions' | 'notified', number> {
     const threads = this.threads.value.filter(({ session }) => session === conversation.session)
     const counts = { unread: conversation.unread, mentions: conversation.unreadMentions }
@@ -195,7 +195,7 @@ export class Chat {
     )
   }
 
-  /** Opens nothing if the place has an invalid name. */
+  /** Opens a destination, unless its name is invalid. */
   openPlace(place: Destination | undefined): void {
     const session = place && sessionOf(this.uid, place)
     const before = this.#place
@@ -239,7 +239,7 @@ export class Chat {
     if (open?.kind === 'conversation') void open.scrollTo(msgid)
   }
 
-  /** Resolves with false if the cluster has refused it. */
+  /** Joins a group. Resolves with false if the cluster refuses. */
   join({ name, invitation }: Destination): Promise<boolean> {
     return this.notices.attempt(() => this.client.group(name).join({ invitation }))
   }
@@ -272,7 +272,7 @@ export class Chat {
     return notify === 'all' && thread?.broadcast !== false
   }
 
-  /** Cluster responses need a connection, which is opened only after the store. */
+  /** Shows the stored state. It precedes any response, since the store opens before connecting. */
   async #showStored(): Promise<void> {
     const { conversations, threads, blocked, lost } = await this.client.stored()
     this.lost.value = lost
@@ -284,7 +284,7 @@ export class Chat {
     })
   }
 
-  /** The cluster was restored or replaced, and may lack messages that the page shows. */
+  /** Reloads after the cluster was restored or replaced, since displayed messages may be gone. */
   #reload(): void {
     const place = this.#place
     this.conversations.clear()

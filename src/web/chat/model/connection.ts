@@ -2,12 +2,13 @@ import { computed, effect, type ReadonlySignal, signal } from '@preact/signals'
 import type { BasicClient, ConnectionStatus } from '@ringset/sdk/client'
 
 /**
- * Shorter interruptions, such as the restart of a gateway, are not shown. This counts ticks rather
- * than time, because a page that was frozen for a while needs a moment to connect again.
+ * The grace period before an interruption is reported. Shorter interruptions, such as the restart
+ * of a gateway, are not shown. This counts ticks rather than time, because a page that was frozen
+ * for a while needs a moment to connect again.
  */
 const graceTicks = 4
 const tickMs = 250
-/** Longer than the client needs to find out that its connection is lost. */
+/** The probe timeout. It exceeds the time that the client needs to detect a lost connection. */
 const probeTimeoutMs = 60_000
 
 export type Interruption = 'disconnected' | 'sending' | undefined
@@ -15,11 +16,11 @@ export type Interruption = 'disconnected' | 'sending' | undefined
 /** The state of the connection, and whether the page reports an interruption. */
 export class Connection {
   readonly status: ReadonlySignal<ConnectionStatus>
-  /** `sending`: the connection is back, but not all messages are sent. */
+  /** The current interruption. `sending` means reconnected, but with messages still unsent. */
   readonly interruption: ReadonlySignal<Interruption>
-  /** Messages that the cluster has not stored yet. */
+  /** The number of messages that the cluster has not stored yet. */
   readonly waiting = signal(0)
-  /** The browser's store was damaged, and has or may have lost unsent messages. */
+  /** Whether the browser's store was damaged and may have lost unsent messages. */
   readonly hasLostUnsent = signal(false)
   readonly stop: () => void
   readonly #client: BasicClient
@@ -62,8 +63,8 @@ export class Connection {
   }
 
   /**
-   * The browser reports that it is offline. Loopback and local networks may still work, so the
-   * connection counts as interrupted only until a request is answered.
+   * Call when the browser reports that it is offline. Loopback and local networks may still work,
+   * so the connection counts as interrupted only until a request is answered.
    */
   async probe(): Promise<void> {
     if (this.#isProbing.peek()) return

@@ -4,12 +4,12 @@ import { ExpiringSet } from './expiring-set.ts'
 
 /** A user counts as typing for this time after each signal. */
 const typingMs = 5_000
-/** Screen readers announce it again only after a longer pause. */
+/** The minimum pause before screen readers announce typing again. */
 const announcedMs = 60_000
 
 /** Who is online, who is typing, and whom the user has blocked. */
 export class Contacts {
-  /** Omits users whose presence is not known yet. */
+  /** Presence by uid. Users whose presence is not known yet are omitted. */
   readonly online = signal<ReadonlyMap<string, boolean>>(new Map())
   /** Whether others see when this user is online. Undefined until it is known. */
   readonly visible = signal<boolean | undefined>(undefined)
@@ -67,7 +67,7 @@ export class Contacts {
     if (--this.#toggles === 0) this.visible.value = this.#storedVisible
   }
 
-  /** After a failure the previous list remains. */
+  /** Loads the blocked users. On failure, the previous list is kept. */
   async loadBlocked(): Promise<void> {
     const uids = await this.#client.blocked().catch(() => undefined)
     if (uids) this.blocked.value = new Set(uids)

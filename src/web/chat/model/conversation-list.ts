@@ -18,7 +18,7 @@ export class ConversationList {
       (a, b) => +b.settings.pinned - +a.settings.pinned || b.atMs - a.atMs
     )
   )
-  /** Unread messages of all conversations that are loaded. */
+  /** The total unread count of all loaded conversations. */
   readonly unread = computed(() => unreadOf(this.items.value))
   readonly hasMore = computed(() => this.#next.value !== undefined)
   readonly isComplete = computed(() => this.loaded.value && !this.hasMore.value)
@@ -30,7 +30,7 @@ export class ConversationList {
     const stored = this.#stored.value.map(item => [item.session, item] as const)
     return new Map([...stored, ...this.#bySession.value])
   })
-  /** Where the next page begins. */
+  /** The cursor for the next page. */
   readonly #next = signal<string | undefined>(undefined)
   #listedCount = 0
   #isSearched = false
@@ -61,7 +61,7 @@ export class ConversationList {
     if (!this.loaded.peek() || this.failed.peek()) await this.#readPages()
   }
 
-  /** The next `refresh` reads the list again. */
+  /** Clears the list, so that the next `refresh` reloads it. */
   clear(): void {
     this.#listedCount = 0
     batch(() => {

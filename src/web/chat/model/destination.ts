@@ -6,7 +6,7 @@ import { nameOf } from './people/names.ts'
 export interface Destination {
   readonly kind: 'user' | 'group' | 'room'
   readonly name: string
-  /** The code with which the user joins a group. */
+  /** The invitation code for joining a group. */
   readonly invitation?: string | undefined
   /** The root of a thread. */
   readonly thread?: number | undefined
@@ -16,7 +16,10 @@ export interface Destination {
   readonly with?: string | undefined
 }
 
-/** `ann`, `group/NAME`, `group/NAME/CODE` or `room/NAME`. The other fields form a query. */
+/**
+ * Formats a destination as `ann`, `group/NAME`, `group/NAME/CODE` or `room/NAME`. The other fields
+ * go into the query string.
+ */
 export function pathOf({
   kind,
   name,
@@ -31,7 +34,7 @@ export function pathOf({
   return parts.map(encodeURIComponent).join('/') + (query && `?${query}`)
 }
 
-/** @param address the part after `#/`, which may contain anything */
+/** @param address the part of the URL after `#/`, which is untrusted */
 export function parsePath(address: string): Destination | undefined {
   const [path = '', search] = address.split('?')
   const query = new URLSearchParams(search)
@@ -77,9 +80,9 @@ export function titleOf({ group, peer }: Conversation): string {
   return group ? group.title || group.name : nameOf(peer)
 }
 
-/** @param session the id of one of the conversations of user `uid`. `/ROOT` may follow it. */
+/** @param session the id of one of `uid`'s conversations, optionally followed by `/ROOT`. */
 export function placeOfSession(uid: string, session: string): Destination {
-  // An id escapes `%` and `/` as a URL does.
+  // Session ids use URL escaping for `%` and `/`.
   const [type, first, second, third] = session.split('/').map(decodeURIComponent)
   if (type === 'group') return { kind: type, name: first!, thread: Number(second) || undefined }
   return {
@@ -89,7 +92,7 @@ export function placeOfSession(uid: string, session: string): Destination {
   }
 }
 
-/** A reply is shown in its thread. */
+/** Returns the destination that shows a message. For a reply, that is its thread. */
 export function placeOfMessage(
   uid: string,
   session: string,

@@ -6,7 +6,10 @@ export interface DraftStore {
   saveDraft(session: string, text: string): void
   /** The conversations that have a draft. */
   sessions(): string[]
-  /** Defined if drafts survive a reload. Resolves with undefined if their files do not. */
+  /**
+   * Opens the attachment store. Defined only if drafts survive a reload, and resolves with
+   * undefined if their files cannot be persisted.
+   */
   readonly openFiles?: (() => Promise<FileStore | undefined>) | undefined
 }
 
@@ -17,7 +20,7 @@ export interface FileStore {
   delete(key: string): Promise<void>
 }
 
-/** Names a main timeline or a thread, each of which has its own draft. */
+/** Returns the key for a main timeline or a thread, each of which has its own draft. */
 export function placeKey(session: string, root: number | undefined): string {
   return root ? `${session}/${root}` : session
 }
@@ -26,7 +29,7 @@ export function sessionOfKey(key: string): string {
   return key.split('/', key.startsWith('p2p/') ? 3 : 2).join('/')
 }
 
-/** Undefined if the value is missing or malformed. */
+/** Reads a JSON value. Returns undefined if the value is missing or malformed. */
 export function storedJson<T>(store: DraftStore, key: string): T | undefined {
   try {
     return JSON.parse(store.draftOf(key)) ?? undefined
@@ -53,7 +56,7 @@ const encoder = new TextEncoder()
 
 /** The text that the user has typed in a conversation but not sent. */
 export class Draft {
-  /** The text as it is sent: without empty lines around it, but with its indentation. */
+  /** The text to send, with surrounding blank lines removed but indentation preserved. */
   readonly message = computed(() =>
     this.text
       .trimEnd()

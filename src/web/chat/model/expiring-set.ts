@@ -1,6 +1,6 @@
 import { signal } from '@preact/signals'
 
-/** Values that are removed some time after they were last added. */
+/** A set whose values expire a fixed time after they were last added. */
 export class ExpiringSet {
   readonly #values = signal<ReadonlySet<string>>(new Set())
   readonly #timers = new Map<string, ReturnType<typeof setTimeout>>()

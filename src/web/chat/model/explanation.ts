@@ -6,7 +6,7 @@ const unanswered = /^(TIMEOUT|NO_ENTRY_POINT|UNREACHABLE|NOT_CONNECTED)$/
 /** An error raised by the page itself. Its message is in the user's language. */
 export class PageError extends Error {}
 
-/** Why the connection has ended permanently. */
+/** Explains why the connection closed permanently. */
 export function endOf({ error, replacedBy }: ConnectionStatus): string {
   return replacedBy ? t.connection.replacedBy[replacedBy.class] : explanation(error)
 }
@@ -18,7 +18,7 @@ export function explanation(error: unknown): string {
   return known ?? t.otherError(error instanceof Error ? error.message : `${error}`)
 }
 
-/** Whether the network or the servers have failed, and not the request. */
+/** Whether an error comes from a network or server failure, rather than from the request itself. */
 export function isOutage(error: unknown): boolean {
   const { code } = error as RingsetError
   return unanswered.test(code) || code === 'SET_UNAVAILABLE' || code === 'OVERLOADED'
@@ -26,7 +26,7 @@ export function isOutage(error: unknown): boolean {
 
 function causeOf({ code, facts, message, cause }: RingsetError): string | undefined {
   const texts: Partial<Record<ErrorCode, string>> = t.errors
-  // A refusal of a message whose earlier attempt has an unknown outcome.
+  // CANCELLED wraps the refusal if an earlier attempt at the message has an unknown outcome.
   const refused = code === 'CANCELLED' && texts[facts.reason as ErrorCode]
   if (refused) return refused
   if (code === 'BANNED' && /guest/.test(message)) return t.causes.guestExpired

@@ -12,7 +12,7 @@ import { inSections, sectionOf } from './sections.ts'
 
 /** The number of conversations shown initially, and added each time the user asks for more. */
 const shownStep = 50
-/** In sections, the list also shows this number of starred conversations and groups. */
+/** The maximum starred conversations and groups that are also shown when the list has sections. */
 const namedMax = 500
 
 export type Folder = 'chats' | 'requests' | 'archived'
@@ -23,7 +23,7 @@ interface Found {
   readonly conversations: readonly Conversation[]
   /** Open groups that are not among the conversations. */
   readonly openGroups: readonly NamedGroup[]
-  /** Users with whom there is no conversation yet. The last one may be the typed uid. */
+  /** Users with whom there is no conversation yet. The last entry may be the typed uid. */
   readonly newPeers: readonly string[]
   /** What the Enter key opens: the best match. */
   readonly chosen: Destination | undefined
@@ -32,9 +32,9 @@ interface Found {
 /** The sidebar's search field, and the part of the list that is shown below it. */
 export class Finder {
   readonly name = computed(() => this.text.trim().normalize())
-  /** The folder that is shown while the field is empty. A search covers all of them. */
+  /** The folder that is shown while the field is empty. A search covers all folders. */
   readonly folder = signal<Folder>('chats')
-  /** The user's choice, or the default for this team and window. */
+  /** Whether to use sections: the user's choice, or else the default for this team and window. */
   readonly wantsSections = signal(false)
   readonly hasSections = computed(
     () => this.wantsSections.value && this.name.value === '' && this.folder.value === 'chats'
@@ -43,8 +43,8 @@ export class Finder {
     const folders: Record<Folder, Conversation[]> = { chats: [], requests: [], archived: [] }
     for (const conversation of this.#list.items.value) {
       const { isRequest, settings, isBlocked, group } = conversation
-      // This happens after a demotion, for example. Unlike the `archived` setting, this ends when
-      // the user rejoins.
+      // A group is hidden this way after a demotion, for example. Unlike an archived group, it
+      // reappears when the user rejoins.
       const isGone =
         (group?.state === 'left' || group?.state === 'removed') && settings.clearedTo > 0
       const isHidden = settings.archived || isGone || (isRequest && isBlocked)
@@ -66,7 +66,7 @@ export class Finder {
       this.found.value.conversations.length > this.#shownTo.value ||
       (this.name.value === '' && this.#list.hasMore.value)
   )
-  /** Unread messages of the conversations that follow the shown ones. */
+  /** The unread count of the conversations beyond the displayed part of the list. */
   readonly olderUnread = computed(() =>
     unreadOf(this.found.value.conversations.slice(this.#shownTo.value))
   )
@@ -79,7 +79,7 @@ export class Finder {
       this.#search.isPending.value || this.#groups.isPending.value || !this.#list.isComplete.value
     )
   })
-  /** What to open: set after `submit`, as soon as the best match is certain. */
+  /** The destination to open. It is set after `submit`, as soon as the best match is certain. */
   readonly submitted = computed(() =>
     this.#isSubmitted.value && !this.isSearching.value ? this.found.value.chosen : undefined
   )
@@ -161,8 +161,8 @@ function namesOf(conversation: Conversation): string[] {
 
 /**
  * @param uid the signed-in user
- * @param inDirectory the users whom the directory has found for `name`, the best match first
- * @param groups those that match `name`, the best match first
+ * @param inDirectory the directory's results for `name`, best match first
+ * @param groups the groups that match `name`, best match first
  */
 export function findConversations(
   listed: readonly Conversation[],

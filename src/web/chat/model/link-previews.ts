@@ -2,7 +2,7 @@ import { type BasicClient, type Content, Personal } from '@ringset/sdk/client'
 import { previewableLinks } from '../text/markdown.ts'
 import { hasFeature } from './people/names.ts'
 
-/** Asks for the preview of the first link of a message that the user has sent or edited. */
+/** Requests a preview for the first link in a message that the user sent or edited. */
 export function requestPreview(
   client: BasicClient,
   message: { readonly session: string; readonly msgid: number },

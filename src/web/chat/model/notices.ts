@@ -11,8 +11,8 @@ export class Notices {
   #timer: ReturnType<typeof setTimeout> | undefined
 
   /**
-   * Shows why the action has failed, or else `result`.
-   * @returns whether it has succeeded
+   * Runs an action, and shows its error, or `result` on success.
+   * @returns whether the action succeeded
    */
   async attempt(action: () => unknown, result?: string): Promise<boolean> {
     this.dismiss()

@@ -34,14 +34,14 @@ const jumpRepeatMs = 10_000
 /** With this `offsetPx`, the view scrolls past a message to the end of the list. */
 const endOffsetPx = 1_000_000
 const lookUpTimeoutMs = 5_000
-/** Edits, reactions and pins wait for a connection for this time. */
+/** How long edits, reactions and pins wait for a connection. */
 const amendTimeoutMs = 3_600_000
 
 /** Mentions that have notified no one. */
 export interface Unreached {
   /** The names as typed, without the `@`. */
   readonly names: readonly string[]
-  /** The uids of those among them who are not members. */
+  /** The uids of the mentioned users who are not members. */
   readonly outsiders: readonly string[]
   readonly isOfEdit: boolean
   /** The message's text. */
@@ -63,7 +63,7 @@ export class OpenConversation {
   readonly snapshot: Signal<ConversationSnapshot>
   /** See `placeKey`. */
   readonly key: string
-  /** `endSubject` removes it. */
+  /** The message being replied to or edited, until `endSubject` clears it. */
   readonly subject: Signal<Subject | undefined>
   /** The mentions in the last message or edit that notified no one. */
   readonly unreached = signal<Unreached | undefined>(undefined)
@@ -71,13 +71,13 @@ export class OpenConversation {
   readonly broadcast = signal(false)
   /** The message to which the view scrolls next. Without an offset, it is highlighted. */
   readonly target = signal<{ msgid: number; offsetPx?: number | undefined } | undefined>(undefined)
-  /** The view is below unread messages that the user has not seen, so none is marked as read. */
+  /** Whether the view has jumped past unseen messages. Nothing is marked as read while true. */
   readonly hasSkipped = signal(false)
   readonly title = computed(() => {
     const group = this.snapshot.value.group ?? this.#conversations.of(this.live.session)?.group
     return group?.title || (this.live.group?.name ?? nameOf(this.peer ?? ''))
   })
-  /** The user is an admin or the owner of the group. */
+  /** Whether the user is an admin or the owner of the group. */
   readonly isAdmin = computed(() => {
     const { group } = this.snapshot.value
     return group?.state === 'member' && group.role !== 'member' && !group.dissolved
@@ -87,7 +87,7 @@ export class OpenConversation {
     const { group } = this.snapshot.value
     return !this.live.group || (group?.state === 'member' && !group.dissolved)
   })
-  /** The group is too large for `snapshot.members` to list everyone. */
+  /** Whether the group is too large for `snapshot.members` to list everyone. */
   readonly lacksMembers = computed(() => {
     const { group, members } = this.snapshot.value
     return !!members && !!group && group.memberCount > Math.max(members.length, loadedMax)
@@ -159,7 +159,7 @@ export class OpenConversation {
       live.on('change', snapshot => this.#onChange(snapshot)),
       effect(() => {
         if (!live.group || !needsMembers.value || live.snapshot.members) return
-        // Without the members there is no completion, but the user can still type names.
+        // If this fails, there is no autocompletion, but the user can still type names.
         untracked(() => live.loadMembers().catch(() => {}))
       }),
       effect(() => {
@@ -182,7 +182,7 @@ export class OpenConversation {
     return this.#uploads.attachedTo(this.key).length > 0
   }
 
-  /** False while a mute or the settings of the group forbid it. */
+  /** False if the user is muted, or if the group's settings forbid posting. */
   get mayWrite(): boolean {
     const { group } = this.snapshot.value
     if (!group) return true
@@ -242,7 +242,7 @@ export class OpenConversation {
     if (unknown.length > 0) {
       this.#lookedUp = text
       const isFound = await this.#notices.attempt(() => this.#lookUp(unknown))
-      // The user may have changed the text meanwhile.
+      // Stop if the lookup failed or the user changed the text in the meantime.
       if (!isFound || text !== this.draft.message.peek()) return
     }
     this.#lookedUp = ''
@@ -307,7 +307,7 @@ export class OpenConversation {
     await submitted
   }
 
-  /** @param before the text that an edit has replaced. Its mentions are not reported again. */
+  /** @param before the text before the edit. Its mentions are not reported again. */
   async #noteUnreached(
     text: string,
     reached: Pick<Content, 'mentions' | 'mentionsAll'>,
@@ -349,7 +349,7 @@ export class OpenConversation {
     this.#draft.text = [text, this.#draft.text].filter(Boolean).join('\n')
   }
 
-  /** @param offsetPx see `ScrollPosition` */
+  /** @param offsetPx the message's distance from the bottom of the view; see `ScrollPosition` */
   scrollTo(msgid: number, offsetPx?: number): Promise<void> {
     this.#sought = { msgid, offsetPx, isAsked: false }
     return this.#seek()
@@ -359,7 +359,9 @@ export class OpenConversation {
     return this.#sought !== undefined || this.target.peek() !== undefined
   }
 
-  /** Waits for the first range: a link opens the page before it is connected. */
+  /**
+   * Jumps to the target once the first range loads. A link can open the page before it connects.
+   */
   async #seek(): Promise<void> {
     const sought = this.#sought
     const { loaded, isStored, items } = this.live.snapshot
@@ -377,14 +379,14 @@ export class OpenConversation {
   }
 
   /**
-   * A read cursor includes all earlier messages. So it follows the view only while no unread
-   * message lies above it.
+   * Records which messages are visible. A read cursor covers all earlier messages, so it advances
+   * only if there are no unread messages above the view.
    * @param oldest the first partly visible item
    * @param newest the last item whose bottom edge is visible
    * @param isSeen whether the user is looking at the page
    */
   noteVisible(oldest: number, newest: number, isSeen: boolean): void {
-    // The view is about to leave these messages.
+    // Ignore these messages during a jump, because the view is about to leave them.
     if (this.isSeeking) return
     const { unread, loadedTo } = this.snapshot.peek()
     const isAbove = this.lacksUnread || (this.firstUnread() ?? oldest) < oldest
@@ -395,7 +397,7 @@ export class OpenConversation {
       this.#seenTo = Math.max(this.#seenTo, this.#newestVisible)
   }
 
-  /** Marks what `noteVisible` has found as read. */
+  /** Marks the messages recorded by `noteVisible` as read. */
   markSeen(): void {
     // The first call also clears "mark as unread". Later calls clear it only if more messages were
     // seen.
@@ -446,7 +448,7 @@ export class OpenConversation {
     return known.length > 0 ? Math.min(...known) : undefined
   }
 
-  /** The user has skipped the recent messages, and jumped to the end. */
+  /** Call when the user skips the recent messages by jumping to the end. */
   forgetRecent(): void {
     const { isStored, items } = this.live.snapshot
     const msgid = items.findLast(item => item.msgid !== undefined)?.msgid
@@ -481,7 +483,7 @@ export class OpenConversation {
     return this.lacksMembers.peek() ? undefined : this.live.snapshot.members
   }
 
-  /** Without the list of all members, any known user may be one. */
+  /** Returns the mentionable names. If the member list is incomplete, all known users count. */
   #mentionable(): Map<string, string> {
     const members = this.live.snapshot.members?.map(({ uid }) => uid) ?? []
     const others = this.#allMembers() ? [] : (people.value?.knownUids() ?? [])

@@ -31,7 +31,7 @@ export class OpenRoom {
     })
   }
 
-  /** A refused text returns to the draft. */
+  /** Sends the draft. If the message is refused, its text is restored to the draft. */
   async sendDraft(): Promise<void> {
     const { draft } = this
     const text = draft.message.peek()

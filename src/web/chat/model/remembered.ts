@@ -2,7 +2,7 @@ import type { BrowserStorage } from './browser-storage.ts'
 import type { DraftStore, FileStore } from './draft.ts'
 
 export interface User {
-  /** The name of the sign-in. */
+  /** The name that the user signed in with. */
   readonly name: string
   /** The user's id in the cluster. */
   readonly uid: string
@@ -61,7 +61,7 @@ export class Remembered {
     this.#tab.set(this.#userKey, user)
   }
 
-  /** Shared by all tabs of the user. They remain until `deleteDrafts`. */
+  /** Returns a user's drafts, which all their tabs share and which last until `deleteDrafts`. */
   draftsOf({ uid }: User): DraftStore {
     const key = this.#draftsPrefix + uid
     const read = (): Record<string, unknown> => Object(this.#local.get(key))

@@ -23,7 +23,7 @@ export interface MessageRow {
 
 const seriesMs = 5 * 60_000
 
-/** @param unreadAfter the line "New messages" follows this msgid */
+/** @param unreadAfter the msgid after which the "New messages" divider appears */
 export function rowsOf(
   items: readonly ConversationItem[],
   unreadAfter = Number.POSITIVE_INFINITY

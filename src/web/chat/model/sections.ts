@@ -11,8 +11,8 @@ export function sectionOf({ settings, group }: Conversation): SectionName {
 const collator = new Intl.Collator(undefined, { numeric: true })
 
 /**
- * Starred conversations and groups by name, so that a new message does not move them, and then
- * people in the given order.
+ * Orders conversations by section. Starred conversations and groups are sorted by name, so that new
+ * messages do not move them. Direct conversations follow in the given order.
  */
 export function inSections(newestFirst: readonly Conversation[]): Conversation[] {
   return sectionNames.flatMap(name => {

@@ -21,7 +21,7 @@ export function endText(reason: unknown, durationMs: number): string {
   return known ? t.calls[known] : `${t.calls.ended} · ${clockText(durationMs)}`
 }
 
-/** A notice about a call in the user's language. Undefined for other messages. */
+/** Returns the localized text of a call notice, or undefined for other messages. */
 export function callText(message: Shown): string | undefined {
   const step = callStepOf(message)
   const { hasVideo, number, numbers, reason, durationMs } = message.content.fields ?? {}

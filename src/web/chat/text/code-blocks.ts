@@ -2,7 +2,7 @@
 const maxLines = 5_000
 
 const fence = /^(\s*)(`{3,})([^`]*)$/
-/** People also open a code block at the end of a sentence. */
+/** Matches a code fence that follows text on the same line, as people sometimes type it. */
 const fenceAfterText = /^(\s*[^\s`>*-][^`]*)(```[\w+#]*)$/
 
 /** A first line with only one of these names is a language tag. Anything else may be a command. */
@@ -15,9 +15,9 @@ const languages = new Set(
   zsh`.split(/\s+/)
 )
 
-/** The lines of a message. Each code block begins with a line of its own. */
+/** Splits a message into lines, starting each code block on its own line. */
 export function linesOf(text: string): string[] {
-  // A browser needs quadratic time to normalise or draw a run of combining marks.
+  // Truncate runs of combining marks, which browsers normalise and draw in quadratic time.
   const lines = text.replace(/(\p{M}{2,30})\p{M}*/gu, '$1').split(/\r?\n/)
   if (lines.length > maxLines) lines.push(lines.splice(maxLines).join('\n'))
   const lastFence = lines.findLastIndex(line => line.trimEnd().endsWith('```'))
@@ -33,9 +33,9 @@ export function linesOf(text: string): string[] {
 }
 
 /**
- * The code block that begins with a line. A single line does not form a block. Unlike in
+ * Parses the code block that begins at line `start`. A single line does not form a block. Unlike in
  * CommonMark, text beside the backticks belongs to the code.
- * @param lineAt undefined after the last line
+ * @param lineAt returns a line by index, or undefined past the end
  */
 export function codeAt(lineAt: (line: number) => string | undefined, start: number) {
   const [, indent = '', marks, rest = ''] = fence.exec(lineAt(start)!) ?? []

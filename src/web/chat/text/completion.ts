@@ -15,7 +15,7 @@ const typedAfter =
     return { start: caret - typed.length - 1, typed }
   }
 
-/** Undefined unless the text before the caret ends with the beginning of a mention. */
+/** Returns the partly typed mention before the caret, if there is one. */
 export const completionAt = typedAfter(/(?<![a-z\d])@((?:[^@\s][^@\n]*)?)$/i)
 /** Matches `:ta`, but not `:D` or `10:30`, where the Enter key must send the message. */
 export const shortcodeAt = typedAfter(/(?<![a-z\d:/]):([a-z][\w+-]+|[+-]1)$/i)

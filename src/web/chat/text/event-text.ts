@@ -4,23 +4,23 @@ import { groupChoiceTexts } from './group-choices.ts'
 
 const maxNames = 4
 
-/** "ann, bob and 7 others" */
+/** Formats a list of names, such as "ann, bob and 7 others". */
 export function namesText(names: readonly string[], count = names.length): string {
   const shown = names.slice(0, count > maxNames ? maxNames - 1 : maxNames)
   return t.common.names(shown, count - shown.length)
 }
 
-/** A name within a sentence. Its text direction does not affect the words around it. */
+/** Wraps a name so that its text direction does not affect the surrounding sentence. */
 export function isolated(name: string): string {
   return /[^\0-\u058f\u2026\u2e80-\ud7ff]/.test(name) ? `\u2068${name}\u2069` : name
 }
 
-/** How a sentence names another user. */
+/** Returns the label used for a user within a sentence. */
 type LabelOf = (uid: string) => string
 
 /**
  * Describes a group change to the user `uid`. A `join` may have several users.
- * @param backEnd names the actor of a change that no user has made.
+ * @param backEnd the actor to show for a change that no user made.
  */
 export function eventText(
   given: GroupEvent,
@@ -41,13 +41,13 @@ export function eventText(
     changesOf(given).length === 1
   )
     return t.groupEvents.ready
-  // A back end creates a group for its owner.
+  // If a back end created the group, attribute the creation to the owner.
   const event = given.action === 'create' ? { ...given, from: given.from || given.owner } : given
   const actor = event.from === uid ? t.common.you : labelOf(event.from) || isolated(backEnd)
   return t.groupEvents.sentence(actor, predicateOf(event, uid, labelOf))
 }
 
-/** The user `uid` is first, as `you`. */
+/** Formats a list of users, with `uid` first and labelled `you`. */
 function usersText(uids: readonly string[], uid: string, labelOf: LabelOf, you: string): string {
   const names = uids
     .filter(other => other !== uid)
@@ -117,7 +117,7 @@ export function retentionText(
   return limits.length === 0 ? t.retention.turnedOff(who) : t.retention.set(who, limits)
 }
 
-/** Empty if messages never expire. */
+/** Describes a policy's limits. The list is empty if messages never expire. */
 export function limitTexts({ maxAgeMs, maxCount }: RetentionItem['policy']): string[] {
   return [
     maxAgeMs > 0 && lifetimeText(maxAgeMs),

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { type Format, toggleFormat } from './formats.ts'
 
-/** Brackets mark the selection. */
+/** Toggles a format in a text whose selection is marked with brackets. */
 function toggled(marked: string, format: Format): string {
   const whole = marked.replace(/[[\]]/g, '')
   const change = toggleFormat(whole, marked.indexOf('['), marked.indexOf(']') - 1, format)

@@ -57,7 +57,8 @@ export function toggleFormat(
 }
 
 /**
- * A style cannot begin or end with a space, which a double click often selects, or inside a word.
+ * Adjusts the selection to a range that can be styled. A style cannot begin or end with a space,
+ * which a double click often selects, or inside a word.
  */
 function styledRange(text: string, start: number, end: number, format: Format): [number, number] {
   const selected = text.slice(start, end)

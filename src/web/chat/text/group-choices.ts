@@ -6,7 +6,7 @@ type Choice = Exclude<keyof GroupSettings, 'title' | 'description'>
 interface ChoiceTexts<Value extends string> {
   readonly label: string
   readonly values: Readonly<Record<Value, string>>
-  /** For each value, the text that says that a user selected it. */
+  /** For each value, the event text shown when a user selects it. */
   readonly events: Readonly<Record<Value, string>>
 }
 

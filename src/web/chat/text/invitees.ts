@@ -17,6 +17,6 @@ export function inviteesOf(text: string): Invitee[] {
       ? { user, name: words.includes(user) ? words.filter(word => word !== user).join(' ') : '' }
       : []
   })
-  // A second invitation would invalidate the first one's link.
+  // Remove duplicates, because a second invitation would invalidate the first link.
   return [...new Map(all.map(one => [one.user.toLowerCase(), one])).values()]
 }

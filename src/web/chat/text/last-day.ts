@@ -1,6 +1,6 @@
 /* The value of a date field, such as `2027-03-31`, in the time zone of the device. */
 
-/** The first moment after that day; 0 for an empty field. */
+/** Returns midnight at the end of `day`, or 0 if the field is empty. */
 export function endOfDay(day: string): number {
   if (day === '') return 0
   const end = new Date(`${day}T00:00`)

@@ -4,9 +4,12 @@ import { LinkifyIt } from 'linkify-it'
 const maxLinkLength = 4_000
 
 const linkify = new LinkifyIt()
-/** The library requires a space or punctuation before an address, and Chinese text has neither. */
+/**
+ * Matches the start of a URL. The library requires a space or punctuation before an address, and
+ * Chinese text has neither.
+ */
 export const addressStart = /\b(?:https?:\/\/|www\.)/i
-/** A bidirectional control character could disguise one URL as another. */
+/** Characters that end a URL. Bidirectional controls could disguise one URL as another. */
 const addressLimit = /[\s\p{Bidi_Control}]/u
 
 export interface Address {

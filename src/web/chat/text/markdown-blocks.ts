@@ -6,9 +6,9 @@ import MarkdownIt from 'markdown-it'
 import { codeAt, linesOf } from './code-blocks.ts'
 import { type Block, blockStarts, Parser } from './markdown.ts'
 
-/** Longer texts get only inline styles and code. */
+/** The maximum length for block parsing. Longer texts get only inline styles and code. */
 const maxLength = 65_536
-/** The equivalent limit in tokens. A list item or table cell takes three to five. */
+/** The maximum tokens for block parsing. A list item or table cell takes three to five. */
 const maxTokens = 6_000
 
 const markdown = new MarkdownIt('zero', { maxNesting: 20 })
@@ -47,7 +47,7 @@ function fence(state: State, start: number, end: number, isTest: boolean): boole
   return true
 }
 
-/** In CommonMark, a reply below a quote, a list or a table would become part of it. */
+/** Ends a quote, list or table at a plain line, which CommonMark would treat as a continuation. */
 function endsBlock(state: State, line: number, _: number, isTest: boolean): boolean {
   if (!isTest) return false
   if (state.parentType === 'table') return !lineOf(state, line).includes('|')
@@ -103,7 +103,10 @@ const countOf = (text: string): number => text.replace(/[\s|>#*:.`\\-]+/g, '').l
 const contentCount = ({ token, children }: Node): number =>
   children.reduce((sum, child) => sum + contentCount(child), countOf(token.content + token.info))
 
-/** Whether the lines of a block remain text: `- 5 °C`, two dates, or a row with too many cells. */
+/**
+ * Whether a block is ambiguous and should stay plain text, such as `- 5 °C`, two dates, or a row
+ * with too many cells.
+ */
 function isInDoubt(node: Node, lines: readonly string[], hasHeading: boolean): boolean {
   const { token, children } = node
   const source = lines.slice(...token.map!)

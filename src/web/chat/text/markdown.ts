@@ -30,7 +30,7 @@ export type Block =
   | { readonly kind: 'heading'; readonly level: number; readonly spans: readonly Span[] }
   | { readonly kind: 'code'; readonly text: string; readonly language?: string | undefined }
   | { readonly kind: 'quote'; readonly blocks: readonly Block[] }
-  /** `number`: as it is written; undefined for bullets. */
+  /** `number` is the item number as written, or undefined for bullets. */
   | { readonly kind: 'list'; readonly items: { number: number | undefined; blocks: Block[] }[] }
   /**
    * The first row has the headings. `aligns` gives each column's alignment, which is empty by
@@ -41,20 +41,20 @@ export type Block =
 
 type BasicBlock = Extract<Block, { kind: 'text' | 'code' }>
 
-/** Any more URLs in a message stay plain text. */
+/** The maximum links per message. Further URLs stay plain text. */
 const maxLinks = 100
-/** The equivalent limit on the total length of URLs, including invalid ones. */
+/** The maximum total length of a message's URLs, including invalid ones. */
 const maxLinksLength = 12_000
 /** Beyond this limit, `@` and `#` stay plain text. Each is compared with all mentioned names. */
 const maxMentions = 200
 /**
- * Any more delimiters in a message stay plain text. This bounds the work and the number of
- * elements.
+ * The maximum delimiters per message. Further delimiters stay plain text. This bounds the work and
+ * the number of elements.
  */
 const maxMarks = 1_000
 /** A collapsed text shows about this many characters. */
 const foldedLength = 2_000
-/** Three of the longest emoji, with spaces. */
+/** A length that fits three of the longest emoji, with spaces. */
 const maxEmojiLength = 64
 
 const styles: Readonly<Record<string, readonly Style[]>> = {
@@ -64,7 +64,7 @@ const styles: Readonly<Record<string, readonly Style[]>> = {
   '***': ['strong', 'em'],
   '~~': ['s']
 }
-/** How the first line of a block begins. `> 50 people` and `# of users` do not start blocks. */
+/** Patterns that start a block. `> 50 people` and `# of users` do not start blocks. */
 export const blockStarts = {
   blockquote: /^>(?: (?!\d)|$)/,
   list: /^(?:[-*]|[1-9]\d{0,5}\.) {1,4}(?=\S)/,
@@ -73,7 +73,7 @@ export const blockStarts = {
 }
 /** The line below the headings of a table. */
 const tableRule = /^(?=.*\|)(?=.*-)[-|: ]+$/
-/** Its backslash and underscores are not markup. */
+/** The shrug emoticon, whose backslash and underscores are not markup. */
 const shrug = /¯\\_\(ツ\)_\/¯/
 const marks = new RegExp(
   `${shrug.source}|\\\\[*_~\`[]|\`+|\\*+|_+|~+|[@#[]|${addressStart.source}`,
@@ -171,7 +171,7 @@ export class Parser {
     return spans
   }
 
-  /** The span that begins with a delimiter, and the number of characters that it replaces. */
+  /** Parses the span at a delimiter, and returns it with the number of characters consumed. */
   #spanAt(
     text: string,
     index: number,
@@ -250,7 +250,7 @@ function addStyleMark(
 }
 
 /**
- * The longest of the names that follows the sigil at `index` as a whole word. Case matters only for
+ * Returns the longest name that follows the sigil at `index` as a whole word. Case matters only for
  * uids that are otherwise identical.
  */
 function mentionAt(text: string, index: number, names: readonly Name[]): string | undefined {
@@ -326,15 +326,15 @@ function leavesOfBlock(block: BasicBlock): Leaf[] {
 function leavesOf(spans: readonly Span[]): Leaf[] {
   return spans.flatMap(span => {
     if (typeof span === 'string' || !('spans' in span)) return [span]
-    // Without the strikethrough, the text would mean the opposite.
+    // Keep the tildes, because without the strikethrough the text would mean the opposite.
     return span.kind === 's' ? ['~', ...leavesOf(span.spans), '~'] : leavesOf(span.spans)
   })
 }
 
 /**
- * The beginning of a long text. The browser lays out hidden text too, and for some scripts the time
- * grows faster than the length. URLs are never cut, because a truncated URL would point to a
- * different page.
+ * Truncates a long text for collapsed display. The browser lays out hidden text too, and for some
+ * scripts the time grows faster than the length. URLs are never cut, because a truncated URL would
+ * point to a different page.
  */
 export function foldedText(text: string): string {
   const head = text.slice(0, foldedLength)
@@ -344,7 +344,7 @@ export function foldedText(text: string): string {
   return text.slice(0, length === undefined ? index : Math.max(foldedLength, index + length))
 }
 
-/** True for more than twenty lines, even in the widest window. */
+/** Whether a text takes more than twenty lines, even in the widest window. */
 export function isLong(text: string): boolean {
   return text.length > foldedLength || text.split('\n', 22).length > 21
 }

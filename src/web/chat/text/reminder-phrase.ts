@@ -10,19 +10,19 @@ const isChinese = (text: string): boolean => /[\p{sc=Han}]/u.test(text)
 
 const repetition =
   /\b(?:(?:every|each)\s+(?:other\s+|\d+\w*\s+)?(?:\w*day|week|month|year|quarter|hour|min|morning|afternoon|evening|night|mon|tue|wed|thu|fri|sat|sun|\d)|everyday|(?:mon|tues|wednes|thurs|fri|satur|sun|week)days|weekends|(?:daily|nightly|weekly|biweekly|fortnightly|(?:bi)?monthly|quarterly|yearly|hourly|annually)(?=\s+(?:at|on|to|from|starting|(?:mon|tues|wednes|thurs|fri|satur|sun)day)\b|\s+\d+(?::|\s*[ap]m)|\W*$))|每[个個隔逢]?[\d一二两三四五六十半]*[个個]?[天日周週月年晚早星礼禮小分工]|工作日|天天/i
-/** A text with this suffix contains part of a time expression that was not parsed. */
+/** Matches a leftover piece of a time expression at the end of the text before the parsed time. */
 const danglingBefore =
   /(?:\d(?:st|nd|rd|th)?|\b(?:before|after|until|of|next|last|this|past|half|quarter|from|or|and|week|weekend|month)|[月号號周週年底末初下大每])[\s,，]*$/i
 /** Like `danglingBefore`, for the start of a text that follows the time. */
 const danglingAfter =
   /^[\s,，]*(?:[\d./:-]|(?:at|on|in|of|before|after|next|and|or|from|week|ago)\b|[点點半号號底]|[一三]刻|[一二两三四五六七八九十]+[点點号號分])/i
 
-/** What follows `/remind`. */
+/** The parsed arguments of `/remind`. */
 export interface ReminderPhrase {
-  /** The time that the phrase names. Undefined unless it has one, and all of it is understood. */
+  /** The time in the phrase. Undefined if there is none, or if it was only partly understood. */
   readonly atMs: number | undefined
   readonly text: string
-  /** The phrase asks for a recurring reminder, which is not supported. */
+  /** Set if the phrase asks for a recurring reminder, which is not supported. */
   readonly isRecurring?: true
 }
 
@@ -46,7 +46,7 @@ export function parseReminder(phrase: string, now: Date, locale: string): Remind
   const text = first
     ? after(rest, first)
     : rest.slice(0, found.index).replace(/\s(on|at)(\sthe)?\s*$/i, '')
-  // As in “tomorrow to call Bob at 3”.
+  // Detect a time that is split around the text, as in “tomorrow to call Bob at 3”.
   const isSplit =
     first &&
     last &&
@@ -92,9 +92,9 @@ const after = (phrase: string, { index, text }: ParsedResult): string =>
 const withoutLink = (text: string): string =>
   text.replace(/^[\s,:，：]*((to|that|about)\s|提醒我)?/i, '').trim()
 
-/** `Date` applies the offset of the named day, which may differ from that of today. */
+/** Builds the timestamp with `Date`, which applies that day's UTC offset rather than today's. */
 function timeOf({ start, text }: ParsedResult, now: Date): number {
-  // A duration such as “in 2 hours”, or a time with a zone.
+  // Use the result as is for a duration such as “in 2 hours”, or a time with a zone.
   if (start.isCertain('hour') && start.isCertain('timezoneOffset')) return start.date().getTime()
   const [year, month, parsedDay, hour, minute] = (
     ['year', 'month', 'day', 'hour', 'minute'] as const

@@ -39,7 +39,7 @@ const RoomView = lazy(async () => (await import('./conversation/room.tsx')).Room
 
 export function App({ account }: { readonly account: Account }) {
   const screen = account.screen.value
-  // An expired session keeps its address, so that the user can continue there.
+  // Keep the URL when a session expires, so that the user can continue where they were.
   const isOver = screen.kind === 'sign-in' && screen.name === undefined
   const hadUser = useRef(false)
   useLayoutEffect(() => {
@@ -152,7 +152,7 @@ function followAddress(chat: Chat): void {
   if (place?.invitation) void followInvitation(chat, place)
 }
 
-/** Removes the message from the address, so that the same link works again. */
+/** Opens a linked message, and removes it from the URL so that the same link works again. */
 function followMessageLink(
   chat: Chat,
   { message, with: other = chat.uid, ...place }: Destination
@@ -167,7 +167,7 @@ function followMessageLink(
   replaceAddress(own)
 }
 
-/** Removes the code from the address after the join, so that a reload does not join again. */
+/** Joins the group, and then removes the code from the URL so that a reload does not rejoin. */
 async function followInvitation(chat: Chat, place: Destination): Promise<void> {
   if (!(await chat.join(place)) || placeInAddress.peek() !== place) return
   replaceAddress({ kind: 'group', name: place.name })

@@ -6,10 +6,10 @@ import { RoomIcon } from './icons.tsx'
 const characters = new Intl.Segmenter()
 
 interface AvatarProps {
-  /** A user's uid; otherwise the title. */
+  /** The uid for a user, or the title for a group or room. */
   readonly name: string
   readonly kind?: Destination['kind']
-  /** The name is not looked up in the directory. */
+  /** If true, the name is not looked up in the directory. */
   readonly isPlain?: boolean
   readonly online?: boolean | undefined
 }
@@ -40,7 +40,7 @@ export function Avatar({
 
 /**
  * The name of a user, with the handle. A long name is shortened, so that the handle stays visible.
- * @param isBrief omits the handle unless the name could mislead.
+ * @param isBrief if true, omits the handle unless the name could mislead.
  */
 export function Name({ uid, isBrief }: { readonly uid: string; readonly isBrief?: boolean }) {
   const state = profileOf(uid)?.state
@@ -61,7 +61,7 @@ export function Name({ uid, isBrief }: { readonly uid: string; readonly isBrief?
   )
 }
 
-/** An angle on the colour wheel, the same for a name on all devices. */
+/** Derives a hue from a name, so that it is the same on all devices. */
 function hueOf(name: string): number {
   let hash = 0
   for (const character of name) hash = Math.imul(hash + character.codePointAt(0)!, 0x9e3779b1) >>> 0

@@ -2,7 +2,7 @@ import { t } from '../language/language.ts'
 import { PageError } from '../model/explanation.ts'
 import type { Notices } from '../model/notices.ts'
 
-/** Must be called from a click or key handler. */
+/** Copies text to the clipboard. Must be called from a click or key handler. */
 export function copyText(notices: Notices, text: string): void {
   void notices.attempt(
     () => navigator.clipboard?.writeText(text) ?? copyByCommand(text),
@@ -10,7 +10,7 @@ export function copyText(notices: Notices, text: string): void {
   )
 }
 
-/** A page that was loaded over plain HTTP has no `navigator.clipboard`. */
+/** The fallback for pages loaded over plain HTTP, which have no `navigator.clipboard`. */
 function copyByCommand(text: string): void {
   const onCopy = (event: ClipboardEvent): void => {
     event.preventDefault()

@@ -11,7 +11,7 @@ interface EndedProps {
   readonly status: ConnectionStatus
 }
 
-/** After any other error, reconnecting does not displace another device. */
+/** The only errors after which reconnecting displaces another device. */
 const replacements = new Set(['KICKED', 'DEVICE_REPLACED'])
 
 /** Shown when the connection has ended permanently, for example because of another device. */

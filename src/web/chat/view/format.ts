@@ -15,7 +15,7 @@ const shortDateOfYear = dateFormat({ dateStyle: 'short' })
 
 const dayMs = 24 * 3_600_000
 
-/** A timer set for midnight would be wrong after system sleep or a time zone change. */
+/** The start of today. It is polled, since sleep or a zone change would break a midnight timer. */
 const today = signal(startOfDay(Date.now()))
 setInterval(() => {
   today.value = startOfDay(Date.now())
@@ -25,7 +25,7 @@ export function countText(value: number): string {
   return value.toLocaleString(locale.value)
 }
 
-/** The end of a mute: "14:30", "2 Mar". Undefined if it is more than a year away. */
+/** Formats the end of a mute: "14:30", "2 Mar". Undefined if it is more than a year away. */
 export function untilText(untilMs: number): string | undefined {
   const leftMs = untilMs - Date.now()
   if (leftMs > 365 * dayMs) return undefined
@@ -36,7 +36,7 @@ export function timeText(atMs: number): string {
   return time(atMs)
 }
 
-/** The heading of a day: "Today", "Yesterday", "Monday, 2 March". */
+/** Formats a day heading: "Today", "Yesterday", "Monday, 2 March". */
 export function dayText(atMs: number, nowMs: number): string {
   const days = daysBetween(atMs, nowMs)
   if (days <= 0) return t.common.today
@@ -45,7 +45,7 @@ export function dayText(atMs: number, nowMs: number): string {
   return isSameYear(atMs, nowMs) ? date(atMs) : dateOfYear(atMs)
 }
 
-/** For a list, as short as possible: a time, "Yesterday", "Monday", "2 Mar". */
+/** Formats a compact timestamp for a list: a time, "Yesterday", "Monday" or "2 Mar". */
 export function agoText(atMs: number, nowMs: number): string {
   const days = daysBetween(atMs, nowMs)
   if (days <= 0) return timeText(atMs)
@@ -53,9 +53,9 @@ export function agoText(atMs: number, nowMs: number): string {
   return isSameYear(atMs, nowMs) ? shortDate(atMs) : shortDateOfYear(atMs)
 }
 
-/** Calendar days. A day with a daylight saving transition has 23 or 25 hours. */
+/** Counts calendar days. A day with a daylight saving transition has 23 or 25 hours. */
 function daysBetween(fromMs: number, toMs: number): number {
-  // A view that shows the result is rendered again on the next day.
+  // Subscribe to `today`, so that views showing the result re-render when the day changes.
   void today.value
   return Math.round((startOfDay(toMs) - startOfDay(fromMs)) / dayMs)
 }

@@ -5,7 +5,7 @@ import { t } from '../language/language.ts'
 import { Dialog } from './overlays/overlay.tsx'
 
 interface PlaceholderProps {
-  /** Failed attempts so far; 0 while one is in progress. */
+  /** The number of failed attempts, or 0 while an attempt is in progress. */
   readonly failures: number
   readonly onRetry: () => void
 }
@@ -48,8 +48,9 @@ export function lazyDialog<P extends object>(load: () => Promise<FunctionCompone
 }
 
 /**
- * Only a reload helps if the server now has a different release, and in browsers that do not retry
- * a failed import. Drafts and unsent messages survive it.
+ * The placeholder for a loading component. After a failure, a reload is needed if the server now
+ * has a different release, and in browsers that do not retry a failed import. Drafts and unsent
+ * messages survive it.
  */
 function Pending({ failures, onRetry }: PlaceholderProps) {
   if (failures === 0) return <p class="hint late">{t.common.loading}</p>

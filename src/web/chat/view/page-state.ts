@@ -30,7 +30,7 @@ function matching(query: string) {
 /** Whether there is room for a thread beside its conversation. */
 export const isWide = matching('(min-width: 70rem)')
 
-/** The page shows either the sidebar or a conversation. */
+/** Whether the window is too narrow to show both the sidebar and a conversation. */
 export const isNarrow = matching('(max-width: 44rem)')
 
 const layouts = ['standard', 'compact', 'bubbles'] as const
@@ -54,12 +54,12 @@ export const listChoice = signal<'auto' | 'sections' | 'recent'>(
 )
 
 /**
- * Set while the address must not contain names, because the browser stores its history. The address
- * `#2` then stands for the path with that number.
+ * Set while URLs must not contain names, because the browser history would record them. A fragment
+ * such as `#2` then stands for the path with that number.
  */
 let hiddenPaths: Map<string, number> | undefined
 
-/** The address `#/PATH` names what is open. */
+/** The open destination, parsed from the URL fragment `#/PATH`. */
 export const placeInAddress = signal(readPlace())
 
 /** True if the previous entry of the browser's history is the conversation list. */
@@ -72,7 +72,7 @@ export const navigations = signal(0)
 // conversation.
 window.addEventListener('popstate', () => {
   navigations.value++
-  // Only a new entry has no state; see `claimAddress`.
+  // Only a new history entry has no state; see `claimAddress`.
   followsList = placeInAddress.peek() === undefined && history.state === null
   placeInAddress.value = readPlace()
 })
@@ -98,18 +98,18 @@ export function beginAddresses(hidesNames: boolean): void {
 }
 
 /**
- * Shows a name in the address, even after the browser's back button, only to the user who has
- * opened that conversation.
+ * Ties the history entry to this user, so that the back button does not reveal a conversation's
+ * name to another user.
  */
 export function claimAddress(uid: string): void {
-  // The browser stores the state too.
+  // Omit the uid when names are hidden, because the browser also stores the history state.
   const owner = hiddenPaths ? '' : uid
   const isOfOther = (history.state?.owner ?? owner) !== owner
   history.replaceState({ owner }, '', isOfOther ? '#/' : undefined)
   if (isOfOther) placeInAddress.value = undefined
 }
 
-/** Removes the name from the address. */
+/** Removes the conversation's name from the URL. */
 export function leaveConversation(): void {
   hiddenPaths = undefined
   placeInAddress.value = undefined
@@ -127,7 +127,7 @@ export function goTo(place: Destination): void {
   location.hash = addressOf(place)
 }
 
-/** Changes the address without a new entry in the browser's history. */
+/** Changes the URL without adding a history entry. */
 export function replaceAddress(place: Destination): void {
   history.replaceState(history.state, '', addressOf(place))
   placeInAddress.value = place
@@ -138,7 +138,7 @@ export function linkTo(place: Destination): string {
   return `${location.origin}${location.pathname}#/${pathOf(place)}`
 }
 
-/** Undefined unless a link leads to a place of this page. */
+/** Returns a link's destination within this page, or undefined for other links. */
 export function placeOfLink(href: string): Destination | undefined {
   const { origin, pathname, search, hash } = new URL(href)
   const isOwn = origin === location.origin && pathname === location.pathname && search === ''

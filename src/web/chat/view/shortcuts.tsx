@@ -55,7 +55,10 @@ export function markAllRead({ client, catchUp, conversations, notices }: Chat): 
   confirmAction(question, () => client.markAllRead())
 }
 
-/** Focus is usually in the composer. Scrollable elements handle these keys themselves. */
+/**
+ * Scrolls the messages by a page. Focus is usually in the composer, but a focused scrollable
+ * element handles these keys itself.
+ */
 function turnPage(focused: Element, pages: number): (() => void) | undefined {
   const isLongText = focused.matches('textarea') && focused.scrollHeight > focused.clientHeight + 2
   if (isLongText || focused.closest('.scroller, nav, .side-view, [popover]')) return undefined
@@ -80,12 +83,12 @@ function focusFinder(): void {
     focus()
     return
   }
-  // A narrow window shows either the list or the conversation.
+  // Return to the list first, because a narrow window hides it while a conversation is open.
   addEventListener('hashchange', focus, { once: true })
   returnToList()
 }
 
-/** The next conversation of the shown folder in this direction. Wraps around at the end. */
+/** Opens the next or previous conversation in the current folder, wrapping around at the end. */
 function openNeighbour(chat: Chat, step: number): void {
   const shown = chat.finder.found.peek().conversations
   const listed = step > 0 ? shown : shown.toReversed()

@@ -20,9 +20,10 @@ export function usePeopleSearch(chat: Chat, text: string): string[] {
 const typingPauseMs = 150
 
 /**
- * The page knows the profiles of small groups. For a larger one this finds the profiles that match
- * a text, and adds their users to the list of members if that is incomplete.
- * @param limit see `Directory.search`
+ * Searches a large group's members. Small groups need no search, since their profiles are already
+ * loaded. It finds the matching profiles, and adds their users to the list of members if that is
+ * incomplete.
+ * @param limit the maximum number of results; see `Directory.search`
  * @returns whether additional members may match
  */
 export function useMemberSearch(

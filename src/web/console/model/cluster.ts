@@ -16,7 +16,7 @@ export const overview = signal<Overview | undefined>(undefined)
 export const ring = signal<Ring | undefined>(undefined)
 /** Why the overview is not up to date. */
 export const failure = signal<Failure | undefined>(undefined)
-/** Why the last session has ended. */
+/** The error that ended the last session. */
 export const refusal = signal<Failure | undefined>(undefined)
 
 export const mayAct = computed(() => overview.value?.operator.role === 'administrator')
@@ -63,7 +63,7 @@ export async function watchCluster(): Promise<never> {
   }
 }
 
-/** Another entry point may see more of the cluster. */
+/** Whether this entry point seems isolated, so that another may see more of the cluster. */
 function isIsolated({ nodes, lab, servedBy }: Overview): boolean {
   const silent = nodes.filter(({ state }) => state === 'unreachable')
   return 2 * silent.length > nodes.length || lab?.faults[servedBy] === 'cut'
@@ -77,7 +77,7 @@ export function signOut(reason?: Failure): void {
 
 const colours = 8
 
-/** A set keeps its colour when others are added or removed. */
+/** Derives a set's colour from its id, so that it is stable when sets are added or removed. */
 export function colourOf(set: string): string {
   const letters = [...set].reduce((sum, letter) => sum + letter.charCodeAt(0), 0)
   const number = Number(/\d{1,9}$/.exec(set)?.[0] ?? letters)

@@ -30,7 +30,7 @@ export function clock(atMs: number): string {
   return new Date(atMs).toLocaleTimeString('en-GB')
 }
 
-/** A day in UTC, as `31 Mar 2027`, `31 Mar` or `Mar 2027`. */
+/** Formats a day in UTC, as `31 Mar 2027`, `31 Mar` or `Mar 2027`. */
 export function utcDay(atMs: number, omitted?: 'year' | 'day'): string {
   const [, day, month, year] = new Date(atMs).toUTCString().split(' ')
   return [omitted !== 'day' && Number(day), month, omitted !== 'year' && year]
@@ -45,7 +45,7 @@ export function moment(atMs: number): string {
   return date.toLocaleString('en-GB', { dateStyle: 'medium', timeStyle: 'short' })
 }
 
-/** Server errors begin in lower case and have no period. */
+/** Turns a server error into a sentence by capitalizing it and adding a period. */
 export function sentence(text: string): string {
   return text.charAt(0).toUpperCase() + text.slice(1) + (/[.!?]$/.test(text) ? '' : '.')
 }

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { type Metric, metricOf, type Period, weeksOf } from './periods.ts'
 
 it('combines days to weeks from Monday on, each figure by its meaning', () => {
-  // From a Saturday to a Tuesday. The second week has no statistics.
+  // The days run from a Saturday to a Tuesday. The second week has no statistics.
   const days = Array.from({ length: 18 }, (_, i) => {
     const value = i >= 9 && i < 16 ? undefined : 20 - i
     const counts = { messages: value, dailyActiveUsers: value, peakConnections: value }

@@ -3,7 +3,7 @@ import type { Statistics } from '@ringset/operations/console/api/console-api.ts'
 type Day = Statistics['days'][number]
 export type Metric = Exclude<keyof Day, 'date' | 'isPartial'>
 
-/** The days of one point in a chart, ascending. */
+/** The days covered by one chart point, in ascending order. */
 export type Period = readonly Day[]
 
 /**

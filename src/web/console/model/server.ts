@@ -44,10 +44,10 @@ const home = new URL('..', location.href).href
 const sessionKey = `ringset console ${home}`
 const visitKey = `${sessionKey} provider`
 const answerMs = 20_000
-/** During a password-guessing attack, a sign-in may need several attempts. */
+/** The sign-in timeout. During a password-guessing attack, several attempts may be needed. */
 const signInMs = 120_000
 
-/** The sign-in ends with the tab, and is separate from that of the chat page. */
+/** The console session. It lasts until the tab closes, and is separate from the chat page's. */
 export const session = signal(tabValues.get(sessionKey) as Session | undefined)
 /** URLs of the entry points. The first one is in use. */
 let entries = [home]
@@ -64,7 +64,7 @@ export function failOver(failed = entries[0]): void {
 
 export const entryUrl = (path: string): string => new URL(path, entries[0]).href
 
-/** Tries each entry point once. A single one gets a second try, because it may be a proxy. */
+/** Tries each entry point once. A lone entry point is tried twice, because it may be a proxy. */
 export async function read<Name extends keyof Reads>(
   call: Name,
   query: { readonly name?: string; readonly known?: number } = {},
@@ -114,7 +114,7 @@ export async function continueSignIn(renewal: string | undefined): Promise<void>
   setSession(await request<Session>('v1/token', { renewal }))
 }
 
-/** In demo mode: takes the secret of a link, and removes it from the address. */
+/** In demo mode, signs in with the secret in the URL, and then removes it from the URL. */
 export function takeSecret(): void {
   const token = /^#secret=(\w+)$/.exec(location.hash)?.[1]
   if (token === undefined) return
@@ -143,7 +143,7 @@ export async function returnFromProvider(): Promise<void> {
   await continueSignIn(renewal)
 }
 
-/** Also revokes the tokens of the sign-in, if an entry point responds. */
+/** Signs out, and revokes the sign-in's tokens if an entry point is reachable. */
 export function endSession(): void {
   const renewal = session.value?.renewal
   if (renewal !== undefined) request('v1/logout', { renewal }).catch(() => {})

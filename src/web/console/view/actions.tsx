@@ -15,7 +15,7 @@ const lastFailure = signal<Failure | undefined>(undefined)
 const followed = signal<ReadonlySet<string>>(new Set())
 const dismissed = signal<ReadonlySet<string>>(new Set())
 
-/** Slots per second, unless the operator asks for full speed. */
+/** The slots moved per second, unless the operator asks for full speed. */
 const gentlePace = 40
 const movesSlots = ['add-set', 'remove-set', 'move', 'rebalance']
 const isFinal = [
@@ -27,7 +27,7 @@ const isFinal = [
   'remove-sink',
   'revoke-link'
 ]
-/** Whether the action's effect is visible elsewhere on the page. */
+/** The actions whose effect is already visible elsewhere on the page. */
 const isQuiet = ['traffic', 'trace', 'kill', 'pause', 'cut', 'restore']
 
 export function ask(action: Action): void {
@@ -53,7 +53,7 @@ async function run(action: Action): Promise<void> {
   if (hitsServer && action.do !== 'restore') failOver()
 }
 
-/** Hidden from viewers. */
+/** A button that starts an action. It is hidden from users with the viewer role. */
 export function ActionButton(props: {
   readonly action: Action
   readonly class?: string

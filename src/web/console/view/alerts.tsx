@@ -72,7 +72,7 @@ export function AlertsPage({ now }: { readonly now: Overview }) {
   )
 }
 
-/** One cause often affects all nodes of a machine. Their alerts share a row. */
+/** Merges related alerts into one row, since one cause often affects all nodes on a machine. */
 function joined(alerts: readonly Alert[]): Alert[] {
   const rows = new Map<string, Alert[]>()
   for (const alert of alerts) {

@@ -16,7 +16,7 @@ export interface ChartProps {
   readonly format: (value: number) => string
   /** Formats a value for the legend, which has room for more digits than the axis. */
   readonly formatExactly?: (value: number) => string
-  /** The period in UTC that each point stands for. The last one is marked as unfinished. */
+  /** The period in UTC that each point stands for. The last point is marked as unfinished. */
   readonly unit?: 'day' | 'week'
   /** Whether the values are numbers of bytes. */
   readonly isSize?: boolean
@@ -38,7 +38,7 @@ export interface ChartProps {
 
 const dayMs = 86_400_000
 const dayStepsMs = [1, 2, 7, 14, 30, 60, 90, 180, 365].map(days => days * dayMs)
-/** Steps of the axis that are round numbers of KiB, MiB and so on. */
+/** Axis steps that are round numbers of KiB, MiB and so on. */
 const binarySteps = Array.from({ length: 50 }, (_, power) => 2 ** power)
 const font = '12px "Hanken Grotesk Variable", system-ui, sans-serif'
 
@@ -75,8 +75,8 @@ export function Chart(props: ChartProps) {
 }
 
 /**
- * A canvas understands neither variables nor `light-dark()`. Colours are resolved on each draw, so
- * that they follow the theme.
+ * Resolves a CSS colour for a canvas, which supports neither variables nor `light-dark()`. Colours
+ * are resolved on each draw, so that they follow the theme.
  */
 function resolved(element: HTMLElement, colour: string): () => string {
   return () => {
@@ -161,7 +161,7 @@ const dayAxis: uPlot.Axis = {
     times.map(atMs => utcDay(atMs, stepMs < 30 * dayMs ? 'year' : 'day'))
 }
 
-/** A value between two gaps has no line, so it gets a point. */
+/** Finds the values between two gaps, which are drawn as points because they have no line. */
 function loneIndexes(plot: uPlot, series: number): number[] {
   const values = [...plot.data[series]!].slice(0, -1)
   const has = (i: number): boolean => typeof values[i] === 'number'

@@ -9,7 +9,7 @@ import { Dialog, FailureNote, ownChanges, useRead } from './parts.tsx'
 
 export const openForm = signal<VNode | undefined>(undefined)
 
-/** Hidden from viewers. */
+/** A button that opens a form. It is hidden from users with the viewer role. */
 export function FormButton(props: {
   readonly form: VNode
   readonly label?: string
@@ -39,7 +39,7 @@ interface FormProps {
   readonly title: string
   /** The button label. */
   readonly action: string
-  /** The dialog shows the results. If there are none, it closes. */
+  /** Submits the form. The dialog then shows the results, or closes if there are none. */
   readonly onSubmit: (
     values: Record<string, string>,
     all: FormData
@@ -136,7 +136,10 @@ export function Field({
   )
 }
 
-/** Missing in a cluster without tenants. @param none the text of the empty value. */
+/**
+ * A tenant selector, hidden if the cluster has no tenants.
+ * @param none the label of the empty option.
+ */
 export function TenantField({ by, none }: { readonly by: 'id' | 'prefix'; readonly none: string }) {
   const { tenants = [] } = useRead('choices', 60_000).value ?? {}
   if (tenants.length === 0) return null

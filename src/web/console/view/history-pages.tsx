@@ -11,7 +11,7 @@ const tones: Readonly<Record<Task['state'], Tone>> = {
   stopped: 'warn',
   interrupted: 'warn'
 }
-/** A shorter page is the last one. */
+/** The size of a full page. A shorter page is the last. */
 const fullPage = 40
 const ways = { console: 'console', control: 'control port', api: 'server API' }
 

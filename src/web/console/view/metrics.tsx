@@ -11,7 +11,7 @@ const periods = [5, 15, 60]
 
 interface Panel extends Pick<ChartProps, 'format' | 'leastMax'> {
   readonly title: string
-  /** Column → label. */
+  /** The label for each plotted column. */
   readonly lines: Readonly<Record<string, string>>
 }
 
@@ -76,7 +76,7 @@ function useHistory(): Answer<History> {
   return answer
 }
 
-/** The newer points replace the last ones, which a slow node may have completed since. */
+/** Merges histories. Newer points replace overlapping ones, which a slow node may have updated. */
 function joined(older: History, newer: History): History {
   const [firstMs = Number.POSITIVE_INFINITY] = newer.atMs
   const sinceMs = (newer.atMs.at(-1) ?? 0) - 3_600_000

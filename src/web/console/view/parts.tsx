@@ -29,7 +29,7 @@ export function Card({ title, note, tools, class: kind = '', children }: CardPro
 }
 
 interface TableProps {
-  /** On a phone, the cells of a row are stacked vertically. */
+  /** If true, each row's cells are stacked vertically on a phone. */
   readonly stacks?: boolean
   readonly label: string
   /** A title that begins with `#` marks a numeric column. */
@@ -82,7 +82,7 @@ export function Badge({
   return <span class={`badge ${tone}`}>{children}</span>
 }
 
-/** Pairs of a name and a value. */
+/** A list of name-value pairs. */
 export function Facts(props: {
   readonly class?: string
   readonly facts: readonly (readonly [string, ComponentChildren])[]

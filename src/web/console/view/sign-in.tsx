@@ -5,7 +5,7 @@ import { greeting, refusal } from '../model/cluster.ts'
 import { continueSignIn, entryUrl, setSession, signIn, visitProvider } from '../model/server.ts'
 import { FailureNote, Prose } from './parts.tsx'
 
-/** `entry.signIn` → how a user gets a role. */
+/** For each `entry.signIn` method, a hint on how a user gets a role. */
 const roleHints: Readonly<Record<string, string>> = {
   accounts: 'An administrator gives that role on the People page.',
   oidc: 'The role comes from `entry.oidc.roles`, or from `entry.administrators`.',

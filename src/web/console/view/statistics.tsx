@@ -14,7 +14,7 @@ import { Badge, Card, FailureNote, Loaded, Table, useRead } from './parts.tsx'
 const dayMs = 86_400_000
 const refreshMs = 60_000
 const periods = { 30: '30 days', 90: '90 days', 365: '1 year', 731: '2 years' }
-/** With more points, the weekends hide the trend, so the charts show weeks. */
+/** Above this many days, charts show weeks, because weekend dips would hide the trend. */
 const dailyPointsMax = 90
 
 interface Panel extends Pick<ChartProps, 'format' | 'leastMax' | 'formatExactly' | 'isSize'> {

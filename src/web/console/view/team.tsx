@@ -69,7 +69,7 @@ export function PagedTable<
   Name extends 'calls' | 'all-people' | 'groups' | 'group-members' | 'team-links' | 'guests'
 >(props: {
   readonly call: Name
-  /** For a call that takes a query string. */
+  /** The query parameters, for calls that take them. */
   readonly query?: Record<string, string>
   readonly label: string
   readonly columns: readonly string[]
@@ -218,7 +218,7 @@ async function inviteAll({ people = '', role }: Record<string, string>): Promise
   return results
 }
 
-/** @param people a new link for an invited person keeps the role. */
+/** @param people the initial invitees. Re-inviting a person keeps their role. */
 function InviteForm({ people }: { readonly people: string }) {
   return (
     <FormDialog title="Invite people" action="Invite" onSubmit={inviteAll}>

@@ -13,7 +13,7 @@ export function isVisual(file: Pick<Attachment, 'type'>): boolean {
   return kindOf(file) === 'picture' || kindOf(file) === 'video'
 }
 
-/** The attachments of a message in a few words: "Picture", "plan.pdf", "3 files". */
+/** Describes a message's attachments in a few words: "Picture", "plan.pdf", "3 files". */
 export function filesText(files: readonly Attachment[]): string {
   const kinds = files.map(kindOf)
   const [kind] = kinds

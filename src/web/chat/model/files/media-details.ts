@@ -3,12 +3,12 @@ import { kindOf } from './file-kind.ts'
 
 type Details = Pick<UploadOptions, 'width' | 'height' | 'durationMs' | 'thumbnail'>
 
-/** The length of the longer side: twice the display size, for high-density screens. */
+/** A thumbnail's longer side: twice the display size, for high-density screens. */
 const thumbnailPx = 720
 const quality = 0.8
 const readTimeoutMs = 5_000
 
-/** The size, the duration and a thumbnail. Empty if the browser cannot read the file. */
+/** Extracts dimensions, duration and a thumbnail. The result is empty if the file is unreadable. */
 export async function describe(file: Blob): Promise<Details> {
   const kind = kindOf(file)
   if (kind === 'file') return {}
@@ -39,7 +39,7 @@ async function describeMedia(file: Blob): Promise<Details> {
     const { duration, videoWidth, videoHeight } = video
     const durationMs = Number.isFinite(duration) ? Math.round(duration * 1_000) : undefined
     if (videoWidth === 0) return { durationMs }
-    // The first frame is often black.
+    // Skip ahead, because the first frame is often black.
     video.currentTime = durationMs ? Math.min(1, duration / 2) : 0.1
     await next('seeked')
     return { durationMs, ...(await withThumbnail(video, videoWidth, videoHeight)) }
@@ -60,12 +60,12 @@ async function withThumbnail(
   const canvas = new OffscreenCanvas(size.width, size.height)
   const context = canvas.getContext('2d')!
   context.imageSmoothingQuality = 'high'
-  // JPEG has no transparency, and dark lines would be lost on a dark page.
+  // Fill with white: JPEG has no transparency, and dark lines would vanish on a dark page.
   context.fillStyle = 'white'
   context.fillRect(0, 0, size.width, size.height)
   context.drawImage(source, 0, 0, size.width, size.height)
   const webp = await canvas.convertToBlob({ type: 'image/webp', quality })
-  // Safari cannot encode WebP.
+  // Fall back to JPEG, because Safari cannot encode WebP.
   const data =
     webp.type === 'image/webp' ? webp : await canvas.convertToBlob({ type: 'image/jpeg', quality })
   return { width, height, thumbnail: { data, ...size } }

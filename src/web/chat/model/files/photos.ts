@@ -4,7 +4,7 @@ import { withoutMetadata } from './picture-metadata.ts'
 
 const quality = 0.92
 
-/** Some systems report no media type for camera formats. */
+/** Also checks the extension, because some systems report no media type for camera formats. */
 export function isPhoto({ type, name }: File): boolean {
   return (
     /^image\/(?!svg)/.test(type) ||
@@ -12,7 +12,7 @@ export function isPhoto({ type, name }: File): boolean {
   )
 }
 
-/** Rejects with a `PageError` if the browser cannot read the photo. */
+/** Strips a photo's location. Rejects with a `PageError` if the browser cannot read the photo. */
 export async function withoutLocation(photo: File): Promise<File> {
   const parts = withoutMetadata(new Uint8Array(await photo.arrayBuffer()))
   if (parts) return new File(parts, photo.name, { type: photo.type })
@@ -25,7 +25,7 @@ async function redrawn(photo: File): Promise<File> {
   const picture = await createImageBitmap(photo)
   const canvas = new OffscreenCanvas(picture.width, picture.height)
   const context = canvas.getContext('2d')!
-  // JPEG has no transparency.
+  // Fill with white, because JPEG has no transparency.
   context.fillStyle = 'white'
   context.fillRect(0, 0, canvas.width, canvas.height)
   context.drawImage(picture, 0, 0)

@@ -5,7 +5,7 @@
 
 type Bytes = Uint8Array<ArrayBuffer>
 
-/** Bounds the work for one file. */
+/** The maximum number of parts per file, which bounds the parsing work. */
 const partsMax = 50_000
 const pngChunks = /IHDR|PLTE|IDAT|IEND|tRNS|gAMA|cHRM|sRGB|iCCP|cICP|sBIT|pHYs|acTL|fcTL|fdAT/
 const webpChunks = /VP8[ LX]|ALPH|ANIM|ANMF|ICCP/
@@ -31,13 +31,13 @@ export function withoutMetadata(bytes: Bytes): Bytes[] | undefined {
     if (head.startsWith('GIF8')) return gifParts(bytes)
     return head.endsWith('WEBP') ? webpParts(bytes) : undefined
   } catch (error) {
-    // A length points beyond the end.
+    // A RangeError means that a length field points past the end of the file.
     if (error instanceof RangeError) return undefined
     throw error
   }
 }
 
-/** ITU-T T.81, annex B. */
+/** Returns the JPEG segments to keep. See ITU-T T.81, annex B. */
 function jpegParts(bytes: Bytes): Bytes[] | undefined {
   const parts = [bytes.subarray(0, 2)]
   for (let at = 2, i = 0; bytes[at] === 0xff && i < partsMax; i++) {
@@ -57,7 +57,7 @@ function jpegParts(bytes: Bytes): Bytes[] | undefined {
   return undefined
 }
 
-/** Within a scan, 0xff is followed by zero or by a restart marker. */
+/** Finds the end of a scan. Within a scan, 0xff is followed by zero or by a restart marker. */
 function endOfScan(bytes: Bytes, start: number): number {
   for (let at = bytes.indexOf(0xff, start); at >= 0; at = bytes.indexOf(0xff, at + 1)) {
     if (bytes[at + 1] !== 0 && (bytes[at + 1]! & 0xf8) !== 0xd0) return at
@@ -96,7 +96,7 @@ function pngParts(bytes: Bytes): Bytes[] | undefined {
   return undefined
 }
 
-/** RFC 9649, section 2. */
+/** Returns the WebP chunks to keep. See RFC 9649, section 2. */
 function webpParts(bytes: Bytes): Bytes[] | undefined {
   const view = viewOf(bytes)
   const parts = [bytes.slice(0, 12)]

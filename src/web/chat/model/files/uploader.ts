@@ -8,7 +8,7 @@ import { Upload, type Uploads } from './uploads.ts'
 
 const instances = new WeakMap<BasicClient, Files>()
 
-/** One instance per client, because it caches URLs. */
+/** Returns the client's shared `Files` instance, so that its URL cache is reused. */
 export function filesOf(client: BasicClient): Files {
   if (!instances.has(client)) instances.set(client, new Files(client))
   return instances.get(client)!

@@ -18,7 +18,7 @@ export class Upload {
   readonly file: File
   /** Details that are known in advance, for example for a recording. */
   readonly details: MediaDetails
-  /** A photo that is sent as a file, with its metadata. */
+  /** Whether a photo is sent as the original file, with its metadata. */
   readonly isOriginal?: boolean | undefined
   /**
    * Whether it was restored from an earlier page load. Its file is empty if the bytes were not
@@ -86,7 +86,7 @@ export class Uploads {
     if (files.length > room) throw new PageError(t.files.tooMany(maxFiles))
   }
 
-  /** Attaches the stored attachments of a message that the cluster has refused. */
+  /** Restores the already uploaded attachments of a message that the cluster refused. */
   attachAgain(place: string, files: readonly Attachment[]): void {
     const added = files.map(stored => {
       const upload = new Upload(place, new File([], stored.name), stored)
@@ -96,7 +96,7 @@ export class Uploads {
     this.attached.value = [...this.attached.peek(), ...added]
   }
 
-  /** Also retries an upload that has failed. */
+  /** Starts an upload, or retries it after a failure. */
   async begin(upload: Upload): Promise<void> {
     clearTimeout(upload.retryTimer)
     upload.retryTimer = undefined

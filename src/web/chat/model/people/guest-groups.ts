@@ -4,15 +4,15 @@ import type { DraftStore } from '../draft.ts'
 
 /** The maximum number of groups per request. */
 const groupsAtOnce = 100
-/** The cluster marks a group some seconds after a back end has added a guest. */
+/** The recheck delay. The cluster flags a group a few seconds after a back end adds a guest. */
 const recheckMs = 5_000
 /** No event reports an expiry or a promotion, so all results are refreshed at this interval. */
 const keptMs = 300_000
 const storeKey = 'groups with guests'
 
 /**
- * Which of the user's groups have guests. This is persisted, because people can also write while
- * offline.
+ * Tracks which of the user's groups have guests. This is persisted, because people can also write
+ * while offline.
  */
 export class GuestGroups {
   readonly #names = signal<ReadonlySet<string>>(new Set())

@@ -5,10 +5,10 @@ import { bestMatches } from '../../text/completion.ts'
 const searchedMax = 1_000
 const foundMax = 20
 
-/** The uids of a group's members. A change of the group replaces the key. */
+/** Cached member uids, keyed by the group object, which is replaced on every change. */
 const rosters = new WeakMap<object, readonly string[]>()
 
-/** The members of the user's groups whose name or handle matches, the best match first. */
+/** Finds members of the user's groups by name or handle, best match first. */
 export async function searchMembers(
   client: BasicClient,
   directory: Directory,

@@ -9,7 +9,7 @@ import { foldedName, type People } from './people.ts'
  */
 export const people = signal<People | undefined>(undefined)
 
-/** Undefined while loading; null if the user has no profile. */
+/** Returns a user's profile: undefined while loading, or null if the user has none. */
 export function profileOf(uid: string): Profile | null | undefined {
   return people.value && uid !== '' ? people.value.profileOf(uid) : null
 }
@@ -20,14 +20,14 @@ export function nameOf(uid: string): string {
   return profile === undefined ? '…' : (profile?.name ?? uid)
 }
 
-/** `@handle`; empty if it matches the name. */
+/** Returns `@handle`, or an empty string if the handle equals the name. */
 export function handleOf(uid: string): string {
   const profile = profileOf(uid)
   return profile && profile.handle !== profile.name ? `@${profile.handle}` : ''
 }
 
 /**
- * The handle, only where the name could mislead: another known user has the same name, or the
+ * Returns the handle only if the name could mislead: another known user has the same name, or the
  * handle shares no word with it. Chinese names are exempt from the latter, since handles are in
  * pinyin.
  */
@@ -41,7 +41,7 @@ export function distinguishingHandle(uid: string): string {
   return isImplied || /^\p{sc=Han}+$/u.test(name) ? '' : handle
 }
 
-/** A user within a sentence: "Ann Lee", or "Ann Lee (@eve)" if the name could mislead. */
+/** Names a user in a sentence: "Ann Lee", or "Ann Lee (@eve)" if the name could mislead. */
 export function labelOf(uid: string): string {
   const name = isolated(nameOf(uid))
   const handle = distinguishingHandle(uid)
@@ -55,7 +55,7 @@ export function searchedNames(uid: string): string[] {
   return [profile.name, profile.handle, `@${profile.handle}`]
 }
 
-/** What follows the `@` in a mention of a user. Does not load the profile. */
+/** Returns the name to put after `@` to mention a user. Does not load the profile. */
 export function mentionOf(uid: string): string {
   return people.value?.known(uid)?.handle ?? uid
 }
@@ -68,7 +68,7 @@ export function mentionNames(uids: readonly string[]): Map<string, string> {
   ])
 }
 
-/** In a longer list, a `PeopleSearch` has to find the other users. */
+/** The maximum profiles loaded for a list. Users beyond this are found with a `PeopleSearch`. */
 export const loadedMax = 1_000
 
 /** Loads the profiles of a list that is searched. */

@@ -6,22 +6,22 @@ import type { People } from './people.ts'
 const pauseMs = 150
 const timeoutMs = 3_000
 
-/** The people of the directory who match what the user is typing. */
+/** Searches the directory for people as the user types. */
 export class PeopleSearch {
-  /** The best match first. Empty after a failure. */
+  /** The results, best match first. Empty after a failure. */
   readonly found = signal<readonly Profile[]>([])
   /** While true, `found` holds the results of an earlier query. */
   readonly isPending = signal(false)
-  /** People of a set that is down may be missing. */
+  /** Whether results may be missing because a set is down. */
   readonly isPartial = signal(false)
-  /** The directory has further matches. */
+  /** Whether the directory has more matches. */
   readonly hasMore = signal(false)
   readonly #people: People
   readonly #limit: number | undefined
   #text = ''
   #timer: ReturnType<typeof setTimeout> | undefined
 
-  /** @param limit see `Directory.search` */
+  /** @param limit the maximum number of results; see `Directory.search` */
   constructor(people: People, limit?: number) {
     this.#limit = limit
     this.#people = people

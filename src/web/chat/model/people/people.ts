@@ -10,7 +10,7 @@ import {
 } from '@ringset/sdk/client'
 import type { DraftStore } from '../draft.ts'
 
-/** A profile is requested again when it is shown after this time. The SDK keeps it longer. */
+/** The age at which a displayed profile is requested again. The SDK's own cache lasts longer. */
 const checkedMs = 30_000
 const roleSettlesMs = 3_000
 const retryMs = 5_000
@@ -45,10 +45,10 @@ export const foldedName = (name: string): string =>
     .replace(/\P{L}+/gu, ' ')
     .trim()
 
-/** The profiles of the users that the page shows. Reading one loads it. */
+/** Caches the profiles of the users that the page shows, loading each on first access. */
 export class People {
   readonly directory: Directory
-  /** Undefined until the entry point has answered. */
+  /** The user's own profile. Undefined until the entry point responds. */
   readonly own = signal<OwnProfile | undefined>(undefined)
   /**
    * Whether the cluster's users form a team and know each other. The value is stored, so that the
@@ -57,14 +57,14 @@ export class People {
   readonly isTeam = signal(false)
   /** Empty if the team has no name. Stored so that the page can start offline. */
   readonly teamName = signal('')
-  /** The `foldedName`s that several known users have. */
+  /** The `foldedName` values that are shared by more than one known user. */
   readonly sharedNames = signal<ReadonlySet<string>>(new Set())
   readonly #uidsByName = new Map<string, string>()
   readonly #client: BasicClient
   readonly #conversations: ReadonlySignal<readonly Conversation[]> | undefined
   readonly #store: DraftStore | undefined
   readonly #known = new Map<string, Person>()
-  /** Users whose profile is requested again, because the request has failed. */
+  /** Users whose profile request failed and will be retried. */
   readonly #failed = new Set<string>()
   readonly #changes: (() => void)[] = []
   #retry: ReturnType<typeof setTimeout> | undefined
@@ -86,7 +86,7 @@ export class People {
     for (const profile of storedProfiles(store)) this.#set(profile)
   }
 
-  /** Undefined while loading; null if the user has no profile. */
+  /** Returns a user's profile: undefined while loading, or null if the user has none. */
   profileOf(uid: string): Profile | null | undefined {
     const person = this.#personOf(uid)
     if (Date.now() - person.checkedAtMs > checkedMs) void this.load(uid)
@@ -103,7 +103,7 @@ export class People {
     return [...this.#known].flatMap(([uid, { profile }]) => (profile.peek() ? uid : []))
   }
 
-  /** Loads the profile with this handle, if there is one. Rejects if that is unknown. */
+  /** Loads the profile with this handle, if there is one. Rejects if the lookup fails. */
   async find(handle: string): Promise<void> {
     try {
       this.learn(await this.directory.resolve(handle, { timeoutMs: retryMs }))
@@ -112,7 +112,9 @@ export class People {
     }
   }
 
-  /** A guest cannot search the directory, and searches the members of their own groups instead. */
+  /**
+   * Searches the members of the user's groups. Used for guests, who cannot search the directory.
+   */
   async searchGroups(text: string): Promise<Profile[]> {
     const { searchMembers } = await import('./member-search.ts')
     return await searchMembers(
@@ -132,7 +134,7 @@ export class People {
     return person.pictureUrl.value
   }
 
-  /** After a failure, the next connection tries again. */
+  /** Loads the user's own profile. A failure is retried on the next connection. */
   async loadOwn(): Promise<OwnProfile> {
     return this.setOwn(await this.directory.own())
   }
@@ -156,7 +158,7 @@ export class People {
     this.setOwn(await this.directory.update(change))
   }
 
-  /** Never rejects. After a failure it is retried in the background. */
+  /** Loads a profile. Never rejects, and retries failures in the background. */
   async load(uid: string): Promise<void> {
     if (this.#isStopped) return
     const person = this.#personOf(uid)
@@ -176,7 +178,7 @@ export class People {
     }
   }
 
-  /** A user who writes has joined, even if a cached profile says otherwise. */
+  /** Marks a message's sender as having joined, even if the cached profile says otherwise. */
   noteWriter(uid: string): void {
     const profile = Object.assign(this.#personOf(uid), { hasWritten: true }).profile.peek()
     if (profile) this.learn(profile)
@@ -262,12 +264,12 @@ export class People {
       URL.revokeObjectURL(person.pictureUrl.peek() ?? '')
       person.pictureUrl.value = picture && URL.createObjectURL(picture)
     } catch {
-      // It is requested again when it is shown after this time.
+      // Allow the picture to be requested again after this delay.
       setTimeout(() => Object.assign(person, { pictureId: '' }), checkedMs)
     }
   }
 
-  /** Keeps the users who were shown first: those at the top of the list. */
+  /** Schedules saving the profiles that were shown first, which are at the top of the list. */
   #saveSoon(): void {
     if (this.#isStopped) return
     this.#saving ??= setTimeout(() => {

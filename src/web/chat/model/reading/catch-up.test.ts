@@ -19,7 +19,7 @@ const thread = (session: string, root: number, mentions = 0) =>
     broadcastMentions: 0
   }) as FollowedThread
 
-/** A user who never finishes reading a conversation. */
+/** Simulates a user who never finishes reading a conversation. */
 function flowOver(conversations: Conversation[], threads: FollowedThread[] = []) {
   const listed = signal(conversations)
   const open = signal<string | undefined>(undefined)

@@ -25,7 +25,7 @@ export interface Stop {
   readonly kind: Kind
   readonly conversation: Conversation
   readonly place: Destination
-  /** The time of the newest message of the place. */
+  /** The time of the newest message in this conversation or thread. */
   readonly atMs: number
 }
 
@@ -37,7 +37,7 @@ function kindOf(conversation: Conversation): Kind | undefined {
   return unreadMentions > 0 && notify !== 'nothing' ? 'mention' : 'rest'
 }
 
-/** All unread places, except requests: the user has not agreed to read those. */
+/** Lists all unread places, except message requests, which the user has not accepted. */
 export function stopsOf(
   conversations: readonly Conversation[],
   threads: readonly FollowedThread[]
@@ -74,7 +74,7 @@ export class CatchUp {
     const last = this.#trail.value.at(-1)
     return last !== undefined && last.key === this.#openKey()
   })
-  /** Why the last step has stopped at its place. */
+  /** Why the last step chose its destination. */
   readonly reason = computed(() => this.#trail.value.at(-1)?.kind)
   /** The destination of `next`. */
   readonly upcoming = computed(() => {
@@ -84,7 +84,7 @@ export class CatchUp {
   readonly #readStops: () => Stop[]
   readonly #openKey: () => string | undefined
   readonly #trail = signal<readonly Stop[]>([])
-  /** The places of this round, with the times of their newest messages at the visit. */
+  /** The places visited in this round, each with its newest message's time at that visit. */
   readonly #visited = signal<ReadonlyMap<string, number>>(new Map())
 
   constructor(readStops: () => Stop[], openKey: () => string | undefined) {
@@ -92,7 +92,7 @@ export class CatchUp {
     this.#openKey = openKey
   }
 
-  /** The place to open; undefined if no other one is unread. */
+  /** Returns the next place to open, or undefined if nothing else is unread. */
   next(): Stop | undefined {
     const stop = this.upcoming.peek()
     if (stop === undefined) return undefined
@@ -109,7 +109,7 @@ export class CatchUp {
     const trail = this.isActive.peek() ? this.#trail.peek().slice(0, -1) : []
     const stop = trail.at(-1) ?? this.others.peek().at(-1)
     if (stop === undefined) return undefined
-    // The next step returns to the place that the user leaves.
+    // Mark the current place as unvisited, so that the next step returns to it.
     const left = this.#openKey()
     this.#visited.value = new Map([...this.#visited.peek()].filter(([key]) => key !== left))
     this.#trail.value = trail.length > 0 ? trail : [stop]

@@ -1,7 +1,7 @@
 import type { BasicClient, Message } from '@ringset/sdk/client'
 import type { OpenConversation } from '../open-conversation.ts'
 
-/** The list of mentions covers all conversations, so the search reads only its newest pages. */
+/** The maximum pages searched, since the list of mentions covers all conversations. */
 const pagesMax = 10
 
 /**

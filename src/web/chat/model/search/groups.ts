@@ -3,7 +3,7 @@ import { type BasicClient, type OpenGroup, Team } from '@ringset/sdk/client'
 import { bestMatches } from '../../text/completion.ts'
 import type { ConversationList } from '../conversation-list.ts'
 
-/** The list of open groups is read again if a search needs it after this time. */
+/** How long the list of open groups is cached for searches. */
 const keptMs = 30_000
 /** The debounce delay for requests. */
 const pauseMs = 150
@@ -24,7 +24,7 @@ export class Groups {
   readonly #team: Team
   readonly #list: ConversationList
   readonly #open = signal<ReadonlyMap<string, NamedGroup>>(new Map())
-  /** The entry point also finds a group by its description. */
+  /** The entry point's last search results, which include matches on the description. */
   readonly #found = signal({ text: '', groups: [] as readonly NamedGroup[] })
   /** Kept as a string, so that a new message does not re-render the others. */
   readonly #names = computed(() =>
@@ -59,7 +59,7 @@ export class Groups {
     return JSON.parse(this.#names.value)
   }
 
-  /** The best match first. `find` adds those that the page does not know yet. */
+  /** Returns the known matching groups, best match first. Call `find` to fetch more. */
   matching(text: string): NamedGroup[] {
     const found = this.#found.value
     const matches = [
@@ -99,7 +99,7 @@ export class Groups {
     const page = await this.#team.groups(text, undefined, { timeoutMs }).catch(() => undefined)
     if (text !== this.#text) return
     const groups = page?.groups ?? []
-    // A group that the last list lacks is new, and a search must include it.
+    // If a result is missing from the cached list, expire the list so searches include it.
     if (groups.some(({ name, isMember }) => !isMember && !this.#open.peek().has(name)))
       this.#readAtMs = 0
     batch(() => {

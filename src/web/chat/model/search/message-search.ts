@@ -10,9 +10,9 @@ import { dayStartMs, parseQuery, unknownOperatorIn } from './query.ts'
 
 interface SearchState {
   readonly words: string
-  /** The newest first. */
+  /** The results, newest first. */
   readonly messages: readonly Message[]
-  /** Where older results begin; undefined if there are none. */
+  /** The cursor for older results, or undefined if there are none. */
   readonly next?: string | undefined
   readonly isPartial?: boolean
   /** Whether the query is empty: it has no words, sender or file filter. */
@@ -76,7 +76,7 @@ export class MessageSearch {
       }),
       error => ({ ...before, failure: explanation(error) })
     )
-    // Otherwise another search has begun.
+    // Discard the result if another search has started.
     if (this.state.peek() === loading) this.state.value = result
   }
 }
@@ -121,7 +121,7 @@ async function sessionNamed(chat: Chat, typed: string): Promise<string> {
     groups.find(({ name }) => [wanted, folded(prefix) + wanted].includes(folded(name))) ??
     groups.find(({ title }) => folded(title) === wanted)
   if (group) return groupSession(group.name)
-  // The conversation list may not be fully loaded.
+  // Ask the cluster too, because the conversation list may not be fully loaded.
   const name = typed.replace(/^#/, '')
   const info =
     typed[0] !== '@' &&
@@ -144,7 +144,7 @@ export function excerptOf(text: string, words: string): string[] {
     word =>
       folded(word) !== word.toLowerCase() && typed.some(one => folded(word).startsWith(folded(one)))
   )
-  // The last one matches nothing.
+  // The final pattern, `(?!)`, never matches.
   const terms = [
     ...new Set([...withAccents, ...typed, ...typed.map(folded).flatMap(wordsOf)]),
     '(?!)'

@@ -1,10 +1,10 @@
 type Operator = 'from' | 'in' | 'before' | 'after' | 'on' | 'has'
 
-/** Chinese keyboards type a full-width colon. */
+/** Matches a search operator, including with the full-width colon that Chinese keyboards type. */
 const operator =
   /(?<!\S)(?:(from|in|before|after|on)[:：](?:[@#]?"[^"]*"|\s(?=[@#])\S+|\S+)|(has)[:：]files?(?!\S))/gi
 
-/** A search as it is typed: `budget from:@tom in:#design`. The last value of an operator wins. */
+/** Parses a query such as `budget from:@tom in:#design`. The last value of an operator wins. */
 export function parseQuery(text: string): { words: string } & Partial<Record<Operator, string>> {
   const values = [...text.matchAll(operator)].map(([all, name = 'has']) => [
     name.toLowerCase(),
@@ -30,7 +30,7 @@ export const unknownOperatorIn = (words: string): string | undefined =>
 
 export const hasOperators = (text: string): boolean => text.search(operator) >= 0
 
-/** The beginning of a day such as `2026-03-01` in the user's time zone, or of a later one. */
+/** Returns local midnight at the start of a day such as `2026-03-01`, plus `laterDays`. */
 export function dayStartMs(text: string, laterDays = 0): number | undefined {
   const day = new Date(`${text}T00:00`)
   if (day.toLocaleDateString('sv-SE') !== text || day.getFullYear() >= 5000) return undefined

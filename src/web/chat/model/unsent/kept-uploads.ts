@@ -3,7 +3,7 @@ import type { Attachment, Content, MediaDetails } from '@ringset/sdk/client'
 import { type DraftStore, type FileStore, storedJson } from '../draft.ts'
 import { Upload, type Uploads, type WaitingMessage } from '../files/uploads.ts'
 
-/** A larger file survives a reload only if its upload has finished. */
+/** The largest file that is persisted. Larger files survive a reload only once uploaded. */
 const keptFileBytes = 100 * 1024 * 1024
 const prefix = 'file '
 
@@ -47,7 +47,7 @@ export function keepUploads(uploads: Uploads, store: DraftStore): () => void {
     }
     written = kept
   })
-  // Each tab that is opened meanwhile also loads the message. The first one to finish sends it.
+  // Tabs opened in the meantime also load the message. The first tab to finish sends it.
   uploads.isSentElsewhere = ({ uploads: [first] }) => store.draftOf(prefix + first!.id) === ''
   const keys = store.sessions().filter(key => key.startsWith(prefix))
   void Promise.all(keys.map(key => read(store, key))).then(found => {
@@ -83,7 +83,7 @@ function withFiles<T>(
       const files = await store.openFiles?.()
       return files && (await use(files))
     })
-    // The storage is full, or the page was loaded over plain HTTP.
+    // This fails if the storage is full, or if the page was loaded over plain HTTP.
     .catch(() => undefined)
   lastOperation = result
   return result

@@ -23,14 +23,12 @@ type NewItem = Pick<Scheduled, 'kind' | 'session' | 'content' | 'about' | 'atMs'
 export interface LaterItem extends Scheduled {
   /** Set while the item is in the outbox: its key in the store, and its idempotency key. */
   readonly key?: string
-  /**
-   * The user has deleted it from the outbox, but the cluster may have it and has not been told yet.
-   */
+  /** Set if the user deleted the outbox item, but the cluster may still have to cancel it. */
   readonly isDeleted?: boolean
 }
 
 export class Later {
-  /** The items that the cluster has not confirmed, including those that it has refused. */
+  /** The items that the cluster has not acknowledged, including those that it has refused. */
   readonly outbox = signal<readonly LaterItem[]>([])
   /** All items, the earliest first. */
   readonly items = computed((): LaterItem[] => {
@@ -88,7 +86,7 @@ export class Later {
     })
   }
 
-  /** Rejects like `Schedule.change`. */
+  /** Changes an item's time or content. Rejects with the errors of `Schedule.change`. */
   async change(item: LaterItem, atMs: number, content = item.content): Promise<void> {
     if (item.key) {
       await this.#inTurn(() => this.#withdraw(item)).finally(() => this.refresh())
@@ -100,7 +98,7 @@ export class Later {
     await this.#schedule.change(item.id, change).finally(() => this.refresh())
   }
 
-  /** Rejects like `Schedule.cancel`. For an item in the outbox, it needs no connection. */
+  /** Cancels an item. Rejects like `Schedule.cancel`. Outbox items can be cancelled offline. */
   async cancel(item: LaterItem): Promise<void> {
     try {
       if (item.key) this.#save(item.key, { ...item, isDeleted: true })
@@ -115,7 +113,7 @@ export class Later {
     clearTimeout(this.#retry)
   }
 
-  /** The cluster may also have an item that is in the outbox. */
+  /** Cancels an item in the cluster, which may have it even if it is still in the outbox. */
   async #withdraw({ id, key }: LaterItem): Promise<void> {
     await this.#schedule.cancel(id).catch((error: RingsetError) => {
       if (error.code !== 'SCHEDULED_NOT_FOUND') throw error
@@ -161,13 +159,13 @@ export class Later {
   }
 
   #save(key: string, item: LaterItem | undefined): void {
-    // A sign-out has deleted the store.
+    // Do not write after a sign-out, which deletes the store.
     if (this.#isStopped) return
     this.#store.saveDraft(key, item ? JSON.stringify(item) : '')
     this.#readOutbox()
   }
 
-  /** The store is shared with the user's other tabs. */
+  /** Reloads the outbox from the store, which the user's other tabs also write. */
   #readOutbox(): readonly LaterItem[] {
     const keys = this.#store.sessions().filter(key => key.startsWith(keyPrefix))
     this.outbox.value = keys.flatMap(key => JSON.parse(this.#store.draftOf(key) || '[]'))

@@ -67,7 +67,7 @@ export class KeptSubject {
           item => {
             if (this.current.peek() === subject) this.current.value = { ...subject, item }
           },
-          // The next connection tries again.
+          // A failure is retried on the next connection.
           () => {}
         )
       })

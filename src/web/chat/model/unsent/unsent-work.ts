@@ -9,25 +9,25 @@ export interface UnsentBadge {
   readonly text: string
 }
 
-/** A draft or an edit in progress, and its place. */
+/** Matches the store key of a draft or a pending edit, capturing the msgid and the place. */
 const textKey = /^(?:edit (\d+) )?((?:p2p|group)\/.+)$/s
 
 export const editKey = (place: string, msgid: number): string => `edit ${msgid} ${place}`
 
 /** Stores the drafts, and tracks all places that have a draft, files or a refused message. */
 export class UnsentWork implements DraftStore {
-  /** Keyed by the key of the place. */
+  /** The badges, keyed by `placeKey`. */
   readonly marks: ReadonlySignal<ReadonlyMap<string, UnsentBadge>>
   /** The keys of the places that the page shows. */
   readonly shown = signal<readonly string[]>([])
-  /** The places of the refused messages that the user has not seen since the page was loaded. */
+  /** The places with refused messages that the user has not seen since the page loaded. */
   readonly unseenFailures = computed(() =>
     this.#failed.value.filter(message => !this.#seen.value.has(message.atMs)).map(placeOf)
   )
   readonly #store: DraftStore
   readonly #texts = signal<ReadonlyMap<string, string>>(new Map())
   readonly #failed = signal<readonly OutgoingMessage[]>([])
-  /** Keyed by message timestamp, which is unique. */
+  /** The failed messages that the user has seen, identified by their unique timestamps. */
   readonly #seen = signal<ReadonlySet<number>>(new Set())
   /** The keys of the edits that are waiting for the cluster. */
   readonly #submitted = signal<readonly string[]>([])
@@ -84,7 +84,7 @@ export class UnsentWork implements DraftStore {
   show(place: string): () => void {
     this.shown.value = [...this.shown.peek(), place]
     this.#noteSeen()
-    // Another tab may have changed them.
+    // Reread the drafts, because another tab may have changed them.
     this.#readTexts()
     return () => {
       const shown = this.shown.peek()
@@ -101,7 +101,7 @@ export class UnsentWork implements DraftStore {
     return undefined
   }
 
-  /** The text of the edit stays until `send` has resolved with true. */
+  /** Submits an edit, and keeps its text until `send` resolves with true. */
   async submitEdit(key: string, send: () => Promise<boolean>): Promise<void> {
     const text = this.draftOf(key)
     this.#submitted.value = [...this.#submitted.peek(), key]

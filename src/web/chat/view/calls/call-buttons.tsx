@@ -15,7 +15,7 @@ import type { CallIntent } from './call-model.ts'
 /** Passes intents to the lazily loaded call code. Undefined until it is needed. */
 const wishes = signal<readonly CallIntent[] | undefined>(undefined)
 const isInCall = signal(false)
-/** Much longer than a call rings, because the device's clock may be wrong. */
+/** How long a call counts as recent. It far exceeds the ring time, to allow for a wrong clock. */
 const recentMs = 300_000
 const CallScreens = lazy(async () => (await import('./call-screens.tsx')).CallScreens)
 
@@ -23,7 +23,7 @@ function intent(other: CallIntent): void {
   wishes.value = [...(wishes.peek() ?? []), other]
 }
 
-/** Also starts the call ringing. Undefined if the request fails. */
+/** Fetches a call's status, and starts ringing if needed. Returns undefined on failure. */
 async function statusOf({ client }: Chat, place: string): Promise<CallStatus | undefined> {
   const status = await client
     .request<CallStatus>('GET', 'calls', { query: { place } })
@@ -42,7 +42,7 @@ export function CallLayer({ chat }: { readonly chat: Chat }) {
       wishes.value = undefined
     }
   }, [chat])
-  // After a reload, the invitation is not delivered again.
+  // Check for ringing calls, because an invitation is not redelivered after a reload.
   const isLoaded = chat.conversations.loaded.value
   useEffect(() => {
     for (const { session, latest, group } of chat.conversations.items.peek()) {
@@ -59,7 +59,7 @@ export function CallLayer({ chat }: { readonly chat: Chat }) {
 interface ButtonProps {
   readonly chat: Chat
   readonly place: string
-  /** Changes when a call may have begun or ended there. */
+  /** A value that changes whenever a call may have started or ended in this place. */
   readonly news?: unknown
 }
 
@@ -81,7 +81,7 @@ export function CallButtons({ chat, place, news }: ButtonProps) {
       isCurrent = false
     }
   }, [news, isJoined, isConnected])
-  // Any of these buttons would end the current call.
+  // Hide the buttons during a call, because any of them would end it.
   if (isJoined) return null
   const isRoom = place.startsWith('room/')
   if (call?.state === 'active' && call.kind !== 'phone') {

@@ -19,14 +19,14 @@ function report({ notices }: Chat, change: Promise<void>): void {
   )
 }
 
-/** Microphone, camera, screen, and the choice of devices. */
+/** The controls for the microphone, camera, screen sharing and device selection. */
 export function CallControls(props: ControlProps) {
   const texts = callTexts()
   const { media, info } = props.call
   const [showsDevices, setShowsDevices] = useState(false)
   const toggle = (source: 'camera' | 'screen') => () => {
     const change = media.setVideo(media.video === source ? 'off' : source).catch(error => {
-      // Chromium reports a refusal by the operating system under the same name.
+      // Chromium uses the same error name when the operating system denies access.
       const isCancelled =
         source === 'screen' && error.name === 'NotAllowedError' && !/system/.test(error.message)
       if (!isCancelled) throw error

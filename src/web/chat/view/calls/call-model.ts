@@ -14,7 +14,7 @@ export interface CallIntent {
   readonly call?: CallInfo | undefined
 }
 
-/** The calls of a tab. It takes part in one at a time. */
+/** Manages a tab's calls. A tab takes part in only one call at a time. */
 export class CallModel {
   readonly calls: Calls
   readonly ringing = signal<readonly CallInfo[]>([])
@@ -60,7 +60,7 @@ export class CallModel {
     this.show(this.calls.start(this.#ownSession, { number: number.replace(/[^+\d]/g, '') }))
   }
 
-  /** Hangs up the previous call. */
+  /** Makes a call the current call, and hangs up the previous one. */
   show(call: Call | undefined): void {
     void this.current.peek()?.hangUp()
     this.current.value = call

@@ -40,7 +40,7 @@ export function CallPanel({ chat, call, onClose }: PanelProps) {
   }, [isOver])
   const waits = state === 'ringing' && !participants.some(participant => participant.isConnected)
   useEffect(() => (waits ? repeatTones([425], 1) : undefined), [waits])
-  // The button that started the call is gone.
+  // Focus the panel, because the button that started the call has disappeared.
   const panel = useRef<HTMLElement>(null)
   useEffect(() => panel.current!.focus(), [])
   const isPhone = info?.kind === 'phone'
@@ -112,7 +112,7 @@ export function CallPanel({ chat, call, onClose }: PanelProps) {
   )
 }
 
-/** The number of columns that gives the largest 4:3 tiles. The panel renders often enough. */
+/** The number of columns that gives the largest 4:3 tiles. Frequent renders keep it current. */
 function columnsFor(tiles: number, grid: HTMLElement | null): number {
   const { clientWidth = 1, clientHeight = 1 } = grid ?? {}
   const widthWith = (columns: number): number =>
@@ -166,7 +166,8 @@ function Tile({ member, name, speaker }: TileProps) {
     )
   useEffect(() => {
     picture.current!.srcObject = stream
-    // A video element plays no sound before its first frame, which a voice call never has.
+    // Play audio separately, because a video element is silent until its first frame, and a voice
+    // call has no frames.
     if (sound.current) sound.current.srcObject = stream && new MediaStream(stream.getAudioTracks())
     void play()
   }, [stream, isConnected, video])

@@ -19,7 +19,7 @@ interface ScreenProps {
   readonly isInCall: Signal<boolean>
 }
 
-/** The call of this tab, and the incoming ones. */
+/** Shows this tab's current call and any incoming calls. */
 export function CallScreens({ chat, wishes, isInCall }: ScreenProps) {
   const [model] = useState(() => new CallModel(chat))
   useEffect(() => () => model.stop(), [])
@@ -61,7 +61,7 @@ function Cards({ children }: { readonly children: ComponentChildren }) {
     const dialog = ref.current!
     dialog.open = false
     dialog.showModal()
-    // Otherwise the next typed space would press a button.
+    // Focus the dialog itself, or the next space typed would press a button.
     dialog.focus()
     return () => dialog.close()
   }, [])

@@ -28,7 +28,7 @@ interface ComposerProps {
   readonly draft: Draft
   readonly limitBytes: number
   readonly onSend: () => unknown
-  /** Asks for the time at which the draft is sent. */
+  /** Prompts for a time at which to send the draft. */
   readonly onSendLater?: (() => void) | undefined
   /** Whether an existing message is being edited. Such a text is never a command. */
   readonly isEdit?: boolean
@@ -36,7 +36,7 @@ interface ComposerProps {
   readonly names?: readonly string[] | undefined
   /** The open conversation, which is searched for more members in a large group. */
   readonly open?: OpenConversation
-  /** The user may mention all members. */
+  /** Whether the user may mention all members. */
   readonly offersAll?: boolean
   /** The conversation whose bots offer commands. */
   readonly session?: string
@@ -45,7 +45,7 @@ interface ComposerProps {
   readonly onInput?: () => void
   /** Receives the key events that the composer does not handle. */
   readonly onKeyDown?: (event: KeyboardEvent) => void
-  /** A message with files needs no text. */
+  /** Whether files are attached, in which case the text may be empty. */
   readonly hasFiles?: boolean
   /** Whether sending is blocked for now. The text stays in the field. */
   readonly mustWait?: boolean
@@ -141,7 +141,7 @@ function useCommandCheck(props: ComposerProps): (send: () => unknown) => void {
   }
 }
 
-/** On touch screens and in a code block, the Enter key begins a new line. */
+/** Whether a key sends the message. Enter adds a line on touch screens and in code blocks. */
 function sendsOn(event: KeyboardEvent, { value, selectionStart }: HTMLTextAreaElement): boolean {
   if (event.key !== 'Enter' || event.shiftKey || !hasKeyboard.matches) return false
   return event.ctrlKey || event.metaKey || !endsInCodeBlock(value.slice(0, selectionStart))
@@ -161,7 +161,7 @@ function useField(draft: Draft, subject: object | undefined) {
   const field = useRef<HTMLTextAreaElement>(null)
   useLayoutEffect(() => {
     const { current } = field
-    // Assigning the value would interrupt IME composition.
+    // Assign only if the text differs, because assigning interrupts IME composition.
     if (current!.value !== draft.text) current!.value = draft.text
     current!.style.height = 'auto'
     current!.style.height = `${current!.scrollHeight}px`
@@ -195,7 +195,7 @@ function TooLong({
 /** An autocomplete suggestion: the text to insert, and its user or bot. */
 interface Choice {
   readonly text: string
-  /** Empty unless it names a user or a bot. */
+  /** The uid of the suggested user or bot. Empty for other suggestions. */
   readonly uid: string
   /** Absent for users. */
   readonly description?: string
@@ -224,7 +224,7 @@ function choicesOfAll(typed: string): Choice[] {
   return name ? [{ uid: '', text: `@${name}`, description: t.composer.notifiesAll }] : []
 }
 
-/** The emoji after a colon, or the groups after a `#`. */
+/** Suggests emoji after a colon, and groups after a `#`. */
 function useSigns({ chat, draft }: ComposerProps, caret: number) {
   const emoji = shortcodeAt(draft.text, caret)
   const group = groupNameAt(draft.text, caret)
@@ -279,7 +279,7 @@ function ChoiceLabel({ text, uid, description }: Choice) {
 function useCompletion(props: ComposerProps, insert: (text: string, start: number) => void) {
   const { chat, names = [] } = props
   const { text } = props.draft
-  /** The position after the last input; 0 while the list is closed. */
+  /** The caret position after the last input; 0 while the list is closed. */
   const caret = useSignal(0)
   const selected = useSignal(0)
   const typing = completionAt(text, caret.value)

@@ -40,7 +40,7 @@ const OutsiderNote = lazy(async () => (await import('./outsider-note.tsx')).Outs
 /** A page served over plain HTTP cannot access the microphone. */
 const canRecord = 'MediaRecorder' in window && 'mediaDevices' in navigator
 
-/** The longest delay of a timer. */
+/** The longest delay that `setTimeout` supports. */
 const maxDelayMs = 2 ** 31 - 1
 
 /** The composer, or the reason why the user cannot write. */
@@ -163,7 +163,7 @@ function onComposerKey(event: KeyboardEvent, { chat, open }: ConversationProps):
   const subject = open.subject.peek()
   if (event.key === 'Escape' && subject) {
     event.preventDefault()
-    // The same key closes lists and threads.
+    // Confirm before discarding changes, because Escape also closes lists and threads.
     const isChanged = subject.action === 'edit' && draft.text !== subject.item.text
     if (isChanged) confirmAction(t.composer.discardQuestion, () => open.endSubject())
     else open.endSubject()

@@ -131,7 +131,7 @@ interface HeaderProps {
   readonly isTyping?: boolean
   /** Replaces the button that returns to the list. */
   readonly back?: ComponentChildren
-  /** Buttons. */
+  /** The header's buttons. */
   readonly children: ComponentChildren
 }
 

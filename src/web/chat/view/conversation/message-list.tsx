@@ -20,7 +20,7 @@ import { showDates } from './conversation-menu.tsx'
 import type { ConversationProps } from './conversation-props.ts'
 import { useScrolling } from './use-scrolling.ts'
 
-/** The errors that the footer explains. */
+/** The errors that the footer already explains. */
 const refusals = new Set(['NOT_MEMBER', 'GROUP_CLOSED', 'GROUP_NOT_FOUND', 'GROUP_DISSOLVED'])
 
 const isOwn = (row: Row): row is MessageRow => row.kind === 'message' && row.item.own

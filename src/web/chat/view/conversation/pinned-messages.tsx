@@ -10,7 +10,7 @@ import { Dialog, showOverlay, useOverlay } from '../overlays/overlay.tsx'
 import type { ConversationProps } from './conversation-props.ts'
 import './pinned-messages.css'
 
-/** The newest first. */
+/** Returns the pinned messages, newest first. */
 function pinnedOf({ chat, open }: ConversationProps): MessageItem[] {
   const blocked = chat.contacts.blocked.value
   return open.snapshot.value.pinned.filter(({ from }) => !blocked.has(from)).reverse()

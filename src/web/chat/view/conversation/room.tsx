@@ -25,7 +25,7 @@ export function RoomView({ chat, open }: { readonly chat: Chat; readonly open: O
   const announcement = open.items.value.findLast(
     item => item.kind === 'message' && item.text === streamAnnouncement
   )
-  // Any user can write that text, so it causes at most one request in five seconds.
+  // Any user can post the announcement, so limit it to one request every five seconds.
   const news = announcement && Math.floor(announcement.atMs / 5_000)
   const leave = (): void => {
     chat.leaveRoom(open)

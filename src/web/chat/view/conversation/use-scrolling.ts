@@ -9,7 +9,7 @@ import type { ConversationProps } from './conversation-props.ts'
 /** More messages are loaded when the top or the bottom is this close. */
 const loadDistancePx = 800
 const atEndPx = 40
-/** The sticky date gives way to a separator that is this near the top. */
+/** The sticky date is hidden when a date separator is this close to the top. */
 const stickyDatePx = 48
 /** While the user scrolls, visible messages are marked as read at this interval. */
 const markIntervalMs = 500
@@ -24,11 +24,11 @@ export function useScrolling({ chat, open }: ConversationProps, rows: readonly R
   const { live } = open
   const { loaded, loading, hasNewer, isStored } = open.snapshot.value
   const scroller = useRef<HTMLElement>(null)
-  /** The newest message of the conversation is visible. */
+  /** Whether the conversation's newest message is visible. */
   const atEnd = useSignal(true)
   /** False until the view has scrolled to its initial position. */
   const isPlaced = useSignal(false)
-  /** The user has sent a message, and the view has stayed at unread messages above it. */
+  /** Whether the user sent a message while the view stayed at earlier unread messages. */
   const isReplyBelow = useSignal(false)
   const { noteVisible, markSoon } = useMarks(open, scroller, isPlaced, atEnd)
   const onScroll = (): void => {
@@ -54,9 +54,9 @@ export function useScrolling({ chat, open }: ConversationProps, rows: readonly R
   useLayoutEffect(() => handleKeys(scroller.current!), [])
   useKeptPosition({ chat, open }, scroller, () => isPlaced.peek() && !open.isSeeking, atEnd)
   const wasStored = useRef(false)
-  /** The newest visible message when the view was placed. */
+  /** The newest message that was visible at the initial scroll position. */
   const placedAt = useRef<HTMLElement | undefined>(undefined)
-  // Measured before the new rows are in the document. Safari has no scroll anchoring.
+  // Measure before the new rows are rendered, because Safari has no scroll anchoring.
   const anchor = useMemo(
     () => (atEnd.peek() || !scroller.current ? undefined : anchorOf(scroller.current)),
     [rows]
@@ -188,7 +188,10 @@ function useKeptPosition(
   }, [])
 }
 
-/** Scrolls to the message that a reply, a link or a position refers to. False if there is none. */
+/**
+ * Scrolls to the message that a reply, a link or a position refers to. Returns false if there is
+ * none.
+ */
 function showTarget(scroller: Element, { target }: OpenConversation): boolean {
   const { msgid, offsetPx } = target.peek() ?? {}
   target.value = undefined
@@ -217,7 +220,7 @@ function messageOf(scroller: Element, msgid: number | undefined): Element | null
   return msgid === undefined ? null : scroller.querySelector(`[data-msgid="${msgid}"]`)
 }
 
-/** Passes to CSS the date of the topmost messages, once its separator is out of view. */
+/** Exposes the topmost messages' date to CSS once its separator has scrolled out of view. */
 function showStickyDate(scroller: HTMLElement): void {
   const top = topPx(scroller)
   const nearest = messagesOf(scroller, '.separator.date').findLast(
@@ -236,7 +239,7 @@ function revealAbove(scroller: Element, element: Element | null): void {
 
 /**
  * A stored copy opens at the read cursor that the device has stored. If the cluster has a later
- * one, this moves on to the first unread message, unless the user has scrolled meanwhile.
+ * cursor, this moves on to the first unread message, unless the user has scrolled meanwhile.
  */
 function skipRead(scroller: HTMLElement, open: OpenConversation, placedAt?: HTMLElement): void {
   const visible = newestVisible(scroller)
@@ -246,7 +249,7 @@ function skipRead(scroller: HTMLElement, open: OpenConversation, placedAt?: HTML
   target?.scrollIntoView()
 }
 
-/** A visible message, which keeps its place when the rows change. */
+/** Picks a visible message as the scroll anchor, to hold in place when the rows change. */
 function anchorOf(scroller: HTMLElement) {
   const element = newestVisible(scroller)
   return element && { element, topPx: topPx(element) }

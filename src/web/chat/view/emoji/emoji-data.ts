@@ -4,7 +4,7 @@ import type { Language } from '../../language/language.ts'
 
 export interface Emoji {
   readonly emoji: string
-  /** Its name. */
+  /** The emoji's name. */
   readonly annotation: string
   readonly tags?: readonly string[]
   readonly group: number
@@ -15,10 +15,10 @@ export interface Emoji {
 
 const urls: Record<Language, string> = { en: englishUrl, zh: chineseUrl }
 const loaded = new Map<Language, readonly Emoji[]>()
-/** Skin tones and hair, which are only parts of emoji. */
+/** The group of skin tones and hair styles, which are components rather than complete emoji. */
 const componentGroup = 2
 
-/** The emoji that this device can show, in the order of Unicode. */
+/** Loads the emoji that this device can display, in Unicode order. */
 export async function loadEmoji(language: Language): Promise<readonly Emoji[]> {
   if (!loaded.has(language)) {
     const all: Emoji[] = await (await fetch(urls[language])).json()
@@ -56,7 +56,10 @@ export function findEmoji(all: readonly Emoji[], typed: string): Emoji[] {
     .sort((a, b) => rank(a) - rank(b))
 }
 
-/** A font draws supported emoji in colour, and unsupported ones in the text colour. */
+/**
+ * Detects the newest supported emoji version. A font draws supported emoji in colour, and
+ * unsupported ones in the text colour.
+ */
 function newestVersion(all: readonly Emoji[]): number {
   const context = new OffscreenCanvas(32, 32).getContext('2d', { willReadFrequently: true })
   if (!context) return Number.POSITIVE_INFINITY

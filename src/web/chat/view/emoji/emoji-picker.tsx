@@ -8,7 +8,7 @@ import { hasKeyboard } from '../page-state.ts'
 import { type Emoji, findEmoji, loadEmoji } from './emoji-data.ts'
 import './emoji-picker.css'
 
-/** The number of each group in the data, and its icon. */
+/** Each emoji group's number in the data file, and its icon. */
 const groups = {
   frequent: [-1, '🕘'],
   smileys: [0, '😀'],
@@ -122,7 +122,7 @@ export function EmojiPicker({ store, onPick }: PickerProps) {
 
 type Choice = Pick<Emoji, 'emoji'> & Partial<Emoji>
 
-/** The frequently used emoji do not need the data file. */
+/** Returns the emoji to display. The frequently used group works without the data file. */
 function emojiOf(
   all: readonly Emoji[] = [],
   typed: string,

@@ -2,13 +2,13 @@ import { signal } from '@preact/signals'
 import dataUrl from 'emoji-picker-element-data/en/iamcal/data.json?url'
 
 const retryMs = 30_000
-/** Does not match inside a time, an address or a name such as `std::vector::size`. */
+/** Matches shortcodes, except inside a time, an address or a name such as `std::vector::size`. */
 const shortcodeRun = /(?<![a-z\d:])(?::[a-z\d_+-]{1,60}:)+(?![a-z\d:])/gi
 
 const known = signal<ReadonlyMap<string, string>>(new Map())
 let triedAtMs = 0
 
-/** The emoji by their names in Slack. Loaded on first access. */
+/** Maps Slack shortcodes to emoji. Loaded on first access. */
 export function shortcodes(): ReadonlyMap<string, string> {
   if (known.peek().size === 0 && Date.now() - triedAtMs > retryMs) {
     triedAtMs = Date.now()
@@ -27,7 +27,7 @@ async function load(): Promise<void> {
   )
 }
 
-/** Replaces `:tada:` by its emoji. */
+/** Replaces shortcodes such as `:tada:` with their emoji. */
 export function withEmoji(text: string): string {
   return text.replace(shortcodeRun, run =>
     run.replace(/:([^:]+):/g, (code, name) => shortcodes().get(name) ?? code)

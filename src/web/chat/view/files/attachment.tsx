@@ -38,7 +38,7 @@ export function AttachmentContent(props: FileProps & { readonly visuals: readonl
   )
 }
 
-/** Loads when it comes into view. After a failure it tries again with the next connection. */
+/** A thumbnail that loads when scrolled into view, and retries on the next connection. */
 export function Thumbnail(props: FileProps) {
   const { chat, file } = props
   const box = useRef<HTMLSpanElement>(null)

@@ -7,7 +7,7 @@ import { IconButton } from '../icon-button.tsx'
 import { addressOf, download, type FileProps } from './file-address.ts'
 import { DownloadIcon, PauseIcon, PlayIcon } from './file-icons.tsx'
 
-/** Loads nothing until the user plays it. */
+/** An audio player that loads nothing until the user presses play. */
 export function AudioPlayer(props: FileProps) {
   const { chat, file } = props
   const audio = useRef<HTMLAudioElement>(null)

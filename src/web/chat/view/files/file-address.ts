@@ -17,7 +17,7 @@ export function download({ chat, session, file }: FileProps): Promise<boolean> {
   return chat.notices.attempt(async () => {
     const { url } = await filesOf(chat.client).address({ session }, file, { download: true })
     const link = Object.assign(document.createElement('a'), { href: url, download: '' })
-    // Browsers ignore `download` for another server, and an error would replace the page.
+    // Use a new tab: browsers ignore cross-origin `download`, and an error would replace the page.
     if (link.origin !== location.origin) link.target = '_blank'
     link.rel = 'noreferrer'
     link.click()

@@ -7,7 +7,7 @@ import { IconButton } from '../icon-button.tsx'
 import { DeleteIcon, SendIcon } from '../icons.tsx'
 import './composing.css'
 
-/** At this length a recording stops, and is kept unsent above the composer. */
+/** The maximum recording length. The recording then stops, and is attached without being sent. */
 const maxRecordingMs = 900_000
 const audioBitsPerSecond = 32_000
 const formats = ['audio/webm;codecs=opus', 'audio/mp4', 'audio/ogg;codecs=opus']
@@ -16,7 +16,10 @@ interface RecorderProps extends ConversationProps {
   readonly onEnd: () => void
 }
 
-/** Replaces the composer. If the user opens another conversation, the recording is kept unsent. */
+/**
+ * The voice recorder, shown in place of the composer. If the user opens another conversation, the
+ * recording is kept unsent.
+ */
 export function Recorder({ chat, open, onEnd }: RecorderProps) {
   const [elapsedMs, setElapsedMs] = useState<number>()
   const outcome = useRef<'keep' | 'send' | 'delete'>('keep')
@@ -64,7 +67,9 @@ export function Recorder({ chat, open, onEnd }: RecorderProps) {
   )
 }
 
-/** Records until `stop`, or until the microphone is lost. Undefined if there is no sound yet. */
+/**
+ * Records until `stop`, or until the microphone is lost. Returns undefined if nothing was recorded.
+ */
 async function record(stop: AbortSignal, onTime: (elapsedMs: number) => void) {
   const stream = await navigator.mediaDevices.getUserMedia({ audio: true })
   let timer: ReturnType<typeof setInterval> | undefined

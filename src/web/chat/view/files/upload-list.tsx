@@ -16,7 +16,7 @@ interface UploadListProps {
   readonly open: OpenConversation
 }
 
-/** Above the field: sent messages that wait for their files, then the files of the next message. */
+/** Lists the sent messages that are waiting for uploads, followed by the draft's attachments. */
 export function UploadList({ uploads, open }: UploadListProps) {
   const listOf = (files: readonly Upload[]) => (
     <ul aria-label={t.files.uploads}>

@@ -22,7 +22,7 @@ import { AddPeopleDialog, GroupSettingsDialog } from './group-forms.tsx'
 
 /** The number of members shown initially, and added each time the user asks for more. */
 const shownStep = 50
-/** Longer lists get a member search field. */
+/** Member lists longer than this get a search field. */
 const unsearchedMax = 10
 /** The maximum number of results that the directory returns for one search. */
 const searchedMax = 100
@@ -238,7 +238,7 @@ function InvitationLink({ chat: { notices }, group, info }: PartProps) {
   useEffect(() => {
     void notices.attempt(async () => {
       const { invitation } = await group.info()
-      // This response can arrive after the response to a change.
+      // Ignore this response if the invitation was changed in the meantime.
       if (!isChanged.current) code.value = invitation?.code
     })
   }, [])

@@ -10,7 +10,7 @@ import { FormDialog } from '../overlays/overlay.tsx'
 import { goTo } from '../page-state.ts'
 import { PeopleField, uidsIn } from './people-field.tsx'
 
-/** In an isolated tenant, the name of a group or room begins with its prefix. */
+/** Normalizes a group or room name. In an isolated tenant, it starts with the tenant prefix. */
 function placeName({ people }: Chat, typed: string): string {
   const name = typed.trim().normalize()
   const prefix = people.own.peek()?.namePrefix ?? ''

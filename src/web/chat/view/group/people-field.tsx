@@ -19,13 +19,13 @@ interface PeopleFieldProps {
   readonly required?: boolean
 }
 
-/** How the field names a user: `@handle`, or the uid. `@@` begins a uid with an `@`. */
+/** Formats a user for the field, as `@handle` or the uid. A uid's leading `@` is doubled. */
 function entryOf(uid: string): string {
   const profile = profileOf(uid)
   return profile ? `@${profile.handle}` : uid.replace(/^@/, '@@')
 }
 
-/** The users in the value of the field. Without an `@`, a uid takes precedence over a handle. */
+/** Resolves the field's value to uids. Without an `@`, a uid takes precedence over a handle. */
 export function uidsIn({ people }: Chat, value = ''): Promise<string[]> {
   const { directory, own } = people
   const uidOf = async (entry: string): Promise<string> => {

@@ -14,13 +14,13 @@ export function explainSchedule(error: unknown): never {
   throw text ? new PageError(text) : error
 }
 
-/** Why a scheduled message has failed. A later release may have stored the code. */
+/** Explains why a scheduled message failed. The code may come from a newer release. */
 export function failureText(code: string): string {
   if (code.startsWith('SCHEDULE_')) return ownText(code) ?? code
   return explanation(new RingsetError(code as ErrorCode, code))
 }
 
-/** The day and the time, in the zone of this device. */
+/** Formats a date and time in this device's time zone. */
 export function momentText(atMs: number): string {
   const isThisYear = new Date(atMs).getFullYear() === new Date().getFullYear()
   return new Date(atMs).toLocaleString(locale.value, {

@@ -38,7 +38,7 @@ interface TimeDialogProps {
   readonly title: string
   readonly action: string
   readonly kind: Scheduled['kind']
-  /** By default tomorrow morning. With null, the user has to choose a time. */
+  /** The initial time, by default tomorrow morning. If null, the user must choose a time. */
   readonly atMs?: number | null | undefined
   onSubmit(values: { atMs: number; text: string }): unknown
   readonly children?: ComponentChildren
@@ -53,7 +53,7 @@ function TimeDialog({ title, action, kind, atMs: givenMs, onSubmit, children }: 
   )
   const [value, setValue] = useState(givenMs === null ? '' : fieldValueOf(chosenMs))
   const submit = async ({ text = '' }: Record<string, string>): Promise<void> => {
-    // The field has no seconds, and is ambiguous in the hour in which clocks go back.
+    // Keep an unedited time: the field drops seconds, and is ambiguous when clocks go back.
     const atMs = value === fieldValueOf(chosenMs) ? chosenMs : new Date(value).getTime()
     if (!isSchedulable(atMs)) throw new PageError(texts.badTime)
     await onSubmit({ atMs, text })

@@ -18,8 +18,8 @@ const doubleClickMs = 500
 let pressedAtMs = Number.NEGATIVE_INFINITY
 
 /**
- * A row that is sent or deleted makes room for its neighbour, which the second half of a double
- * click would hit. Touch screens do not always count taps, so the time since *Send now* counts too.
+ * Ignores the second half of a double click, which would hit the row that replaces a sent or
+ * deleted row. Touch screens do not always count taps, so it also checks the time since *Send now*.
  */
 function ignoreRepeatedClick(event: MouseEvent): void {
   if (event.detail > 1 || event.timeStamp - pressedAtMs < doubleClickMs) event.stopPropagation()
@@ -44,7 +44,7 @@ export function LaterView({ chat }: { readonly chat: Chat }) {
   )
 }
 
-/** The scheduled messages of a conversation or thread, below its sent ones. */
+/** Shows a conversation's or thread's scheduled messages below the sent messages. */
 export function ScheduledMessages({
   chat,
   items

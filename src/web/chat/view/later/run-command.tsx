@@ -9,7 +9,7 @@ import { confirmAction, showOverlay } from '../overlays/overlay.tsx'
 import { isSchedulable } from './later-calls.ts'
 import { RemindDialog } from './later-dialogs.tsx'
 
-/** Chinese needs no space after the name. */
+/** Matches the reminder command. In Chinese, no space is needed after its name. */
 const remindPattern = /^\s*\/(?:remind(?![a-z])|提醒)/i
 
 interface Typed {
@@ -33,7 +33,7 @@ export async function runCommand(
   if (remindPattern.test(text)) return await remind(chat, draft, text)
   const name = slashCommandIn(text)
   const commands = name && session ? await commandsOf(chat, session).catch(() => undefined) : []
-  // The user may have changed the text meanwhile.
+  // Stop if the user changed the text in the meantime.
   if (text !== draft.message.peek()) return
   if (name === undefined || commands?.some(command => command.name === name)) send()
   else confirmAction(laterTexts().unknownCommand(name, commands !== undefined), () => void send())

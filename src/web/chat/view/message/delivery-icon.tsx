@@ -3,10 +3,7 @@ import { t } from '../../language/language.ts'
 
 type MessageState = MessageItem['state']
 
-/**
- * One ring: the cluster has the message. Two rings: the other user has received it. Filled: it was
- * read.
- */
+/** Shows one ring for a stored message, two rings once delivered, and filled rings once read. */
 export function DeliveryIcon({ state }: { readonly state: MessageState }) {
   const hasTwoRings = state === 'delivered' || state === 'read'
   return (

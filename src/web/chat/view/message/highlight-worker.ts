@@ -5,10 +5,10 @@ export interface Code {
   readonly text: string
 }
 
-/** A part of the code, and the classes of highlight.js for it. */
+/** A piece of code and its highlight.js classes. */
 export type Piece = readonly [text: string, classes: string]
 
-/** Code with more pieces is not highlighted. */
+/** Code with more pieces than this is not highlighted. */
 const maxPieces = 5_000
 
 const lowlight = createLowlight(common)

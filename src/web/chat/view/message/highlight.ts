@@ -2,14 +2,16 @@ import { trustedScriptUrl } from '../../installed/script-url.ts'
 import type { Code, Piece } from './highlight-worker.ts'
 import workerUrl from './highlight-worker.ts?worker&url'
 
-/** A grammar can be very slow on some input, so it runs in a worker that can be terminated. */
+/**
+ * The highlighting timeout. Grammars can be very slow on some input, so the worker is then killed.
+ */
 const highlightMs = 2_000
 const startMs = 60_000
 
 let worker: Worker | undefined
 let queue: Promise<unknown> = Promise.resolve()
 
-/** Empty if the code is not highlighted. */
+/** Highlights code. Resolves with an empty list if it is not highlighted. */
 export function highlight(code: Code, signal: AbortSignal): Promise<readonly Piece[]> {
   const result = queue.then(() => (signal.aborted ? [] : ask(code)))
   queue = result

@@ -14,7 +14,7 @@ export function LongText({ folded, children }: LongTextProps) {
   const text = useRef<HTMLDivElement>(null)
   const foldedTopPx = useRef(0)
   const topPx = (): number => text.current!.getBoundingClientRect().top
-  // The scroll position counts from the newest message, so the text has moved up.
+  // Scroll back, because the list is anchored at the bottom and expanding moved the text up.
   useLayoutEffect(() => {
     if (!isOpen.value) return
     text.current!.closest('.scroller')!.scrollBy({ top: topPx() - foldedTopPx.current })

@@ -24,7 +24,7 @@ const RemindDialog = lazyDialog(
 )
 const ReadByDialog = lazyDialog(async () => (await import('./message-dialogs.tsx')).ReadByDialog)
 
-/** @param open undefined in a room */
+/** @param open the open conversation, or undefined in a room */
 export function showMessageMenu(
   event: MouseEvent,
   chat: Chat,

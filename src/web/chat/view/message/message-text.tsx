@@ -31,7 +31,7 @@ import { LongText } from './long-text.tsx'
 
 type Shown = Pick<MessageItem, 'type' | 'text' | 'from' | 'recalled' | 'recalledBy' | 'content'>
 
-/** Why the page shows no text for a message. Undefined if it shows the text. */
+/** Returns the placeholder to show instead of a message's text, or undefined to show the text. */
 export function placeholderOf(message: Shown): string | undefined {
   const { type, text, from, recalled, recalledBy } = message
   if (recalled) {
@@ -46,7 +46,7 @@ export function placeholderOf(message: Shown): string | undefined {
   return hasText ? undefined : t.message.unknownType
 }
 
-/** The beginning of a message in one line. */
+/** Returns a one-line preview of a message. */
 export function previewOf(message: Shown): string {
   const { files = [], customType } = message.content
   if (customType === scheduleNotices.unsent) return t.later.unsent
@@ -85,7 +85,7 @@ export function MessageText({ text, mentions = [], mentionsAll, chat, isWhole }:
   if (isOnlyEmoji(emoji)) return <span class="large-emoji">{emoji}</span>
   loadNames(mentions)
   const byName = mentionNames(mentions)
-  // `@Ann Lee` mentions the handle `ann`, and is shown with one `Lee`.
+  // `@Ann Lee` mentions the handle `ann`. Match the full name, so `Lee` is not shown twice.
   for (const uid of mentions) if (!byName.has(nameOf(uid))) byName.set(nameOf(uid), uid)
   for (const name of mentionsAll ? namesOfAll : []) if (!byName.has(name)) byName.set(name, '')
   const groups = /(?<![\w/&])#\p{L}/u.test(text) ? chat.groups.linkable() : []
@@ -139,7 +139,7 @@ function blockNode(block: Block, context: Context): ComponentChildren {
     case 'quote':
       return <blockquote>{blockNodes(block.blocks, context)}</blockquote>
     case 'heading':
-      // The sender must not control the page's heading structure.
+      // Always use `h2`, so that the sender cannot control the page's heading structure.
       return <h2 data-level={block.level}>{spanNodes(block.spans, context)}</h2>
     case 'rule':
       return <hr />
@@ -168,7 +168,7 @@ function tableNode({ rows, aligns }: Extract<Block, { kind: 'table' }>, context:
   )
 }
 
-/** The parser splits text at every delimiter, even inside an emoji name. */
+/** Joins adjacent text spans, since the parser splits at delimiters even inside emoji names. */
 function joined(spans: readonly Span[]): Span[] {
   const all: Span[] = []
   for (const span of spans) {

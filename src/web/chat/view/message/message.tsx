@@ -39,13 +39,13 @@ interface MessageProps {
   readonly open: OpenConversation | undefined
   /** The user's newest message also shows its delivery state as text. */
   readonly isNewestOwn: boolean
-  /** The Tab key reaches the menu of the newest message, and arrow keys those of the others. */
+  /** Whether this is the newest message. Tab reaches its menu, and arrow keys reach the others. */
   readonly isNewest: boolean
 }
 
 /**
- * Re-renders a message only if it has changed: a conversation may show a thousand, and changes
- * several times for each new one.
+ * Re-renders a message only if it has changed: a conversation may show a thousand messages, and
+ * updates several times per new message.
  */
 export function Message(props: MessageProps) {
   const { row, open, isNewestOwn, isNewest } = props

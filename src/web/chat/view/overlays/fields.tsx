@@ -35,7 +35,7 @@ export function TextField({ label, hint, ...input }: TextFieldProps) {
 interface ChoiceFieldProps<T extends string> {
   readonly label: string
   readonly name: string
-  /** The text of each value. */
+  /** The label for each value. */
   readonly choices: Readonly<Record<T, string>>
   readonly value: NoInfer<T>
   readonly onChange?: (value: NoInfer<T>) => void

@@ -9,17 +9,17 @@ export interface MenuItem {
   readonly symbol?: string
   readonly isChecked?: boolean
   readonly isDangerous?: boolean
-  /** If it fails, the page shows the error. */
+  /** The item's action. If it fails, the page shows the error. */
   readonly run: () => unknown
 }
 
-/** Entries that are not items are left out, so that items can be conditional. */
+/** Falsy entries are ignored, so that items can be conditional. */
 export type MenuEntries = readonly (MenuItem | false | undefined)[]
 
 const marginPx = 8
 const steps: Record<string, number> = { ArrowUp: -1, ArrowLeft: -1, ArrowDown: 1, ArrowRight: 1 }
 
-/** Opens a menu at the button or the pointer of the event; on a phone, at the bottom. */
+/** Opens a menu at the event's button or pointer position, or at the bottom of a phone screen. */
 export function showMenu(event: MouseEvent, label: string, entries: MenuEntries): void {
   event.preventDefault()
   const button = event.currentTarget instanceof HTMLButtonElement ? event.currentTarget : undefined

@@ -21,7 +21,7 @@ const Overlay = createContext<{ chat: Chat; notices: Notices; close(): void } | 
   undefined
 )
 
-/** @param node renders a `Dialog` or a `Menu` */
+/** @param node an element that renders a `Dialog` or a `Menu` */
 export function showOverlay(node: VNode): void {
   overlays.value = [...overlays.peek(), { key: ++lastKey, node }]
 }
@@ -65,7 +65,7 @@ export function Overlays({ chat }: { readonly chat: Chat }) {
 export function useModal() {
   const { close } = useOverlay()
   const ref = useRef<HTMLDialogElement>(null)
-  /** A selection that is dragged out of a field also ends with a click on the backdrop. */
+  /** Track where the press began, since dragging a selection out also clicks the backdrop. */
   const pressed = useRef<EventTarget | null>(null)
   useLayoutEffect(() => {
     const dialog = ref.current!
@@ -74,7 +74,7 @@ export function useModal() {
   }, [])
   return {
     ref,
-    // A dialog that another one has replaced, such as a placeholder, leaves the overlay open.
+    // Keep the overlay open if this dialog, such as a placeholder, was replaced by another.
     onClose: ({ target }: Event) => (target as Element).isConnected && close(),
     onPointerDown: ({ target }: Event) => {
       pressed.current = target

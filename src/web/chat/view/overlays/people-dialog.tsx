@@ -13,7 +13,7 @@ interface Listed {
   readonly isPartial: boolean
 }
 
-/** The people of the directory, by name. Each opens a conversation. */
+/** Lists the people in the directory by name. Selecting a person opens a conversation. */
 export function PeopleDialog({ chat }: { readonly chat: Chat }) {
   const { notices, close } = useOverlay()
   const [listed, setListed] = useState<Listed>()
@@ -26,7 +26,7 @@ export function PeopleDialog({ chat }: { readonly chat: Chat }) {
       })
       for (const profile of profiles) chat.people.learn(profile)
       const all = [...(listed?.profiles ?? []), ...profiles].filter(({ uid }) => uid !== chat.uid)
-      // A person who is renamed can appear on two pages.
+      // Deduplicate, because a renamed person can appear on two pages.
       setListed({
         profiles: [...new Map(all.map(profile => [profile.uid, profile])).values()],
         next,
@@ -36,7 +36,7 @@ export function PeopleDialog({ chat }: { readonly chat: Chat }) {
     setLoading(false)
   }
   useEffect(() => void load(), [])
-  // The newest page first, because the number of watched users is limited.
+  // Watch the newest page first, because the number of watched users is limited.
   usePresence(chat, listed?.profiles.map(({ uid }) => uid).reverse() ?? [])
   const isComplete = listed !== undefined && listed.next === undefined
   const open = (event: Event, name: string): void => {

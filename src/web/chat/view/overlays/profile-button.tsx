@@ -36,14 +36,14 @@ export function ProfileButton({ uid, isSkipped, children }: ProfileButtonProps) 
 }
 
 interface PersonProps {
-  /** The uid. */
+  /** The user's uid. */
   readonly name: string
   readonly note?: string
-  /** Buttons. */
+  /** The buttons shown next to the user. */
   readonly children?: ComponentChildren
 }
 
-/** A user as an item of a list. */
+/** A list item that shows a user. */
 export function Person({ name, note, children }: PersonProps) {
   return (
     <li class="person">

@@ -1,7 +1,7 @@
 import { useEffect } from 'preact/hooks'
 import type { Chat } from '../../model/chat.ts'
 
-/** Watches these users too, while the component is shown. */
+/** Watches the presence of these users while the component is mounted. */
 export function usePresence({ shownPeople }: Chat, uids: readonly string[]): void {
   useEffect(() => {
     shownPeople.value = [uids, ...shownPeople.peek()]

@@ -9,7 +9,7 @@ import type { Chat } from '../../model/chat.ts'
 import { SwitchField } from '../overlays/fields.tsx'
 import './personal.css'
 
-/** @param index 0 for Monday, because 1 January 2024 was a Monday. */
+/** @param index the weekday, where 0 is Monday. 1 January 2024 was a Monday. */
 const dayName = (index: number): string =>
   new Date(2024, 0, 1 + index).toLocaleDateString(language.value, { weekday: 'short' })
 

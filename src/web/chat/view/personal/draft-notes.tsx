@@ -91,7 +91,7 @@ function UnreachedNote({ chat, open }: ConversationProps) {
   )
 }
 
-/** The message, unless it was deleted or changed meanwhile. */
+/** Finds the sent message, unless it has since been deleted or edited. */
 function itemOf({ snapshot }: OpenConversation, { text }: Unreached): MessageItem | undefined {
   return snapshot.value.items.findLast(
     (item): item is MessageItem => item.kind === 'message' && item.own && item.text === text
@@ -104,8 +104,8 @@ function wayToNotify(open: OpenConversation, unreached: Unreached) {
 }
 
 /**
- * A message sent before a member joined does not mention them, and they may not even be able to
- * read it. So it is sent again, and mentions only the added people.
+ * Adds the mentioned non-members, and resends the message mentioning only them. The original does
+ * not notify people who join later, and they may not even be able to read it.
  */
 async function addAndNotify(
   { client }: Chat,

@@ -39,7 +39,7 @@ export async function save(chat: Chat, session: string, msgid: number): Promise<
   chat.notices.inform(personalTexts().saved)
 }
 
-/** At least `count` rows, if there are that many. */
+/** Reads at least `count` rows, or all rows if there are fewer. */
 async function readRows(
   { chat: { client }, kind }: ListProps,
   count: number
@@ -157,7 +157,7 @@ export function placeTitle(chat: Chat, session: string): string {
   return place.kind === 'user' ? labelOf(place.name) : listed ? titleOf(listed) : place.name
 }
 
-/** A message as the user may read it now. */
+/** Shows a listed message with its current content, if the user may still read it. */
 export function ListedMessage({ chat, row, isOpen, onOpen }: RowProps) {
   const { session, msgid, followed } = row
   const texts = personalTexts()

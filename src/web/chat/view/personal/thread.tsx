@@ -29,7 +29,7 @@ export function ThreadView({ chat, open }: ConversationProps) {
     goTo(place)
     if (hasKeyboard.matches) document.querySelector<HTMLElement>('main .composer textarea')?.focus()
   }
-  // The composer handles the key first, to close its list or to cancel a reply.
+  // Let the composer handle the key first, to close its suggestions or cancel a reply.
   const onKeyDown = ({ key, defaultPrevented }: KeyboardEvent): void => {
     const isBusy = defaultPrevented || document.querySelector(':popover-open')
     if (key === 'Escape' && isBeside && !isBusy) close()

@@ -13,7 +13,7 @@ interface DateProps {
   readonly session: string
 }
 
-/** Opens a conversation at the first message of a day, or of the next day that has one. */
+/** Jumps to a conversation's first message on or after a chosen day. */
 export function DateDialog({ chat, session }: DateProps) {
   const texts = findTexts()
   const id = useId()

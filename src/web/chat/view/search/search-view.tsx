@@ -31,7 +31,7 @@ export function SearchView({ chat, words, range = {} }: SearchProps) {
   const [typed, setTyped] = useState('')
   const lacksSender = !filters.from && typed.trim() !== ''
   const field = useRef<HTMLInputElement>(null)
-  // Results from all senders would contradict the field.
+  // Show nothing if the typed sender is unknown, rather than results from all senders.
   const find = () =>
     void (lacksSender ? search.find('') : search.find(field.current?.value ?? words, filters))
   // Runs before the first paint, so that it cannot overwrite a search that the user started.

@@ -26,7 +26,7 @@ export function DeviceSettings({ account, chat }: SectionProps) {
   }, [])
   const signOut = async (id: number | 'others', { currentTarget }: Event): Promise<void> => {
     const section = (currentTarget as HTMLElement).closest<HTMLElement>('[tabindex]')
-    // The button disappears with its device.
+    // Move focus to the section, because the button disappears along with its device.
     if (await notices.attempt(() => own.signOut(id).then(load), t.accounts.signedOut)) {
       section?.focus()
     }

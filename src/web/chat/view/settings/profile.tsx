@@ -7,7 +7,7 @@ import { SwitchField, TextField } from '../overlays/fields.tsx'
 import type { SectionProps } from './section-props.ts'
 import './profile.css'
 
-/** Large enough to look sharp on 3x screens. */
+/** The picture size in pixels, large enough to look sharp on 3x screens. */
 const picturePixels = 192
 /** The entry point's size limit for pictures. */
 const pictureBytes = 32 * 1024

@@ -10,7 +10,7 @@ interface Section {
   readonly title: () => string
   readonly icon: FunctionComponent
   readonly Content: FunctionComponent<SectionProps>
-  /** Default: always. */
+  /** Whether to show the section. By default, it is always shown. */
   readonly isShown?: (props: SectionProps) => boolean
 }
 

@@ -22,7 +22,7 @@ interface ConversationItemProps {
   readonly conversation: Conversation
 }
 
-/** @param isLine one line, without the time and the last message */
+/** @param isLine if true, renders a single line without the time and the last message */
 export function ConversationItem({
   chat,
   conversation,

@@ -28,11 +28,14 @@ export function useSections(chat: Chat): boolean {
 }
 
 interface SectionsProps extends SectionProps {
-  /** The items of rooms and drafts. They come last, so that they do not shift the conversations. */
+  /**
+   * The list items for rooms and drafts. They come last, so that they do not shift the
+   * conversations.
+   */
   readonly others: readonly ComponentChildren[]
 }
 
-/** One line for each conversation. A collapsed section shows only the open one and unread ones. */
+/** Shows one line per conversation. Collapsed sections show only open and unread conversations. */
 export function Sections({ account, chat, others }: SectionsProps) {
   const open = chat.open.value
   const toggle = (name: SectionName): void => {

@@ -7,7 +7,9 @@ type View =
   | { readonly kind: 'later' }
   | { readonly kind: 'search'; readonly words: string; readonly range?: SearchRange }
 
-/** What the sidebar shows instead of the conversations. It stays while the user opens its items. */
+/**
+ * The view that replaces the conversation list. It stays visible while the user opens its items.
+ */
 export const sideView = signal<View | undefined>(undefined)
 
 export function showView(view: View): void {

@@ -182,10 +182,10 @@ function moveFocus(event: KeyboardEvent): void {
 
 function openFound({ finder }: Chat, place: Destination): void {
   finder.text = ''
-  // Do this immediately, because a new composer does not take focus from a non-empty field.
+  // Clear the field now, because a new composer does not take focus from a non-empty field.
   document.querySelector<HTMLInputElement>('.finder input')!.value = ''
   goTo(place)
-  // The place may be open already.
+  // Focus explicitly, because the conversation may already be open.
   if (hasKeyboard.matches) focusComposer()
 }
 
@@ -239,7 +239,7 @@ function showTeamMenu(event: MouseEvent, chat: Chat): void {
   ])
 }
 
-/** One field finds conversations and starts new ones. */
+/** The search field, which both finds conversations and starts new ones. */
 function FinderField({ chat, isHidden }: { readonly chat: Chat; readonly isHidden: boolean }) {
   const { finder } = chat
   const onSubmit = (event: Event): void => {
@@ -308,7 +308,7 @@ function Conversations({ account, chat }: SectionProps) {
   const groupItems = openGroups.map(group => (
     <OpenGroupItem key={group.name} chat={chat} group={group} />
   ))
-  // The Enter key opens the first line.
+  // Put the result that Enter opens on the first line.
   const leading = Number(chosen?.kind === 'group' && chosen.name === openGroups[0]?.name)
   return (
     <nav aria-label={t.list.title} onKeyDown={moveFocus}>
@@ -382,7 +382,7 @@ function OpenGroupItem({ chat, group }: { readonly chat: Chat; readonly group: N
 
 const folderIcons = { requests: MessageIcon, archived: ArchiveIcon }
 
-/** Buttons that open the folders with conversations, or the one that closes the shown folder. */
+/** Shows a button for each non-empty folder, or a button that closes the current folder. */
 function Folders({ chat: { finder } }: { readonly chat: Chat }) {
   const shown = finder.folder.value
   const folders = finder.folders.value

@@ -1,6 +1,8 @@
 import { signal } from '@preact/signals'
 
-/** What a link or the identity provider has put after `#invitation=`, `#team=` or `#oidc=`. */
+/**
+ * The value that a link or the identity provider passed in `#invitation=`, `#team=` or `#oidc=`.
+ */
 export interface Arrival {
   readonly kind: 'invitation' | 'team' | 'oidc'
   readonly value: string
@@ -14,17 +16,17 @@ export const chosenName = signal<{ readonly uid: string; readonly name: string }
   undefined
 )
 
-// A link that is opened in a tab with this page changes only the fragment.
+// Reload, because opening a link in a tab that already shows this page changes only the fragment.
 addEventListener('hashchange', () => readArrival() && location.reload())
 
-/** Removes the code from the address. */
+/** Removes the code from the URL. */
 export function endArrival(address = location.pathname): void {
   history.replaceState(null, '', address)
   arrival.value = undefined
   dispatchEvent(new Event('popstate'))
 }
 
-/** With `?next=PATH`, another page of this site has sent the visitor here to sign in. */
+/** Returns the path in `?next=PATH`, set by another page of this site that needs a sign-in. */
 export function nextPage(): string | undefined {
   const path = new URLSearchParams(location.search).get('next') ?? ''
   // Reject schemes and hosts, because the URL is untrusted.

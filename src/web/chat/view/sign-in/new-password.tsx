@@ -50,7 +50,9 @@ export function explainWrongPassword(error: unknown): never {
   throw isRefused ? new PageError(t.accounts.wrongPassword) : error
 }
 
-/** If the link is invalid, the user may already have a password. */
+/**
+ * Leaves the invitation form if the link is used up, since the user may already have a password.
+ */
 export function leaveIfInvalid(error: unknown): never {
   const usedUp = ['INVITATION_INVALID', 'SECOND_FACTOR_REQUIRED']
   if (error instanceof RingsetError && usedUp.includes(error.code)) endArrival()

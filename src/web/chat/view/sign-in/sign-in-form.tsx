@@ -62,7 +62,7 @@ interface SignInFormProps {
   /** The button label. If absent, no button is shown. */
   readonly action?: string | undefined
   readonly hint?: string | undefined
-  /** Without it, the button is disabled. */
+  /** If absent, the button is disabled. */
   readonly onSubmit?: ((values: FormData) => Promise<unknown>) | undefined
   readonly children?: ComponentChildren
 }

@@ -102,7 +102,7 @@ interface SignInFieldsProps {
   readonly isStored: boolean
 }
 
-/** What the entry point needs to verify a user. */
+/** The credential fields that the entry point requires. */
 function SignInFields({ method, name, isStored }: SignInFieldsProps) {
   if (method === 'token') {
     return (

@@ -6,7 +6,7 @@ import { GuestIcon, PeopleIcon, PlusIcon, SearchIcon, SettingsIcon } from '../ic
 import { lazy, lazyDialog } from '../lazy.tsx'
 import { showOverlay } from '../overlays/overlay.tsx'
 
-/** A single chunk, because the initial bundle contains the name of every chunk. */
+/** Loads all team screens as one chunk, because every chunk's name adds to the initial bundle. */
 export const teamScreens = () => import('./team.tsx')
 
 const AdministratorSteps = lazy(
@@ -57,7 +57,7 @@ export function FirstSteps({ chat }: { readonly chat: Chat }) {
   const { loaded, items } = chat.conversations
   const own = chat.people.own.value
   const isNewUser = loaded.value && items.value.length <= fewConversations
-  // An interrupted attempt may have created `general`. The next load retries a failed one.
+  // An interrupted attempt may have created `general`. The next load retries a failed setup.
   const mayBeNewTeam = own?.mayInvite && !own.teamName && loaded.value && items.value.length <= 1
   useEffect(() => {
     if (mayBeNewTeam)

@@ -14,8 +14,8 @@ const shownMax = 6
 
 /**
  * The first screen of a wide window. Opening a conversation marks it as read, so the page does that
- * automatically only for a newcomer to a team, who has just one group. A guest's phone uses only
- * that part.
+ * automatically only for a newcomer to a team, who has just one group. On a guest's phone, only
+ * this automatic opening is used.
  */
 export function Home({ chat }: { readonly chat: Chat }) {
   const texts = teamTexts()

@@ -39,13 +39,13 @@ async function nameTeam({ client, people }: Chat, name: string, ifNew: boolean):
   if (isChanged) people.setOwn({ ...people.own.peek()!, teamName: name })
 }
 
-/** Has no effect unless the user is the first one. */
+/** Sets up the team. Has no effect unless this is the cluster's first user. */
 export function setUpTeam(chat: Chat): Promise<void> {
   const [firstName = ''] = (chosenName.peek() ?? chat.people.own.peek()!).name.split(' ')
   return nameTeam(chat, teamTexts().teamOf([...firstName].slice(0, 24).join('')), true)
 }
 
-/** Counts the invitations and team links of this page, so that the steps are refreshed. */
+/** Counts the invitations and team links created on this page, so that the steps are refreshed. */
 const invitations = signal(0)
 
 interface StepsProps extends Props {
@@ -249,7 +249,7 @@ export const linkOf = (fragment: string): string =>
 export interface Outcome {
   readonly label: string
   readonly note: string
-  /** Missing after a refusal. */
+  /** The invitation link. Absent if the invitation was refused. */
   readonly link?: string
 }
 
@@ -432,7 +432,7 @@ export function JoinForm({ account, offer, form }: MethodProps) {
   const texts = teamTexts()
   const onboarding = new Onboarding(account.entry)
   const link = useSignal<{ prefix: string; teamName?: string }>({ prefix: '' })
-  /** A second attempt must not use the team link again. */
+  /** Remember the result, so that a retry does not consume the team link again. */
   const joined = useRef<{ uid: string; code: string } | undefined>(undefined)
   const attempt = useMemo(randomSecret, [])
   const load = async (): Promise<void> => {

@@ -20,7 +20,7 @@ function verdictOf({ verdict, atMs, backupAtMs }: Overview): Overview['verdict']
   }
 }
 
-/** The first page for a single server, whose administrator has no use for rings and epochs. */
+/** The home page for a single server, which omits the ring and the epochs. */
 export function HomePage({ now }: { readonly now: Overview }) {
   const { version, usage } = now.nodes[0]!
   const [disk] = now.disks

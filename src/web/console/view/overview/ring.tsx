@@ -19,7 +19,7 @@ const leastTurns = 0.1
 const gapTurns = 0.012
 const replicaTurns = 0.036
 const shownMoves = 64
-/** Up to this number, each set has a lane of its own for its slots. */
+/** The maximum number of sets for which each set's slots get a separate lane. */
 const lanesMax = 6
 /** The pulses that show the arrival of a table are slowed down by this factor. */
 const slowMotion = 20
@@ -35,7 +35,7 @@ function point(radius: number, turns: number): string {
   return `${(radius * Math.sin(angle)).toFixed(2)} ${(-radius * Math.cos(angle)).toFixed(2)}`
 }
 
-/** The inner and outer radius of the slots of a set. */
+/** The inner and outer radius of a set's lane. */
 function laneOf(set: string, sectors: readonly Sector[]): readonly [number, number] {
   const lanes = sectors.length <= lanesMax ? sectors.length : 1
   const width = (slotsOuter - slotsInner) / lanes
@@ -54,7 +54,7 @@ function band(from: number, to: number, [inner, outer]: readonly [number, number
   return `${outside}L${point(inner, end)}A${inner} ${inner} 0 ${large} 0 ${point(inner, from)}Z`
 }
 
-/** A set without slots also gets room for its replicas. */
+/** Assigns each set a sector. Even a set without slots gets room for its replicas. */
 function sectorsOf(sets: readonly RaftGroup[], slotCount: number): Sector[] {
   const sizes = sets.map(({ slots }) =>
     Math.max(slots / slotCount, Math.min(leastTurns, 0.5 / sets.length))
@@ -68,7 +68,7 @@ function sectorsOf(sets: readonly RaftGroup[], slotCount: number): Sector[] {
   })
 }
 
-/** Node → how long after the first node it received the newest table. */
+/** Returns, for each node, how long after the first node it received the newest table. */
 export function spreadOf({ nodes }: Overview): { epoch: number; afterMs: Map<string, number> } {
   const epoch = Math.max(...nodes.map(node => node.epoch))
   const reached = nodes.filter(node => node.epoch === epoch && node.adoptedAtMs > 0)
@@ -139,7 +139,7 @@ function Slots({ ring, sectors }: { readonly ring: Ring; readonly sectors: reado
       )
       first += count
     }
-    // Most moves finish between two page updates.
+    // Compare slot owners, because most moves start and finish between two page updates.
     const arrived = owners.flatMap((set, slot) =>
       (formerOwners.current[slot] ?? set) === set ? [] : [[slot, set] as const]
     )
@@ -221,7 +221,7 @@ function SetSector({ sector, now }: { readonly sector: Sector; readonly now: Ove
   )
 }
 
-/** @param place the transform for an offset from the middle, in replicas. */
+/** @param place returns the transform for an offset from the centre, measured in replicas. */
 function Replicas(props: {
   readonly group: RaftGroup
   readonly now: Overview
