@@ -24,7 +24,7 @@ import { type DeployedOptions, deployedLayout } from './deployed-layout.ts'
 /** A cluster on free loopback ports. */
 export interface BenchCluster {
   readonly cluster: RunningCluster
-  /** The data directory. */
+  /** The cluster secret. */
   readonly secret: Buffer
   readonly credential: string
   readonly config: ClusterConfigInput
@@ -36,9 +36,9 @@ export interface BenchCluster {
 export interface LayoutOptions extends DeployedOptions {
   /** The name of a file in cluster-configs, or the path of a configuration file. */
   readonly layout: string
-  /** A data directory that is kept. Default: a temporary one. */
+  /** A data directory to keep after the run. By default, a temporary directory is used. */
   readonly data?: string | undefined
-  /** Fixed client heartbeat interval, in seconds. Default: that of the layout. */
+  /** Fixed client heartbeat interval, in seconds. Defaults to the layout's interval. */
   readonly heartbeat?: number | undefined
   /**
    * The path of another build's `ringset.js`, which the nodes run instead. The load generator stays
@@ -61,7 +61,7 @@ const generatorLimits = {
   connectionsPerSecondPerAddress: 100_000
 }
 
-/** One set with three router replicas, each in one process with an arbiter replica. */
+/** Starts one set of three router replicas, each sharing a process with an arbiter replica. */
 export async function routersOnly(): Promise<BenchCluster> {
   const ports = await freePorts(7)
   const nodes = [1, 2, 3].map(replica => ({
@@ -96,7 +96,7 @@ export async function startLayout(options: LayoutOptions): Promise<BenchCluster>
   return startBenchCluster(await layoutConfig(options), options.data, [...nodeArguments, ...words])
 }
 
-/** The configuration of `startLayout`, on free ports. */
+/** Builds the configuration that `startLayout` uses, on free ports. */
 export async function layoutConfig(options: LayoutOptions): Promise<ClusterConfigInput> {
   const { layout, heartbeat } = options
   const included = packagePath('cluster-configs', `${layout}.yaml`)
@@ -156,7 +156,10 @@ export async function closeBenchClusters(): Promise<void> {
   await Promise.all(started.map(one => one.then(cluster => cluster.close()).catch(() => {})))
 }
 
-/** @param kept a data directory that is not deleted. @param program the Node.js arguments. */
+/**
+ * @param kept a data directory to use and to keep afterwards.
+ * @param program the Node.js arguments that start a node.
+ */
 export function startBenchCluster(
   config: ClusterConfigInput,
   kept?: string,

@@ -90,7 +90,7 @@ export async function measured(
   return { name, rows: [{ name, ...stats }], usage, facts }
 }
 
-/** The CPU time of the cluster, divided among `count` operations. */
+/** Returns the cluster's CPU time per operation. */
 export function cpuMicrosEach({ cpuPercent, seconds }: Usage, count: number): number {
   return count === 0 ? 0 : Math.round((cpuPercent * 10_000 * seconds) / count)
 }

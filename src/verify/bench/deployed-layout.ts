@@ -1,7 +1,7 @@
 import type { ProcessLayout } from '@ringset/operations/deploy/processes.ts'
 import { clusterFile } from '@ringset/operations/deploy/templates.ts'
 
-/** Any of these selects the layout of `ringset deploy init` instead of a file. */
+/** Setting any of these options selects the layout of `ringset deploy init` instead of a file. */
 export interface DeployedOptions {
   /** Default: 1. */
   readonly machines?: number | undefined
@@ -11,7 +11,7 @@ export interface DeployedOptions {
   readonly processes?: ProcessLayout | undefined
 }
 
-/** The configuration file of that layout, if the options select it, and a name for reports. */
+/** Returns the `deploy init` configuration and its display name, if the options select it. */
 export function deployedLayout(
   options: DeployedOptions
 ): { name: string; text: string } | undefined {

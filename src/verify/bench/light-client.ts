@@ -26,17 +26,18 @@ export interface ClientHost {
   readonly addresses: readonly string[]
   readonly random: Random
   token(uid: string): string
-  /** A message from another user has arrived. */
+  /** Called when a message from another user arrives. */
   onMessage(body: Buffer): void
-  /** A client has compared its cursors with those of its set, and lacks no message. */
+  /** Called when a client has compared its cursors with its set and has all messages. */
   onCaughtUp(client: LightClient): void
   /**
-   * The client now needs frequent ticks. Ticking every client would dominate the generator's work.
+   * Called when a client needs frequent ticks. Ticking every client would dominate the generator's
+   * work.
    */
   onBusy(client: LightClient): void
-  /** A connection has ended. */
+  /** Called when a connection closes. */
   onDisconnected(client: LightClient): void
-  /** A client has failed permanently and will not reconnect. */
+  /** Called when a client fails permanently and will not reconnect. */
   onFailed(error: RingsetError): void
 }
 
@@ -97,7 +98,7 @@ export class LightClient {
     return --this.#busyTicks > 0
   }
 
-  /** @param deadlineAtMs by `performance.now()`. */
+  /** @param deadlineAtMs the deadline, on the `performance.now` clock. */
   send(session: string, body: Buffer, deadlineAtMs: number, onDone: (r: SendResult) => void): void {
     this.#outbox.add(new Outgoing(session, messageTypes.bytes, body, deadlineAtMs, onDone))
     this.#setBusy()

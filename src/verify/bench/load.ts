@@ -13,7 +13,9 @@ export type Operation = (n: number, worker: number, startedMs: number) => Promis
 
 export interface LoadResult extends LatencySummary {
   readonly perSecond: number
-  /** Lower than the open-loop target rate if the generator is the bottleneck. */
+  /**
+   * The achieved start rate. It is below the open-loop target if the generator is the bottleneck.
+   */
   readonly startedPerSecond: number
   readonly failed: number
   /** Number of failed operations by error code. */

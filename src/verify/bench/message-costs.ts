@@ -20,7 +20,7 @@ const metricNames: Readonly<Record<string, string>> = {
   storage_blocking_reads_total: 'blockingReads'
 }
 
-/** Rarer kinds of packets are not listed. */
+/** Packet kinds with a lower per-message count than this are not listed. */
 const listedPerMessage = 0.02
 
 /**

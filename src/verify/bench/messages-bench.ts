@@ -14,14 +14,17 @@ const acked =
 
 /** Working sets for `bench messages`: one exceeds the router caches, and one fits in them. */
 const workingSets = { large: 125_000, cached: 5_000 }
-/** Contacts per user when counting work. With more, row reads would depend on the cache size. */
+/**
+ * Contacts per user when counting work. With more contacts, row reads would depend on the cache
+ * size.
+ */
 const countedContacts = 10
 
 export interface MessagesOptions extends BenchOptions, DeployedOptions {
   readonly layout: string
   readonly users: number
   readonly cached: boolean
-  /** Conversations of each user, instead of a working set. */
+  /** The number of conversations per user, as an alternative to a working set. */
   readonly contacts?: number | undefined
   /** Messages per second for each fixed-rate measurement. */
   readonly rate?: readonly number[] | undefined
@@ -32,7 +35,7 @@ export interface MessagesOptions extends BenchOptions, DeployedOptions {
   /** Another build's `ringset.js`, to measure in alternation with this one. */
   readonly against?: string | undefined
   readonly rounds: number
-  /** Default: both. */
+  /** Measures only times or only counts. By default, both are measured. */
   readonly only?: 'times' | 'counts' | undefined
 }
 
@@ -90,7 +93,7 @@ function ofOtherBuild({ rows: [whole, ...parts], ...run }: BenchRun): BenchRun {
   return { ...run, name, rows: whole === undefined ? [] : [{ ...whole, name }, ...parts] }
 }
 
-/** For each measurement, the medians of this build divided by those of the other one. */
+/** Returns the ratio of this build's medians to the other build's, for each measurement. */
 function ratios(own: readonly BenchRun[], other: readonly BenchRun[]): BenchRun[] {
   const statsOf = ({ rows, perMessage }: BenchRun): Record<string, number> => {
     if (rows.length === 0) return { ...perMessage }
@@ -110,7 +113,7 @@ function ratios(own: readonly BenchRun[], other: readonly BenchRun[]): BenchRun[
   })
 }
 
-/** In the default order. Overload is the last one, because it leaves a backlog. */
+/** The phases in their default order. Overload comes last, because it leaves a backlog. */
 export const phaseNames = [
   'silence',
   'saturation',
@@ -123,7 +126,7 @@ export const phaseNames = [
 
 export interface Phase {
   readonly name: (typeof phaseNames)[number]
-  /** Default: `seconds` of the options. */
+  /** The phase's duration. Defaults to the `seconds` option. */
   readonly seconds?: number | undefined
 }
 
@@ -131,7 +134,7 @@ export interface PopulationOptions extends BenchOptions, PopulationSetup {
   readonly phases: readonly Phase[]
   /** Seconds to wait before measuring the idle cluster. */
   readonly settle: number
-  /** Messages per second of `steady` and `leader-change`. */
+  /** The messages per second in the `steady` and `leader-change` phases. */
   readonly rate: number
   readonly inFlight: number
   /** Rate of `overload`, as a multiple of saturation. */

@@ -13,7 +13,7 @@ export interface RoleUsage {
   readonly processes: number
   /** Percent of one core, summed over all processes of the kind. */
   readonly cpuPercent: number
-  /** Sum of the highest resident memory of each process. */
+  /** The sum of each process's peak resident memory. */
   readonly rssMiB: number
   /** Resident memory excluding mapped files, which the OS can reclaim. Only Linux reports it. */
   readonly anonymousMiB: number
@@ -47,7 +47,7 @@ interface NodeUsage {
 
 const sampleMs = 1_000
 
-/** Samples the processes of a cluster every second, and this process. */
+/** Samples the cluster's processes and this process every second. */
 export class UsageMeter {
   readonly #control: ClusterControl
   readonly #first: ClusterSample

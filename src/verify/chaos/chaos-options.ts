@@ -7,15 +7,13 @@ import type { Scenario } from './scenario.ts'
 export interface ChaosOptions {
   readonly scenario: Scenario
   readonly seed: number
-  /** Messages per second. Default: that of the scenario, or less after a calibration. */
+  /** Messages per second. Defaults to the scenario's rate, which calibration may lower. */
   readonly rate?: number | undefined
-  /** Only the safety verdict counts in `junit.xml`, and in a suite. */
+  /** If true, only the safety verdict counts in `junit.xml`, and in a suite. */
   readonly isSafetyOnly?: boolean | undefined
   /** When aborted, the load ends early, and the drill continues to its verdict. */
   readonly finish?: AbortSignal | undefined
-  /**
-   * Created if missing. Receives the files of the report, the history and the logs of the nodes.
-   */
+  /** The directory for the report, the history and the node logs. It is created if missing. */
   readonly reportDirectory?: string | undefined
   /** A shell command that runs during the drill, and whose results are part of the verdict. */
   readonly program?: string | undefined
@@ -30,7 +28,7 @@ export interface ChaosOptions {
   readonly onProgress: (progress: ChaosProgress) => void
   /** Performs a rolling restart, as `ringset node restart` does. */
   readonly roll: RollWork
-  /** A running cluster; undefined: the drill starts its own cluster and deletes it afterwards. */
+  /** The running cluster to test. If undefined, the drill uses a temporary cluster of its own. */
   readonly attach?: AttachOptions | undefined
   /**
    * When aborted, the drill repairs all faults, cleans up and reports what it observed. If the load

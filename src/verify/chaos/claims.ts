@@ -28,8 +28,8 @@ const commonClaims: readonly Claim[] = [
 ]
 
 /**
- * The claim of the liveness rule. It does not follow from the scenario, because the bound depends
- * on the cluster and on the nodes that a fault hits.
+ * Returns the liveness claim. It cannot be derived from the scenario, because the bound depends on
+ * the cluster and on the nodes that a fault hits.
  * @param scopes the faults that outlasted the bound, each with the request kinds that it affected.
  */
 export function livenessClaim(scopes: readonly string[] = []): Claim {

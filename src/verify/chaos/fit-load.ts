@@ -6,9 +6,12 @@ import type { Arena } from './cluster/arena.ts'
 import { recordNames } from './cluster/test-data.ts'
 import type { Scenario } from './scenario.ts'
 
-/** With fewer messages, the time to the first acknowledgement is mostly the wait for a message. */
+/**
+ * The usual message rate per set. At lower rates, the time to the first acknowledgement would
+ * mostly measure the wait for the next message.
+ */
 export const usualRatePerSet = 25
-/** With fewer users, a set may have none. */
+/** The minimum users per set. With fewer, a set might end up with none. */
 const leastUsersPerSet = 5
 
 /** The rate at which a calibration begins, in messages per second. */

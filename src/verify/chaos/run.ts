@@ -50,12 +50,12 @@ const quietSeconds = 3
 const settleMs = 60_000
 /** Shorter wait for a cluster that could not be repaired. */
 const failedSettleMs = 5_000
-/** Load after the last fault was repaired, to check that the cluster serves all users. */
+/** How long the load runs after the last repair, to check that the cluster serves all users. */
 const finalLoadMs = 2_000
 const progressMs = 500
 /** Requests per second to the user's handlers, unless the scenario has a rate. */
 const handlerRate = 20
-/** Without a fault, this many messages must be acknowledged, at most `baselineMs` late. */
+/** Before any fault, this many messages must be acknowledged within `baselineMs`. */
 const baselineMessages = 3
 const baselineMs = 20_000
 
@@ -95,7 +95,7 @@ class ChaosRun {
   readonly #arena: Arena
   readonly #history = new HistoryRecorder()
   readonly #watch: ClusterWatch
-  /** Group → node. */
+  /** The leader's node, by Raft group. */
   readonly #leaders = new Map<string, string>()
   readonly #schedule: FaultSchedule
   #presence: PresenceWatch | undefined
@@ -113,7 +113,7 @@ class ChaosRun {
   #phase: ChaosProgress['phase'] = 'starting'
   /** Reasons why the cluster did not recover. */
   readonly #failures: string[] = []
-  /** 0: the load has not begun. */
+  /** When the load began, or 0 if it has not begun. */
   #startMs = 0
   #serviceCheck: ServiceCheck | undefined
   #loadEndMs = 0
@@ -194,8 +194,8 @@ class ChaosRun {
   }
 
   /**
-   * Connects the users, and starts their traffic. Undefined if the cluster does not serve them even
-   * without a fault, so faults would show nothing.
+   * Connects the users, and starts their traffic. Returns undefined if the cluster does not serve
+   * them even without a fault, so faults would show nothing.
    */
   async #baseline(): Promise<Workload | undefined> {
     const { roundTripMs } = this.#options.scenario
@@ -255,7 +255,7 @@ class ChaosRun {
     }
   }
 
-  /** Resolves with the failures, or undefined if the data is deleted along with the cluster. */
+  /** Removes the test users and returns any failures, or undefined for a temporary cluster. */
   #removeUsers(): Promise<string[] | undefined> {
     const remove = async (): Promise<string[] | undefined> => {
       await Promise.all([
@@ -344,7 +344,7 @@ class ChaosRun {
     return new Map(homes.filter(([, nodes]) => nodes.length > 0))
   }
 
-  /** The `homes` check reports a leader that does not return in time. */
+  /** Waits for the leaders to return to their home sites. The `homes` check reports a timeout. */
   async #leadersAtHome(): Promise<void> {
     const areHome = () =>
       [...this.#homes].every(([set, nodes]) => nodes.includes(this.#leaders.get(set) ?? ''))
@@ -460,8 +460,7 @@ class ChaosRun {
   }
 
   /**
-   * If the cluster does not recover, that is a result of the drill. The drill must still reach its
-   * verdict.
+   * Repairs the cluster. A failure is recorded as a result, so that the drill reaches a verdict.
    */
   async #heal(): Promise<void> {
     try {
@@ -552,7 +551,7 @@ class ChaosRun {
     })
   }
 
-  /** @param over when aborted, the wait ends. */
+  /** @param over a signal that ends the wait early. */
   async #wait(ms: number, over?: AbortSignal): Promise<void> {
     const { signal: stopped } = this.#options
     const signal = over === undefined ? stopped : AbortSignal.any([stopped, over])
@@ -629,9 +628,9 @@ class ChaosRun {
     const logs = logsWithMoves(this.#arena, this.#watch.nodes, startMs)
     const taken = logs === undefined ? [] : takings(logs)
     for (const { node, ...owner } of taken) this.#history.add(node, 'ok', 'owner', null, owner)
-    // Written first, because a history that cannot be checked is needed for debugging.
+    // Write the history first, because a history that cannot be checked is needed for debugging.
     if (reportDirectory !== undefined) this.#history.writeTo(historyFile(reportDirectory))
-    // First, because it needs the most memory of all steps and releases it afterwards.
+    // Check the history first: this step needs the most memory, and releases it afterwards.
     const judged = judgeRun(this.#history, unjudgedIn(scenario, taken.length > 0))
     return {
       scenario,

@@ -39,7 +39,10 @@ export function suiteScenarios(): Scenario[] {
   return [...new Set([...first, ...all])]
 }
 
-/** @param nameOrFile name of a built-in scenario, or a path. Throws CONFIG_INVALID. */
+/**
+ * Loads a scenario. Throws CONFIG_INVALID.
+ * @param nameOrFile the name of a built-in scenario, or a file path.
+ */
 export function findScenario(nameOrFile: string, cluster?: ClusterKind): Scenario {
   if (/[/\\.]/.test(nameOrFile)) return loadScenario(nameOrFile, cluster)
   const known = shippedScenarios()
@@ -54,7 +57,8 @@ function loadScenario(file: string, cluster?: ClusterKind): Scenario {
 }
 
 /**
- * @param file name for error messages. Throws CONFIG_INVALID with line and rule of every problem.
+ * Parses a scenario. Throws CONFIG_INVALID with the line and rule of every problem.
+ * @param file the file name to show in error messages.
  */
 export function parseScenario(
   text: string,

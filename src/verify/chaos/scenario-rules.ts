@@ -14,7 +14,9 @@ import {
   scenarioSchema
 } from './scenario.ts'
 
-/** The scenario describes a `temporary` cluster. The nodes of a `running` one are checked later. */
+/**
+ * A `temporary` cluster is defined by the scenario. A `running` cluster's nodes are checked later.
+ */
 export type ClusterKind = 'temporary' | 'running'
 
 type FaultField = Exclude<keyof ScenarioFault, 'do' | 'at' | 'every' | 'alone' | 'times'>
@@ -77,8 +79,8 @@ const subjects: Readonly<Partial<Record<keyof Scenario['expect'], readonly [stri
 }
 
 /**
- * All rules that the schema of an individual field cannot express. Each rule reads only the fields
- * that it needs, so that an invalid field does not hide problems in other fields.
+ * Checks all rules that the schema of an individual field cannot express. Each rule reads only the
+ * fields that it needs, so that an invalid field does not hide problems in other fields.
  */
 export function violations(written: unknown, cluster: ClusterKind): Violation[] {
   const file = asObject(written)
@@ -170,7 +172,7 @@ function targetViolations(fault: Written, at: FieldPath, names?: Planned): Viola
   })
 }
 
-/** Also true if the cluster or the target is not known. */
+/** Whether a fault may hit a gateway. Assumes so if the cluster or the target is unknown. */
 function mayHitGateway(fault: Written, names?: Planned): boolean {
   const text = fault.target ?? fault.from
   if (names === undefined || typeof text !== 'string') return true
@@ -230,7 +232,7 @@ function workloadViolations(file: Written): Violation[] {
 /** Expectations and operations that need a fault which the scenario does not include. */
 function unmetNeeds(file: Written, faults: readonly Written[], names?: Planned): Violation[] {
   const actions = faults.flatMap(fault => faultActions.find(known => known === fault.do) ?? [])
-  // A misspelled fault may be the one that is needed.
+  // Skip this rule if a fault is misspelled, since it may be the required fault.
   if (actions.length < faults.length) return []
   const found: Violation[] = []
   for (const [field, [what, fits]] of Object.entries(subjects)) {
@@ -253,7 +255,7 @@ function noEffect(path: FieldPath, why: string): Violation {
   return { path, rule: 'no-effect', text: `has no effect ${why}` }
 }
 
-/** The list is omitted for a field that applies to most faults. */
+/** Lists the faults that a field applies to, unless it applies to most of them. */
 function insteadText(actions: readonly FaultAction[]): string {
   if (actions.length > links.length) return ''
   return `; it applies to ${actions.map(action => `\`${action}\``).join(', ')}`

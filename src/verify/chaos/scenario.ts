@@ -63,7 +63,7 @@ export type ProcessAction = (typeof processActions)[number]
 export type NodeAction = (typeof nodeActions)[number]
 export type LinkAction = (typeof linkActions)[number]
 export type Operation = (typeof operations)[number]
-/** `external`: a fault that the drill has only observed. */
+/** A fault or operation. `external` is a fault that the drill only observed. */
 export type FaultAction = (typeof faultActions)[number] | 'external'
 
 export const isNodeAction = (action: FaultAction): action is NodeAction =>
@@ -75,7 +75,7 @@ export const isOperation = (action: FaultAction): action is Operation =>
 export const movesSlots = (action: FaultAction): boolean =>
   ['moveSlots', 'addSet', 'removeSet'].includes(action)
 
-/** The fault begins with SIGKILL, and its nodes are down until it ends. */
+/** Whether the fault kills its nodes with SIGKILL and leaves them down until it ends. */
 export const killsNodes = (action: FaultAction): boolean =>
   ['kill', 'wipe', 'bitRot', 'powerLoss'].includes(action)
 /** Whether the fault can disconnect users. */
@@ -94,15 +94,15 @@ const fault = z.strictObject({
   from: selection.optional(),
   /** For link faults: the other end; default: all other nodes. */
   to: selection.optional(),
-  /** `delay`, and each write of `slowDisk`: added delay. */
+  /** The added delay, for `delay` and for each write under `slowDisk`. */
   delayMs: withUnits(timeUnits, z.number().int().min(1).max(10_000)).default(50),
   /** Maximum additional random delay. */
   jitterMs: withUnits(timeUnits, z.number().int().min(0).max(10_000)).default(10),
-  /** `loss`: share of lost segments. */
+  /** `loss`: the fraction of segments that are lost. */
   share: z.number().min(0.001).max(0.9).default(0.05),
   /** `bandwidth`: the link's rate limit. */
   bytesPerSecond: z.number().int().min(100).max(1e9).default(20_000),
-  /** `clockOffset`: how far the clock is ahead; negative: behind. */
+  /** `clockOffset`: how far the clock is set ahead, or behind if negative. */
   offsetMs: withUnits(timeUnits, z.number().int().min(-1e11).max(1e11)).default(3_600_000),
   /** `cpuPressure`: share of time in which the event loop is blocked. */
   stalledShare: z.number().min(0.05).max(0.95).default(0.8),
@@ -115,7 +115,7 @@ const fault = z.strictObject({
       .min(1)
       .max(2 ** 30)
   ).default(2 ** 28),
-  /** `flap`: duration of each interruption, and of the time between two. */
+  /** `flap`: the duration of each interruption, and of the gap between interruptions. */
   flapMs: withUnits(timeUnits, z.number().int().min(10).max(60_000)).default(500),
   /** `moveSlots`: number of random slots; each moves to another set. */
   slots: z.number().int().min(1).max(1_024).default(8),
@@ -149,14 +149,14 @@ export const scenarioSchema = z.strictObject({
   leastSeconds: seconds.optional(),
   /** Ends the load early when all faults are over. */
   untilDone: z.boolean().default(false),
-  /** A suite runs the scenario only if it is named explicitly. */
+  /** If true, a suite runs the scenario only if it is named explicitly. */
   byNameOnly: z.boolean().default(false),
-  /** The operator or another tool causes the faults, in a running cluster. */
+  /** If true, the operator or another tool injects the faults into a running cluster. */
   externalFaults: z.boolean().default(false),
   /** Adds faults chosen by the seed: see `withRandomFaults`. */
   randomFaults: z.boolean().default(false),
   sets: z.number().int().min(1).max(8).default(2),
-  /** One arbiter is enough unless a fault hits it, and leaves a small machine more CPU time. */
+  /** The number of arbiters. One is enough unless a fault hits it, and saves CPU time. */
   arbiters: z.literal([1, 3]).default(3),
   /**
    * `together`: gateways and logics run on the nodes of routers.
@@ -176,7 +176,7 @@ export const scenarioSchema = z.strictObject({
       tenants: z.number().int().min(0).max(64).default(0),
       /** Share of users with a second device. */
       secondDevices: share.default(0.25),
-      /** Users connect over WebSocket instead of TCP. */
+      /** If true, users connect over WebSocket instead of TCP. */
       webSocket: z.boolean().default(false),
       messagesPerSecond: z.number().min(1).max(20_000).default(100),
       /** Lowers the rate if the machine or the cluster has too little capacity for it. */
@@ -189,7 +189,10 @@ export const scenarioSchema = z.strictObject({
       newDevicesPerSecond: z.number().min(0).max(1_000).default(0.2),
       /** New users per second, until their number has doubled. */
       newUsersPerSecond: z.number().min(0).max(1_000).default(0.1),
-      /** Groups of about 20 users, and their messages, read cursors and changes per second. */
+      /**
+       * The number of groups, each of about 20 users, and the rate of group operations: messages,
+       * read cursor updates and membership changes.
+       */
       groups: z.number().int().min(0).max(1_000).default(4),
       groupOperationsPerSecond: z.number().min(1).max(5_000).default(5),
       editsPerSecond: z.number().min(0).max(100).default(1),
@@ -200,9 +203,15 @@ export const scenarioSchema = z.strictObject({
        * and frozen one at a time.
        */
       handlerRequestsPerSecond: z.number().min(1).max(1_000).optional(),
-      /** A temporary cluster gets a webhook sink. The sinks of a running one must catch up. */
+      /**
+       * If true, a temporary cluster gets a webhook sink, and a running cluster's sinks must catch
+       * up.
+       */
       sink: z.boolean().default(true),
-      /** Logic clients that append, read the latest msgid and request sequence numbers. */
+      /**
+       * The number of logic clients that append, read the latest msgid and request sequence
+       * numbers.
+       */
       backends: z.number().int().min(0).max(100).default(2),
       backendOperationsPerSecond: z.number().min(1).max(20_000).default(20)
     })
@@ -212,16 +221,15 @@ export const scenarioSchema = z.strictObject({
     .strictObject({
       /** p99 latency limit for reading a history page, for users whose own set has no fault. */
       readMs: withUnits(timeUnits, z.number().min(1)).default(3_000),
-      /** p99 limit for the time from due to acknowledged, without faults. */
+      /** The p99 limit for acknowledgement latency without faults, measured from the due time. */
       ackMs: withUnits(timeUnits, z.number().min(1)).default(1_000),
       /**
-       * From acknowledgement to delivery on the last connected device, at the 99th percentile. See
-       * `liveDeliveries` for the messages that count.
+       * The p99 limit for the time from acknowledgement to delivery on the last connected device.
+       * See `liveDeliveries` for the messages that count.
        */
       deliveryMs: withUnits(timeUnits, z.number().min(1)).default(1_000),
       /**
-       * From a fault to the next acknowledgement in each set that it affected, at the 99th
-       * percentile of the drill.
+       * The p99 limit for the time from a fault to the next acknowledgement in each affected set.
        */
       firstAckMs: withUnits(timeUnits, z.number().min(1)).optional(),
       /** Like `firstAckMs`, but for the median. */
@@ -230,20 +238,17 @@ export const scenarioSchema = z.strictObject({
        * Limit for the p99 of sets without a fault, as a multiple of their p99 before the faults.
        */
       untouchedTimes: z.number().min(1).optional(),
-      /** Limit for the p99 of sets without a fault, while other sets have one. */
+      /** The p99 latency limit for unaffected sets while other sets have a fault. */
       untouchedMs: withUnits(timeUnits, z.number().min(1)).optional(),
-      /** From due to acknowledged while faults are active, at the 99th percentile. */
+      /** The p99 limit for acknowledgement latency while faults are active. */
       duringMs: withUnits(timeUnits, z.number().min(1)).optional(),
-      /**
-       * Limit for the time from due to acknowledged while a zone is drained, at the 99th
-       * percentile.
-       */
+      /** The p99 limit for acknowledgement latency while a zone is drained. */
       drainedMs: withUnits(timeUnits, z.number().min(1)).optional(),
       /** Maximum time for a new routing table to spread from the first node to the last. */
       convergeMs: withUnits(timeUnits, z.number().min(1)).optional(),
       /**
-       * Limit for the resident memory in the last quarter, as a multiple of that in the second
-       * quarter, of the nodes that ran throughout.
+       * The maximum ratio of resident memory in the drill's last quarter to that in its second
+       * quarter. It applies to the nodes that ran throughout.
        */
       memoryTimes: z.number().min(1).optional(),
       /** Maximum number of operations that the cluster may refuse; default: all but one. */
@@ -253,8 +258,7 @@ export const scenarioSchema = z.strictObject({
       /** Maximum time for which lookups return a dead gateway. An election restarts this timer. */
       wrongOnlineMs: withUnits(timeUnits, z.number().min(1)).optional(),
       /**
-       * From a fault until the devices that lost their gateway have reconnected, at the 99th
-       * percentile of the drill.
+       * The p99 limit for the time from a fault until the disconnected devices have reconnected.
        */
       usersBackMs: withUnits(timeUnits, z.number().min(1)).optional(),
       /**
@@ -279,10 +283,10 @@ export const scenarioSchema = z.strictObject({
 export type Scenario = z.output<typeof scenarioSchema>
 export type ScenarioFault = Scenario['faults'][number]
 
-/** A fault with the defaults of all fields. */
+/** Returns a fault with all fields set to their defaults. */
 export const plainFault = (action: FaultAction): ScenarioFault => fault.parse({ do: action })
 
-/** Identifies a scenario as it runs, with its changed or shortened fields. */
+/** Returns a checksum of the scenario as it actually runs, including overrides and shortening. */
 export function crc32OfScenario(scenario: Scenario): number {
   return crc32OfString(JSON.stringify({ ...scenario, topic: undefined, about: undefined }))
 }

@@ -21,7 +21,7 @@ export interface SuiteReport {
   readonly runs: number
   /** Scenarios for which some or all runs are missing. */
   readonly notRun: readonly string[]
-  /** True: the suite has not reached its end. False: missing runs are due to the time budget. */
+  /** Whether the suite stopped early. If false, any missing runs are due to the time budget. */
   readonly stopped: boolean
   readonly seconds: number
 }
@@ -32,7 +32,7 @@ export interface SuiteOptions extends Omit<ChaosOptions, 'scenario'> {
   readonly runs: number
   /** Time budget for all runs. If undefined, each scenario runs for its full duration. */
   readonly budgetSeconds?: number | undefined
-  /** @param index the index among all runs. */
+  /** @param index the run's index in the whole suite. */
   readonly onScenario: (scenario: Scenario, seed: number, index: number) => void
   readonly onRun: (run: SuiteRun, scenario: Scenario) => void
 }
@@ -41,7 +41,7 @@ type Drill = (options: ChaosOptions) => Promise<ChaosReport>
 
 /** Seeds are 0 to `seedMax`. */
 export const seedMax = 1_000_000_000
-/** Usual time for start, connecting, recovery, settling and checks. */
+/** The usual overhead per run, for startup, connecting, recovery, settling and checks. */
 const overheadSeconds = 20
 const leastSeconds = 8
 
@@ -118,7 +118,8 @@ function write({ reportDirectory }: SuiteOptions, report: SuiteReport): void {
 
 /**
  * A scenario that cannot run counts as failed and does not end the suite.
- * @param several with several runs, those that passed keep only `report.json`.
+ * @param several whether the scenario has several runs. If so, passing runs keep only
+ *   `report.json`.
  */
 async function runOne(options: ChaosOptions, several: boolean, drill: Drill): Promise<SuiteRun> {
   const { scenario, seed } = options

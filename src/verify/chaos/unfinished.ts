@@ -5,8 +5,9 @@ import { commitsOf, incompleteReplicas } from './observe/incomplete-replicas.ts'
 import { remaining } from './observe/remaining.ts'
 
 /**
- * Waits for slots that move, replicas that are quarantined or behind, and gateways that a fault has
- * drained, each until it has made no progress for `patienceMs`. Describes those that do not finish.
+ * Waits for slot moves to finish, for quarantined or lagging replicas to catch up, and for drained
+ * gateways to return. Each wait ends after `patienceMs` without progress. Returns descriptions of
+ * whatever did not finish.
  */
 export async function unfinished(
   { cluster, changes }: Arena,

@@ -35,7 +35,7 @@ function received(line: HistoryLine): Receive | undefined {
   return line.f === 'receive' ? (line.value as Receive) : undefined
 }
 
-/** Every receive of a device and session, as indexes. */
+/** Returns the line indexes of one device's receives in one session. */
 function inbox(device: string): number[] {
   const first = good[find(line => line.f === 'receive' && line.process === device)]!
   return good.flatMap((line, index) =>
@@ -43,13 +43,13 @@ function inbox(device: string): number[] {
   )
 }
 
-/** a/d sends a message to b. */
+/** Builds the lines in which device a/d sends a message to b. */
 function sendOf(clientMsgId: number) {
   const value = { uid: 'a', deviceId: 'd', clientMsgId }
   return { process: 'a/d', type: 'invoke', f: 'send', key: 'p2p/a/b', value } as const
 }
 
-/** b/d gets a message of a/d. */
+/** Builds the line in which device b/d receives a message from a/d. */
 function receiveOf(clientMsgId: number, msgid: number) {
   const from = { sender: 'a', senderDevice: 'd', clientMsgId }
   const value = { uid: 'b', device: 'd', session: 'p2p/a/b', msgid, ...from }

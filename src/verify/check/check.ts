@@ -101,7 +101,7 @@ export interface Judgement {
   readonly verdict: Verdict
   readonly checks: readonly Check<JudgeName>[]
   readonly lines: number
-  /** Number of lines per `f` that no check uses, without those of the nemesis. */
+  /** The number of lines that no check uses, by `f`. Nemesis lines are not counted. */
   readonly ignored: Readonly<Record<string, number>>
 }
 

@@ -5,11 +5,14 @@ export const exampleLengthMax = 400
 /** The result of one check. */
 export interface Check<Name extends string = string> {
   readonly name: Name
-  /** `unknown`: the history has too little information, or the search hit its step limit. */
+  /**
+   * The result. It is `unknown` if the history has too little information, or the search hit its
+   * step limit.
+   */
   readonly ok: true | false | 'unknown'
-  /** How many facts were checked; 0: the history has none for this check. */
+  /** The number of facts checked. It is 0 if the history has no data for this check. */
   readonly judged: number
-  /** How many of them violate the rule. */
+  /** The number of facts that violate the rule. */
   readonly violations: number
   readonly detail: string
   /**
@@ -27,7 +30,7 @@ export class Findings {
   readonly #badExamples: string[] = []
   readonly #undecidedExamples: string[] = []
 
-  /** @param count number of violations that the text describes. */
+  /** @param count the number of violations that the text describes. */
   bad(describe: () => string, count = 1): void {
     this.#bad += count
     keep(this.#badExamples, describe)
@@ -38,7 +41,7 @@ export class Findings {
     keep(this.#undecidedExamples, describe)
   }
 
-  /** @param unit plural noun for the counted facts. */
+  /** @param unit the plural noun for the counted facts. */
   check<Name extends string>(name: Name, unit: string): Check<Name> {
     const of = `of ${this.judged} ${unit}`
     const violations = this.#bad

@@ -16,7 +16,7 @@ export class HistoryReads {
   readonly #messages: Messages
   readonly #recipients: Recipients
   readonly #findings = new Findings()
-  /** Session and uid → see `HistoryRead.received`. */
+  /** The value for `HistoryRead.received`, by session and uid. */
   readonly #received = new Map<string, number>()
 
   constructor(messages: Messages, recipients: Recipients) {
@@ -66,7 +66,7 @@ export class HistoryReads {
   }
 }
 
-/** Names have no control characters. */
+/** Joins with a newline, which is unambiguous because names contain no control characters. */
 const keyOf = (session: string, uid: string): string => `${session}\n${uid}`
 
 function behindReader({ from, received }: HistoryRead, page: HistoryPage): string | undefined {

@@ -31,14 +31,14 @@ export type LineType = HistoryLine['type']
 /** The process name of injected faults. The checks skip its lines. */
 export const nemesis = 'nemesis'
 
-/** Longer lines are rejected. */
+/** The maximum line size. Longer lines are rejected. */
 export const lineBytesMax = 1024 * 1024
 
 const utf8 = new TextDecoder('utf-8', { fatal: true })
 const newline = 0x0a
 const carriageReturn = 0x0d
 
-/** Creates HISTORY_INVALID for a line, counted from 1. */
+/** Creates a HISTORY_INVALID error. Line numbers start at 1. */
 export function invalidLine(line: number, problem: string, cause?: unknown): RingsetError {
   return new RingsetError('HISTORY_INVALID', `line ${line}: ${problem}`, { line }, cause)
 }
@@ -57,8 +57,8 @@ export function checked<T>(format: z.ZodType<T>, value: unknown, line: number, w
 /**
  * Reads a history from chunks of a file, which may split lines anywhere. Yields one object per
  * line, in order.
- * @throws HISTORY_INVALID with the fact `line` for the first invalid line, also for invalid UTF-8
- * or JSON.
+ * @throws HISTORY_INVALID with the fact `line` for the first invalid line, including invalid UTF-8
+ *   or JSON.
  */
 export function* parseHistory(chunks: Iterable<Uint8Array>): Generator<HistoryLine> {
   let pending: Uint8Array[] = []

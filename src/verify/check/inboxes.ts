@@ -19,13 +19,13 @@ const nothing = new RunSet()
 export class Inboxes {
   readonly #messages: Messages
   readonly #recipients: Recipients
-  /** session → device → inbox */
+  /** The inboxes, by session and device. */
   readonly #inboxes = new Map<string, Map<string, Inbox>>()
-  /** session → device → declaration */
+  /** The membership declarations, by session and device. */
   readonly #members = new Map<string, Map<string, Member>>()
-  /** uid → device name → key of the device */
+  /** The device keys, by uid and device name. */
   readonly #devices = new Map<string, Map<string, string>>()
-  /** device name → its uid; undefined if several users have a device of this name */
+  /** The uid for each device name, or undefined if several users have a device with that name. */
   readonly #users = new Map<string, string | undefined>()
   /** Keys of the devices that had not caught up when the recording ended. */
   readonly #unfinished = new Set<string>()
@@ -79,7 +79,7 @@ export class Inboxes {
     this.#accept(inbox, receive, number, () => `line ${line}: ${place(receive.session, device)}`)
   }
 
-  /** The two users in the name of a p2p session, and those with a declared device. */
+  /** Returns the users named in a p2p session id, plus any users with a declared device. */
   membersOf(session: string): ReadonlySet<string> {
     const declared = [...(this.#members.get(session)?.values() ?? [])].map(({ uid }) => uid)
     return new Set([...p2pUsers(session), ...declared])
@@ -172,7 +172,7 @@ export class Inboxes {
     }
   }
 
-  /** Without a receive, only a read that succeeded shows whether a message is stored or lost. */
+  /** Judges unreceived messages. Only a successful read shows whether they are stored or lost. */
   #judgeByReads(messages: SessionMessages, device: string, from: number, until: number): void {
     const where = place(messages.session, device)
     for (const [first, last] of messages.acked.without(messages.stored, from, until)) {

@@ -29,7 +29,7 @@ export interface Model<State, Input> {
   key(state: State): string
   /** Whether an operation that does not change the current state also changes no later state. */
   staysIdle(input: Input): boolean
-  /** Text for error messages. */
+  /** Describes an operation for error messages. */
   show(input: Input): string
   /** Names the cause of a violation, if the model can do so better than the search. */
   explain?(operations: readonly Operation<Input>[]): string | undefined
@@ -43,20 +43,20 @@ export type Search =
 export interface Stuck {
   readonly linearized: number
   readonly known: number
-  /** Key of the state after it. */
+  /** The key of the state that this partial order reaches. */
   readonly state: string
   /** Indexes of the candidate operations, one of which had to come next. */
   readonly candidates: readonly number[]
 }
 
 /**
- * Whether some order of the operations, consistent with real time, satisfies the model.
- * Uses the search of Wing and Gong (1993) with Lowe's cache of (linearized set, state) (2017), and
- * three exact optimisations. An operation that changes neither this nor a later state is linearized
- * as soon as it fits, without alternatives. Operations of unknown outcome are tried only if no
- * other fits. A state is not searched again if an earlier search reached it with fewer of them
- * used.
- * @param budget maximum calls of `model.step`; above it, the result is `unknown`.
+ * Whether some order of the operations, consistent with real time, satisfies the model. Uses the
+ * search of Wing and Gong (1993) with Lowe's cache of (linearized set, state) (2017), and three
+ * exact optimisations. An operation that changes neither this nor a later state is linearized as
+ * soon as it fits, without alternatives. Operations of unknown outcome are tried only if no other
+ * fits. A state is not searched again if an earlier search reached it with fewer of them used.
+ * @param budget the maximum number of calls to `model.step`. If it is exceeded, the result is
+ *   `unknown`.
  */
 export function linearize<State, Input>(
   operations: readonly Operation<Input>[],

@@ -6,7 +6,7 @@ const size = 150
 const toggles = fc.array(
   fc.oneof(
     fc.nat(size - 1).map(index => [index]),
-    // Whole words, so that the window moves.
+    // Add whole words, so that the window moves.
     fc.nat(4).map(word => Array.from({ length: 32 }, (_, i) => 32 * word + i))
   ),
   { maxLength: 30 }

@@ -5,7 +5,7 @@ import { RunSet } from './run-set.ts'
 import type { Receipt } from './session-log.ts'
 import type { Receive, SendRequest } from './values.ts'
 
-/** Several devices of the sender used the clientMsgId, so it does not identify a message. */
+/** Marks a clientMsgId that several of the sender's devices used, and so identifies no message. */
 const ambiguous = -1
 
 /** A message as it was received or read. */
@@ -24,10 +24,10 @@ interface Message {
   readonly clientMsgId: number
   /** The content as sent, if it was recorded. */
   content?: MessageContent
-  /** Its time, as it was first received or read. */
+  /** The message's timestamp when it was first received or read. */
   atMs?: number
   sends: number
-  /** Number of its sends that certainly failed. */
+  /** The number of send attempts that definitely failed. */
   failures: number
   msgid?: number
   /** Line of the first receive. */
@@ -46,9 +46,9 @@ export class SessionMessages {
   readonly denied: { readonly first: number; readonly last: number }[] = []
   /** The msgids of the messages that announce an expiry. */
   readonly expiries = new Set<number>()
-  /** The messages before this one have expired. */
+  /** Messages before this msgid have expired. */
   first = 1
-  /** uid → deviceId → sender */
+  /** The senders, by uid and device id. */
   readonly #senders = new Map<string, Map<string, Sender>>()
   readonly #messages: Message[] = []
   readonly #byMsgid = new Map<number, Message>()
@@ -172,7 +172,7 @@ export class SessionMessages {
     return this.#byMsgid.get(msgid)?.sender.uid
   }
 
-  /** Whether the session has a message of the user. */
+  /** Whether the session has a message from the user. */
   hasFrom(uid: string): boolean {
     return [...this.#byMsgid.values()].some(({ sender }) => sender.uid === uid)
   }

@@ -5,7 +5,7 @@ import type { HistoryLine } from './history.ts'
 
 const session = 'p2p/a/b'
 
-/** Messages 1 to 4: a, b, a, a. */
+/** Messages 1 to 4 are sent by a, b, a and a. */
 const messages = ['a', 'b', 'a', 'a'].flatMap((uid, i) => {
   const value = { uid, deviceId: 'd', clientMsgId: i + 1 }
   const line = { process: `${uid}/d`, f: 'send', key: session } as const

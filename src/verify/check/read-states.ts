@@ -59,7 +59,7 @@ export class ReadStates {
     return { uid, request, known: new Map(this.#knownOf(uid)) }
   }
 
-  /** A set may announce an expiry at any time, even after all clients have become idle. */
+  /** Records an expiry. A set may announce one at any time, even after all clients are idle. */
   expired(session: string): void {
     this.#lateExpiries?.add(session)
   }
@@ -72,7 +72,7 @@ export class ReadStates {
     this.#answered(read, state, line)
   }
 
-  /** @param states the whole list; `atMs`: time of the newest message. */
+  /** @param states the whole conversation list. Each `atMs` is the time of the newest message. */
   endedList(read: StateRead, states: readonly ReadState[], line: number): void {
     const { settled } = read.request as ListRequest
     const sessions = new Set<string>()
@@ -152,7 +152,7 @@ export class ReadStates {
     }
   }
 
-  /** When all sets have settled, both members see the same, complete state. */
+  /** Checks that both members see the same, complete state once all sets have settled. */
   #checkSettled({ uid, state, line }: Answered): void {
     const { session, latest, peerReadTo } = state
     if (this.#lateExpiries?.has(session)) return

@@ -10,10 +10,10 @@ interface Share {
 
 /** The `recipients` check: only members of a session receive or read its messages. */
 export class Recipients {
-  /** session → uid → the messages that the user received */
+  /** The messages that each user received, by session and uid. */
   readonly #shares = new Map<string, Map<string, Share>>()
 
-  /** @param count number of messages. */
+  /** @param count the number of messages received or read. */
   got(session: string, uid: string, count: number, line: number): void {
     const shares = getOrInsert(this.#shares, session, () => new Map())
     const share = shares.get(uid)
@@ -23,7 +23,7 @@ export class Recipients {
 
   /**
    * Call once, after the last line.
-   * @param membersOf a session's users; empty if unknown.
+   * @param membersOf returns a session's members, or an empty set if they are unknown.
    */
   check(membersOf: (session: string) => ReadonlySet<string>) {
     const findings = new Findings()

@@ -30,7 +30,7 @@ export class RunSet {
     return at >= 0 && value <= this.#ends[at]!
   }
 
-  /** Returns false if the set already contains the value. */
+  /** Adds a value. Returns false if the set already contains the value. */
   add(value: number): boolean {
     const at = this.#runAt(value)
     if (at >= 0 && value <= this.#ends[at]!) return false

@@ -7,7 +7,7 @@ import { type LatestRecord, prepareSessionLog, type SendRecord } from './session
 
 const budget = 1_000_000
 
-/** @param received [message, msgid, line] each. */
+/** @param received the receives, each as `[message, msgid, line]`. */
 function sessionLog(
   sends: readonly SendRecord[],
   reads: readonly LatestRecord[] = [],
@@ -19,7 +19,7 @@ function sessionLog(
   return linearize(prepared.operations, prepared.model, budget).result
 }
 
-/** @param msgid 0 = unknown outcome. */
+/** @param msgid the acknowledged msgid, or 0 if the outcome is unknown. */
 function send(call: number, end: number, message: number, msgid: number, duplicate = false) {
   return { call, return: end, message, msgid, duplicate }
 }
@@ -89,7 +89,7 @@ describe('a session as a log', () => {
 
   it('limits a send of unknown outcome to the received msgid and its time', () => {
     const unknown = send(5, never, 1, 0)
-    // It cannot be ordered before a message that was acknowledged earlier.
+    // The received message cannot be ordered before a message that was acknowledged earlier.
     expect(sessionLog([send(1, 2, 0, 2), unknown], [], [[1, 1, 7]])).toBe('violation')
     expect(sessionLog([send(1, 2, 0, 1), unknown], [], [[1, 2, 7]])).toBe('linearizable')
     // Nor can it be ordered after a message that was sent after it was received.

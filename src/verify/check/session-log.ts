@@ -10,7 +10,7 @@ export interface SendRecord {
   readonly return: number
   /** Number of the message within the session. */
   readonly message: number
-  /** 0: unknown. */
+  /** The assigned msgid, or 0 if it is unknown. */
   readonly msgid: number
   readonly duplicate: boolean
 }
@@ -129,7 +129,7 @@ function withSend(before: Sends | undefined, send: SendRecord): Sends {
   return { ...one, answered: first, fresh: send.duplicate ? fresh : send }
 }
 
-/** Additional operations of messages with a known msgid. */
+/** Yields the additional operations for a message whose msgid is known. */
 function* furtherOperations(
   { firstCall, unknownSince, answered, fresh }: Sends,
   receipt: Receipt | undefined
@@ -137,7 +137,7 @@ function* furtherOperations(
   const msgid = (answered ?? receipt)!.msgid
   const answeredAt = answered?.return ?? never
   const line = lineAfter(firstCall, receipt)
-  // A position between two lines that no other operation has.
+  // Use a fractional position, which no other operation has.
   const doneAt = Math.min(answeredAt + 0.25, line)
   const unknown = fresh === undefined && unknownSince < doneAt
   if (unknown) {

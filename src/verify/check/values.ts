@@ -13,13 +13,13 @@ function valueAs<T>(format: z.ZodType<T>): (line: HistoryLine, number: number) =
 /** See `contentOf`; not recorded in all histories. */
 const content = { bytes: count.optional(), checksum: count.optional() }
 
-/** `send`, invoke. The session and the three names identify the message. */
+/** Parses a `send` request. The session and these three fields identify the message. */
 export const readSendRequest = valueAs(
   z.object({ uid: name, deviceId: name, clientMsgId: count, ...content })
 )
 export type SendRequest = ReturnType<typeof readSendRequest>
 
-/** `send`, ok. `duplicate`: an earlier attempt had appended the message. */
+/** Parses a `send` result. `duplicate` means that an earlier attempt appended the message. */
 export const readSendResult = valueAs(z.object({ msgid: position, duplicate: flag }))
 export type SendResult = ReturnType<typeof readSendResult>
 
@@ -68,12 +68,12 @@ export const readExpiry = valueAs(z.object({ session: name, msgid: position, fir
 /** `handler.run`: the process (one run of an instance) has started handling a request. */
 export const readHandlerRun = valueAs(z.object({ hasKey: flag }))
 
-/** `latest`, ok. */
+/** Parses a `latest` result. */
 export const readLatest = valueAs(z.object({ msgid: count }))
 
 /**
- * `register`, invoke. `connection` identifies this connection among all others. A user has at most
- * one connection of the class `mobile` and one of `desktop`; a new one replaces the old.
+ * Parses a `register` request. `connection` identifies this connection among all others. A user has
+ * at most one connection of the class `mobile` and one of `desktop`; a new one replaces the old.
  */
 export const readRegister = valueAs(
   z.object({ device: name, connection: name, connSeq: count, class: name.optional() })
@@ -81,18 +81,18 @@ export const readRegister = valueAs(
 export type RegisterRequest = ReturnType<typeof readRegister>
 
 const route = z.object({ device: name, connection: name })
-/** `unregister`, invoke. */
+/** Parses an `unregister` request. */
 export const readUnregister = valueAs(route)
 export type UnregisterRequest = ReturnType<typeof readUnregister>
 
-/** `unregister`, ok. */
+/** Parses an `unregister` result. */
 export const readUnregisterResult = valueAs(z.object({ removed: flag }))
 
-/** `lookup`, ok: all routes of the user at one time, in any order. */
+/** Parses a `lookup` result: all routes of the user at one time, in any order. */
 export const readLookup = valueAs(z.object({ routes: z.array(route), atMs: z.number().optional() }))
 export type LookupResult = ReturnType<typeof readLookup>
 
-/** `sequence.next`, ok: the numbers first … first + count − 1. */
+/** Parses a `sequence.next` result: the numbers first … first + count − 1. */
 export const readSequence = valueAs(
   z
     .object({ first: count, count: position })
@@ -101,8 +101,9 @@ export const readSequence = valueAs(
 export type SequenceResult = ReturnType<typeof readSequence>
 
 /**
- * `owner`: the set served the slot under this slotEpoch at this time. `released` false: the set
- * serves the slot until its line with `true`. true: it has stopped. Absent: a single observation.
+ * `owner`: the set served the slot under this slotEpoch at this time. If `released` is false, the
+ * set keeps serving the slot until a line in which it is true. If it is absent, the line is a
+ * single observation.
  */
 export const readOwner = valueAs(
   z.object({ slot: count, set: name, epoch: count, released: flag.optional() })
@@ -118,8 +119,9 @@ export const readEpoch = valueAs(z.object({ epoch: count, hash: name.optional() 
 export type TableEpoch = ReturnType<typeof readEpoch>
 
 /**
- * `history`, invoke. Without `from`: the newest messages. `uid`: the reader. `settled`: all
- * replicas have had time to catch up, so that `stale` does not explain missing messages.
+ * Parses a `history` request by the reader `uid`. Without `from`, it reads the newest messages. If
+ * `settled` is true, all replicas have had time to catch up, so `stale` does not excuse missing
+ * messages.
  */
 export const readHistoryRequest = valueAs(
   z.object({ from: position.optional(), uid: name.optional(), settled: flag.optional() })
@@ -136,19 +138,22 @@ const pageMessage = z.union([
   z.object({ msgid: position, after: z.never().optional(), first: position })
 ])
 /**
- * `history`, ok. Oldest stored msgid, and the newest one; 0: no messages. `stale`: the page comes
- * from a replica that may lag.
+ * Parses a `history` result. `first` and `latest` are the oldest and newest stored msgids, or 0 if
+ * there are no messages. A `stale` page comes from a replica that may lag.
  */
 export const readHistoryPage = valueAs(
   z.object({ first: count, latest: count, stale: flag, messages: z.array(pageMessage) })
 )
 export type HistoryPage = ReturnType<typeof readHistoryPage>
 
-/** `read`, invoke: the user has read the session up to this msgid. */
+/** Parses a `read` request: the user has read the session up to this msgid. */
 export const readReadRequest = valueAs(z.object({ uid: name, msgid: count }))
 export type ReadRequest = ReturnType<typeof readReadRequest>
 
-/** `conversations`, invoke. `settled`: no message or read cursor is on its way between sets. */
+/**
+ * Parses a `conversations` request. If `settled` is true, no message or read cursor is in flight
+ * between sets.
+ */
 export const readListRequest = valueAs(z.object({ settled: flag.optional() }))
 export type ListRequest = ReturnType<typeof readListRequest>
 
@@ -161,9 +166,9 @@ const readState = z.object({
   peerDeliveredTo: count,
   atMs: count.optional()
 })
-/** `read`, ok: a session as one of its members sees it. */
+/** Parses a `read` result: a session as one of its members sees it. */
 export const readReadState = valueAs(readState)
 export type ReadState = ReturnType<typeof readReadState>
 
-/** `conversations`, ok. */
+/** Parses a `conversations` result. */
 export const readList = valueAs(z.object({ conversations: z.array(readState) }))

@@ -16,7 +16,7 @@ interface Excerpt {
 
 const stepsMax = 150
 const notesMax = 40
-/** A fault that began earlier may still be in force, so the last ones are shown too. */
+/** How many earlier faults are shown, since they may still be in force. */
 const earlierFaults = 3
 const marginMs = 100
 /** How long to keep showing notes after a message that never arrived. */
@@ -25,7 +25,7 @@ const unfinishedMs = 10_000
 /**
  * Traces messages through a recording. It reads the recording a fixed number of times, and keeps
  * only what concerns their sessions.
- * @param texts see `messagesIn`.
+ * @param texts references to messages; see `messagesIn`.
  * @returns a journey for each text, or undefined if the text refers to no recorded message.
  */
 export function follow(recording: Recording, texts: readonly string[]): (Journey | undefined)[] {
@@ -198,7 +198,7 @@ function journeyOf(
       return { atMs, kind: who === nemesis ? 'fault' : 'log', from: who, text }
     })
   )
-  // The first steps show how a problem began, and the last ones how it ended.
+  // Keep the first and last steps, which show how a problem began and how it ended.
   const own = story.steps.filter((_, i, all) => i < stepsMax / 2 || i >= all.length - stepsMax / 2)
   const steps = [...own, ...context]
     .sort((a, b) => a.atMs - b.atMs)

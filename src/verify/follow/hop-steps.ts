@@ -13,13 +13,13 @@ export function isOfMessage(seen: Partial<MessageName>, name: MessageName): bool
 }
 
 /**
- * The packets that have carried a message, and their responses.
- * @param hops sorted by time.
+ * Returns the packets that carried a message, and their responses.
+ * @param hops the recorded hops, sorted by time.
  */
 export function hopSteps(hops: readonly MessageHop[], name: MessageName): TimedStep[] {
   const answered = answeredWith(hops, name.msgid)
   const requests = new Set<string>()
-  /** Source and target of a channel → the position that the target has not confirmed yet. */
+  /** Each channel's unacknowledged position, keyed by its source and target. */
   const unconfirmed = new Map<string, number>()
   const nodes = new Map(hops.map(({ to, node }) => [to, node]))
   const named = (endpoint: string): string =>
@@ -61,7 +61,9 @@ export function storedAs(hops: readonly MessageHop[], { session, label }: Messag
   return [...own, ...answers].flatMap(({ msgid }) => msgid ?? [])
 }
 
-/** A logic only forwards the router's response. */
+/**
+ * Whether a hop reports a commit. A logic's response does not, as it only forwards the router's.
+ */
 const isCommit = ({ kind, from }: MessageHop): boolean =>
   kind.endsWith('_OK') && !from.startsWith('logic/')
 

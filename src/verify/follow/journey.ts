@@ -37,7 +37,7 @@ export interface Step {
   readonly text: string
 }
 
-/** A step with the time of the recording. */
+/** A step timestamped on the recording's clock. */
 export type TimedStep = Omit<Step, 'at'> & { readonly atMs: number }
 
 /** What happened to one message, in chronological order. */

@@ -48,7 +48,7 @@ export function messagesIn(
       sessionsByLabel.set(label, session)
     }
   }
-  // Names of users may contain spaces, so only the known sessions show where a name ends.
+  // User names may contain spaces, so only the known sessions show where a name ends.
   const longestFirst = [...sessions].sort((a, b) => b.length - a.length)
   return texts.map((text, i) => {
     const label = labels[i]

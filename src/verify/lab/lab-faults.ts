@@ -13,7 +13,7 @@ type Election = {
   -readonly [Field in keyof Incident['elections'][number]]: Incident['elections'][number][Field]
 }
 
-/** A command that the lab has carried out. `startMs`: on the `performance.now` clock. */
+/** A command that the lab has carried out. `startMs` is on the `performance.now` clock. */
 export interface Injected {
   readonly fault: Fault
   readonly node: string
@@ -24,7 +24,7 @@ export interface Injected {
 
 /** The polling interval, which determines the resolution of election times. */
 const watchEveryMs = 10
-/** Replicas on a starved machine lengthen their election timeouts. */
+/** How long to watch for an election. Replicas on a starved machine lengthen their timeouts. */
 const watchMs = 60_000
 /** The maximum time that a fault waits for the nodes that will report its effect. */
 const watchersReadyMs = 500
@@ -42,7 +42,10 @@ export class LabFaults {
     this.#leased = new LeasedFaults(cluster)
   }
 
-  /** Never rejects. `onStart` receives the result, whose fields are filled in later. */
+  /**
+   * Injects a fault, and never rejects. `onStart` receives the result, whose fields are filled in
+   * later.
+   */
   async inject(
     fault: Fault,
     node: string,
@@ -95,7 +98,7 @@ export class LabFaults {
       linkDisturbances(plainFault('cut'), config, [node], to)
     )
     this.#cuts.set(node, cuts)
-    // A paused node would delay the result by its timeout.
+    // Do not wait, because a paused node would delay the result until its request timed out.
     for (const cut of cuts) void this.#leased.do(cut)
   }
 
@@ -117,8 +120,8 @@ export class LabFaults {
   }
 
   /**
-   * The status of a slow node is old or missing, so the reports of the replicas decide whether the
-   * node leads. Returns a promise for the first report of each.
+   * Watches one group's election. The status of a slow node is old or missing, so the reports of
+   * the replicas decide whether the node leads. Returns a promise for the first report of each.
    */
   #watchGroup(injected: Injected, set: string, group: ClusterStatus['arbiter']): Promise<void>[] {
     const target = group.replicas.find(({ node }) => node === injected.node)

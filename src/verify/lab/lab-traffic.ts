@@ -7,7 +7,7 @@ import { Probe } from '../traffic/probe.ts'
 /** What the traffic needs to know about the cluster. */
 export interface TrafficGround {
   cluster(): RolledCluster
-  /** Whether a set has been unavailable since a time of `performance.now`. */
+  /** Whether any set has been unavailable since a given `performance.now` timestamp. */
   wasDown(sinceMs: number): boolean
 }
 
@@ -19,7 +19,7 @@ interface Round {
   checked?: Checked
 }
 
-/** The checker judges only complete histories, so the traffic is a sequence of rounds. */
+/** The length of a round. Traffic runs in rounds because the checker needs complete histories. */
 const roundMs = 20_000
 /** The effect of a fault is measured on the messages that are due within this time after it. */
 export const effectMs = 3_000
@@ -72,7 +72,7 @@ export class LabTraffic {
     if (this.#present === undefined ? nowMs >= this.#dueMs : mayEnd) void this.#startRound()
   }
 
-  /** The effect of a fault. Undefined without traffic at that time. */
+  /** Returns a fault's effect, or undefined if there was no traffic at that time. */
   effectAt(atMs: number): { longestWaitMs: number; checked: Checked | null } | undefined {
     const rounds = this.#rounds.filter(
       ({ startMs, endMs = atMs }) => startMs <= atMs + effectMs && endMs >= atMs
@@ -141,7 +141,7 @@ export class LabTraffic {
   }
 }
 
-/** The probe lists the errors of requests by their code. */
+/** Rewords a finding in which the probe reports request errors only by their code. */
 function explained(finding: string): string {
   return finding.replace(/^([A-Z_]+) (\d+) times$/, 'requests that have failed with $1: $2')
 }

@@ -19,7 +19,7 @@ const publishMs = 200
 const lookMs = 1_000
 /** Traffic, pauses and cuts end this long after the last command. */
 const labMs = 10 * 60_000
-/** Time for the checker after that. */
+/** The additional time allowed for the checker after `labMs`. */
 const checkMs = 60_000
 /** Without traffic or a fault, the process waits this long for the next command. */
 const lingerMs = 30_000
@@ -49,9 +49,9 @@ class Lab {
   readonly #files: LabFiles
   readonly #faults: LabFaults
   readonly #traffic: LabTraffic
-  /** Does not wait for a paused node. */
+  /** A control client that does not wait for paused nodes. */
   readonly #observed: ClusterControl
-  /** Includes only the nodes without a fault. */
+  /** A control client that includes only the nodes without a fault. */
   readonly #sound: ClusterControl
   #incidents: { readonly injected: Injected; effect?: ReturnType<LabTraffic['effectAt']> }[] = []
   #orderedAtMs = performance.now()

@@ -14,9 +14,9 @@ export interface Rollback {
   readonly setId: string | undefined
   readonly hasHappened: boolean
   acknowledged(session: string, msgid: number, message: number): boolean
-  /** A device has received the message with this number. */
+  /** Called when a device receives a message. */
   received?(device: string, session: string, message: Message): void
-  /** A device has been notified of a rollback. */
+  /** Called when a device is notified of a rollback. */
   reset?(device: string): void
 }
 

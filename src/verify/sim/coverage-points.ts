@@ -119,7 +119,7 @@ export class Coverage {
     }
   }
 
-  /** Only situations that occurred, in the order of `coveragePoints`. */
+  /** The counts of the coverage points that were reached, in the order of `coveragePoints`. */
   get counts(): Readonly<Partial<Record<CoveragePoint, number>>> {
     const hit = coveragePoints.filter(mark => this.#counts.has(mark))
     return Object.fromEntries(hit.map(mark => [mark, this.#counts.get(mark)]))

@@ -59,7 +59,7 @@ const features = [
   'handlers'
 ] as const
 
-/** The beginning of a trace: the world of the seed, and how to read the lines that follow. */
+/** Returns a trace's header, which describes the seed's world and how to read the trace. */
 export function traceHeader(seed: number, swarm: Swarm, faultMs: number): string[] {
   const { sets, routers, arbiters, users, backends, faults } = swarm
   const ms = (value: number): string => `${Number(value.toPrecision(2))} ms`
@@ -88,7 +88,7 @@ export function traceHeader(seed: number, swarm: Swarm, faultMs: number): string
   ]
 }
 
-/** An event of a process as a sentence. `detail` is the number that the hash of the run covers. */
+/** Describes a process event in a sentence. `detail` is the number included in the run's hash. */
 export function noteText(what: string, detail: number): string {
   const texts: Readonly<Record<string, string | undefined>> = {
     start: detail === 1 ? 'starts' : `starts again (run ${detail})`,

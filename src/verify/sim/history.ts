@@ -54,7 +54,7 @@ export function isFailure<T>(result: T | RingsetError): result is RingsetError {
   return result instanceof RingsetError
 }
 
-/** The value at the end of a `history` operation. */
+/** Converts a page to the recorded result of a `history` operation. */
 export function recordedPage(page: HistoryPage) {
   const messages = page.messages.map(message => ({ ...message, first: expiryIn(message)?.first }))
   return pageValue({ ...page, messages })

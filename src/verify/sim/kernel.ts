@@ -20,7 +20,7 @@ export class Kernel {
     return this.#ran
   }
 
-  /** @param delayMs 0 or more; may be a fraction. */
+  /** @param delayMs the delay in virtual time. It is non-negative, and may be fractional. */
   schedule(delayMs: number, event: () => void): void {
     this.#push(this.#nowMs + Math.max(0, delayMs), event)
   }

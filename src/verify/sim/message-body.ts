@@ -5,8 +5,8 @@ export interface SimBody {
 }
 
 /**
- * The body depends only on the number of the message, which it begins with. Every seventh is long,
- * every fifth is not text.
+ * Derives a body from a message number, which it starts with. Every seventh body is long, and every
+ * fifth is not text.
  */
 export function bodyOf(number: number): SimBody {
   const sizeBytes = number % 7 === 0 ? 60 + (number % 300) : String(number).length

@@ -9,7 +9,7 @@ export interface Shrunk {
   readonly runs: number
 }
 
-/** Simplifications of the world, tried one after the other. One is kept if the run still fails. */
+/** Simplifications of the world, tried one after the other. Each is kept if the run still fails. */
 const simplifications: readonly Partial<Swarm>[] = [
   { sets: 1, routers: 3, arbiters: 1 },
   { tickMs: 20 },
@@ -29,7 +29,7 @@ const simplifications: readonly Partial<Swarm>[] = [
   { latencyMinMs: 1, latencyMeanMs: 0.001 },
   { diskMinMs: 1, diskMeanMs: 0.001 }
 ]
-/** With fewer faults, the failure may occur slightly later. */
+/** Extra time after the failure, since it may occur slightly later with fewer faults. */
 const marginMs = 200
 
 /**
@@ -109,8 +109,8 @@ class Shrinker {
   }
 
   /**
-   * Removes the first of `parts` parts of `kept` that the failure does not need; undefined if it
-   * needs all.
+   * Splits `kept` into `parts` chunks, and removes the first chunk that the failure does not need.
+   * Returns undefined if it needs them all.
    */
   #withoutPart(kept: readonly number[], parts: number): number[] | undefined {
     for (let part = 0; part < parts; part++) {

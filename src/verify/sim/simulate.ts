@@ -34,16 +34,16 @@ import { World } from './world.ts'
 
 export interface SimOptions {
   readonly seed: number
-  /** Virtual time with faults. */
+  /** The duration of the fault phase, in virtual time. */
   readonly faultMs: number
-  /** Limit of virtual time for the recovery after the last fault. */
+  /** The virtual time allowed for recovery after the last fault. */
   readonly calmMs?: number
   readonly variant?: Variant | undefined
   /** Overrides values that the seed would choose. */
   readonly swarm?: Partial<Swarm> | undefined
   /**
-   * Numbers of the only faults that happen. Each keeps the kind and time that it has in the full
-   * run.
+   * If set, only the faults with these numbers happen. Each keeps the kind and time that it has in
+   * the full run.
    */
   readonly faults?: readonly number[] | undefined
   /**
@@ -69,7 +69,7 @@ export interface SimVerdict {
   /** The invariant that was violated. */
   readonly check: string | undefined
   readonly text: string | undefined
-  /** Hash of all events. Equal for equal seeds. */
+  /** The hash of all events. The same seed always produces the same hash. */
   readonly hash: string
   readonly events: number
   readonly virtualMs: number
@@ -85,7 +85,9 @@ export interface SimVerdict {
 }
 
 const defaultCalmMs = 120_000
-/** A lost receipt is delivered once it is stored, and a new leader restarts that delay. */
+/**
+ * The settling time. A lost receipt is delivered once stored, and a new leader restarts that delay.
+ */
 const settleMs = 2 * storeAfterMs
 const pollMs = 100
 /** How long to check that no banned user is served. */
@@ -96,7 +98,7 @@ const unbannedMs = 60_000
  * least this often.
  */
 const pageMs = 5_000
-/** Upper limit, even with progress. */
+/** The maximum extra wait, even if progress continues. */
 const patienceMs = 600_000
 /** Late events, such as a leader that finds itself alone, occur within this time. */
 const lateEventMs = 700
@@ -285,8 +287,8 @@ class Run {
   }
 
   /**
-   * All sends have ended, so the backlog becomes smaller. A world with small pages and slow links
-   * needs time for it.
+   * Whether a lagging device or replica is still making progress. All sends have ended, so the
+   * backlog becomes smaller. A world with small pages and slow links needs time for it.
    */
   #catchesUp(world: World, byMs: number): boolean {
     const sinceMs = world.kernel.nowMs() - pageMs
@@ -357,7 +359,10 @@ class Run {
     }
   }
 
-  /** No set keeps a recalled body, not even a set that a slot has left or has not reached. */
+  /**
+   * Checks that no set keeps a recalled body, including sets that a slot has left or has not
+   * reached.
+   */
   #checkErasure(world: World): void {
     const view = world.nodes.find(({ retired }) => !retired)!.keeper.view()
     for (const { session, msgid } of world.amender?.erased() ?? []) {
@@ -371,7 +376,7 @@ class Run {
     }
   }
 
-  /** Every device reads its conversation list once more, for the check of the history. */
+  /** Makes every device reread its conversation list, for the history check. */
   #readLists({ devices, kernel }: World): void {
     let open = devices.length
     for (const { reader, name } of devices) {

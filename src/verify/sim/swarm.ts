@@ -68,7 +68,7 @@ export type FaultKind =
  */
 export interface Swarm extends ClusterShape {
   readonly tickMs: number
-  /** Replaces `slotCount` in a world with many sets and no faults. No seed draws it. */
+  /** Replaces `slotCount` in a world with many sets and no faults. Never set at random. */
   readonly slots?: number
   readonly users: number
   /** Share of users with a second device. */
@@ -84,9 +84,9 @@ export interface Swarm extends ClusterShape {
   /** Share of disk batches that take `diskSpikeMs`. */
   readonly diskSpikes: number
   readonly diskSpikeMs: number
-  /** A turn of the event loop. Packets that arrive within it are handled together. */
+  /** The length of an event loop turn. Packets that arrive within it are handled together. */
   readonly turnMs: number
-  /** As `RoleEnv.cpuWait`. */
+  /** See `RoleEnv.cpuWait`. */
   readonly cpuWait: number
   readonly trailingEntries: number
   readonly snapshotChunkBytes: number
@@ -101,50 +101,51 @@ export interface Swarm extends ClusterShape {
   readonly carry: 'stamp' | 'always'
   /** Share of Raft messages that are duplicated after a delay. */
   readonly repeats: number
-  /** When the faults end, a minority of each group fails permanently. */
+  /** If true, a minority of each group fails permanently when the faults end. */
   readonly lasting: boolean
-  /** After the recovery, random faults begin and never end: see `checkLiveness`. */
+  /** If true, permanent random faults begin after the recovery; see `checkLiveness`. */
   readonly frozen: boolean
-  /** Without detours, as before finalization, the roles are exposed to partial partitions. */
+  /** Whether links can detour. If not, as before finalization, roles see partial partitions. */
   readonly detours: boolean
-  /** Back ends look up users continuously, for the `presence` check. */
+  /** Whether back ends look up users continuously, for the `presence` check. */
   readonly lookups: boolean
-  /**
-   * Urgent packets do not wait for others on the same link, like on a real link with a full socket.
-   */
+  /** Whether urgent packets overtake others, as on a real link with a full socket. */
   readonly lanes: boolean
   /**
-   * Half of the processes run a different version: no pre-vote, the table in every packet, and
-   * sometimes packets of an unknown kind.
+   * Whether half of the processes run a different version: no pre-vote, the table in every packet,
+   * and sometimes packets of an unknown kind.
    */
   readonly mixed: boolean
-  /** Some users belong to a tenant with its own slots. */
+  /** Whether some users belong to a tenant with its own slots. */
   readonly tenants: boolean
-  /** Devices also listen and send to rooms. */
+  /** Whether devices also listen and send to rooms. */
   readonly rooms: boolean
-  /** The routers keep a journal, which is exported. */
+  /** Whether the routers keep a journal, which is exported. */
   readonly journal: boolean
-  /** Devices also send requests to instances of handlers, which are killed and frozen. */
+  /** Whether devices also send requests to handler instances, which are killed and frozen. */
   readonly handlers: boolean
-  /** A service sends messages with permits, and cancels some of them. */
+  /** Whether a service sends messages with permits, and cancels some of them. */
   readonly permits: boolean
   /**
-   * A back end replays hundreds of keyed messages. This is slow, so it is never enabled at random.
+   * Whether a back end replays hundreds of keyed messages. This is slow, so it is never enabled at
+   * random.
    */
   readonly replays?: boolean
-  /** Additional users chat in groups. */
+  /** Whether additional users chat in groups. */
   readonly groups: boolean
-  /** A group becomes large with its third member. */
+  /** If true, a group counts as large as soon as it has three members. */
   readonly largeGroups: boolean
   /**
    * Whether, with `groups`, a guest of one group tries to use all of them. Never enabled at random.
    */
   readonly guests: boolean
-  /** Additional users edit, recall, react and block. */
+  /** Whether additional users edit, recall, react and block. */
   readonly amendments: boolean
-  /** The conversations of those users exist too, and their messages expire. */
+  /** If true, the `amendments` users' conversations exist too, and their messages expire. */
   readonly retention: boolean
-  /** With `retention` and without `groups`: all conversations keep this many messages; 0: all. */
+  /**
+   * The messages kept per conversation, or 0 for all. Applies with `retention`, without `groups`.
+   */
   readonly keptMessages: number
   /**
    * After the faults, all replicas of one set start from stale disks: see `SetRollback`. With
@@ -152,7 +153,7 @@ export interface Swarm extends ClusterShape {
    * back: see `TimeTravel`. It needs a world for which `mayRollBack` holds.
    */
   readonly rollback: 'none' | 'connected' | 'isolated' | 'any'
-  /** Lifetime of a token; 0: unlimited. */
+  /** The token lifetime, or 0 for unlimited. */
   readonly tokenMs: number
   /**
    * The fraction of pushes and notices that devices lose during the faults. Never set at random.
@@ -241,8 +242,8 @@ export function checkedSwarm(swarm: Swarm): Swarm {
 }
 
 /**
- * The world of a seed. One world in eight rolls back a set, and another one in eight rolls back
- * arbitrary nodes.
+ * Draws the world for a seed. One world in eight rolls back a set, and another one in eight rolls
+ * back arbitrary nodes.
  */
 export function drawSwarm(seed: number): Swarm {
   const swarm = drawWithoutRollback(seed)
@@ -366,7 +367,7 @@ export function pick<T>(random: Random, values: readonly T[]): T {
   return values[random.below(values.length)]!
 }
 
-/** Exponentially distributed. */
+/** Returns an exponentially distributed random number. */
 export function exponential(random: Random, mean: number): number {
   return -mean * Math.log(1 - random.float())
 }

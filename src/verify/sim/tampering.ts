@@ -34,7 +34,7 @@ export interface Tampering {
   replica?(replica: ReplicaApi, site: Site): ReplicaApi
   machine?(machine: StateMachine, site: Site): StateMachine
   keeper?(keeper: TableKeeper, process: SimProcess): TableKeeper
-  /** Changes a packet between roles; undefined: drops it. */
+  /** Rewrites a packet between roles, or drops it by returning undefined. */
   packet?(sent: Packet, route: PacketRoute): Packet | undefined
   transfer?(role: Transfer, process: SimProcess, toClient: ToClient): void
   /** Wraps the client connections of a gateway before the gateway is created. */

@@ -16,7 +16,7 @@ export interface ReplicaPlace {
   readonly replicaId: number
   readonly nodeId: string
   readonly address: string
-  /** A founding member of the group. Others must be added later. */
+  /** Whether the replica is a founding member of the group. Other replicas must be added later. */
   readonly founder: boolean
 }
 
@@ -28,7 +28,7 @@ export interface ClusterShape {
   readonly arbiters: number
   /** Whether an additional set runs that is not in the first table. */
   readonly spare?: boolean
-  /** Additional replicas of each group, except that of the spare set, that run and can be added. */
+  /** The number of extra replicas that run and can join each group, except the spare set's. */
   readonly newcomers?: number
   /**
    * As in cluster-configs/three-machines.yaml: each node has a router, a gateway and a logic of
@@ -48,7 +48,7 @@ const gateways = 2
  * set also have a gateway and a logic. See `shared` for the other layout.
  */
 export class Topology {
-  /** Includes the spare set. */
+  /** All set ids, including the spare set. */
   readonly setIds: readonly string[]
   /** A set that operators may add and remove. */
   readonly spare: string | undefined

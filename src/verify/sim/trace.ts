@@ -17,13 +17,13 @@ export class Trace {
   readonly #numbers = new Map<string, number>()
   #hash = 0x811c9dc5
 
-  /** @param story receives the lines of the log. Without it, none are created. */
+  /** @param story receives the log lines. If omitted, no lines are generated. */
   constructor(story?: (line: string) => void, record?: TraceRecord) {
     this.#record = record
     this.#story = story
   }
 
-  /** Equal for the same events in the same order. 8 hex digits. */
+  /** A hash of the events and their order, as 8 hex digits. */
   get hash(): string {
     return (this.#hash >>> 0).toString(16).padStart(8, '0')
   }

@@ -249,7 +249,7 @@ export class World {
     )
   }
 
-  /** Number of a new message, unique in the world. */
+  /** Allocates a message number that is unique within the world. */
   nextMessage(_session: string): number {
     return this.sentMs.push(this.kernel.nowMs()) - 1
   }
@@ -269,7 +269,7 @@ export class World {
     if (msgid > this.latestOf(session)) this.#latest.set(session, msgid)
   }
 
-  /** The messages of a session after `msgid` are lost, unless it has begun a new era. */
+  /** Records that a session lost its messages after `msgid`, unless it has begun a new era. */
   rewind(session: string, msgid: number): void {
     if (this.latestOf(session) < eraMessages) this.#latest.set(session, msgid)
   }

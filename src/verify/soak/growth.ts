@@ -11,11 +11,13 @@ export interface Series {
   readonly unit: 'bytes' | 'count'
   readonly values: readonly number[]
   readonly isGrowing: boolean
-  /** For holders that fill slowly by design: they may grow, but only up to this size. */
+  /** The maximum size, for retainers that are designed to fill slowly. */
   readonly ceilingBytes?: number
 }
 
-/** A leak of 100 bytes exceeds this after 330 connections or requests. */
+/**
+ * The growth tolerated per retainer. A 100-byte leak exceeds it after 330 connections or requests.
+ */
 const holderToleranceBytes = 32 * 1_024
 const heapToleranceBytes = 1_024 * 1_024
 const countTolerance = 30
@@ -30,8 +32,8 @@ const perNode = { gateways: 2, routers: 2, replicas: 3 }
 
 /**
  * Buffers that take longer than a soak test to reach their limit. A ceiling covers all matching
- * holders of a node. It is the number of buffers, times the limit of each, times the heap that one
- * unit of the limit may take. The limits are not imported, so that raising one fails the soak.
+ * retainers in a node. It is the number of buffers, times the limit of each, times the heap that
+ * one unit of the limit may take. The limits are not imported, so that raising one fails the soak.
  */
 const buffers: readonly (readonly [name: string, holder: RegExp, ceilingBytes: number])[] = [
   ['closed routes', /RouteCloser\.#recent/, perNode.gateways * 10_000 * 512],
@@ -61,7 +63,7 @@ export function isGrowing(values: readonly number[], tolerance: number): boolean
 
 /**
  * Whether at most a tenth of all pairs of values decrease, as in the Mann–Kendall test. Among
- * thousands of holders, some that merely fluctuate would pass `isGrowing` by chance.
+ * thousands of retainers, some that merely fluctuate would pass `isGrowing` by chance.
  */
 export function isNearlySorted(values: readonly number[]): boolean {
   const falls = values.flatMap((earlier, i) => values.slice(i + 1).map(later => later < earlier))
@@ -69,8 +71,8 @@ export function isNearlySorted(values: readonly number[]): boolean {
 }
 
 /**
- * The totals of a node, its buffers, and each other holder that grows.
- * @param sizes at least three, oldest first.
+ * Returns the series for a node's totals, its buffers, and any other retainer that grows.
+ * @param sizes at least three measurements, oldest first.
  */
 export function seriesOf(sizes: readonly NodeSize[]): Series[] {
   const series = (

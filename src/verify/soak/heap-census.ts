@@ -20,8 +20,8 @@ export interface HeapSnapshot {
 
 export interface HeapCensus {
   /**
-   * The bytes of data by their holder: the last two fields of classes, or variables, on the
-   * shortest path from the root, such as `Transfer.#rooms > Rooms.#byName`.
+   * The bytes held by each retainer. A retainer is named by the last two class fields or variables
+   * on the shortest path from the root, such as `Transfer.#rooms > Rooms.#byName`.
    */
   readonly holders: ReadonlyMap<string, number>
   readonly timers: number
@@ -102,7 +102,7 @@ export function takeCensus(heap: HeapSnapshot): HeapCensus {
   return census
 }
 
-/** An `EventEmitter` has one function, or a list of them, for each event. */
+/** Counts an `EventEmitter`'s listeners. Each event has one function or an array of them. */
 function listenersIn(graph: HeapGraph, events: number): number {
   let count = 0
   for (const { to } of graph.edgesOf(events)) {

@@ -15,7 +15,7 @@ import { cacheBytes, type NodeSize } from './growth.ts'
 import { takeCensus } from './heap-census.ts'
 
 const nodeIds = ['m1', 'm2', 'm3']
-/** The faults never restart these nodes, because a new process would hide a leak. */
+/** The nodes that are measured. Faults never restart them, because that would hide a leak. */
 export const measuredNodes = ['m1', 'm2']
 const snapshotTimeoutMs = 300_000
 /** Messages, events and ids for deduplication all expire after this time. */

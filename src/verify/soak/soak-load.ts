@@ -35,11 +35,11 @@ export class SoakLoad {
   readonly #secret: Buffer
   readonly #backend: LogicClient
   readonly #members: BasicClient[] = []
-  /** Keyed by the uid of an HTTP user. */
+  /** Each HTTP user's sync position, by uid. */
   readonly #positions = new Map<string, string>()
   #driver: Driver | undefined
 
-  /** Each has a rate per second, and gets a number that counts its calls. */
+  /** Each operation's rate per second, and its function, which receives a call counter. */
   readonly #operations: Record<string, [number, (turn: number) => Promise<unknown>]> = {
     messages: [
       8,
@@ -96,7 +96,7 @@ export class SoakLoad {
     }
   }
 
-  /** Resolves when the operations in progress have ended. `start` continues the load. */
+  /** Pauses the load, and resolves once pending operations finish. Call `start` to resume. */
   async pause(): Promise<void> {
     await this.#driver?.end()
   }

@@ -38,17 +38,17 @@ export interface SoakReport {
   /** One sentence for each reason why the soak has failed. */
   readonly problems: readonly string[]
   readonly operations: Readonly<Record<string, OperationCounts>>
-  /** Keyed by node: its sizes after the warm-up. */
+  /** Each node's size measurements after the warm-up. */
   readonly nodes: Readonly<Record<string, readonly Series[]>>
-  /** What all nodes have logged in the undisturbed half of each round after the warm-up. */
+  /** The bytes that all nodes logged in the undisturbed half of each round after the warm-up. */
   readonly quietLogBytes: readonly number[]
 }
 
 const warmUpRounds = 6
-/** Each fault occurs once in each third of the rounds. */
+/** The number of measured rounds, chosen so that each fault occurs once in each third. */
 const measuredRounds = 9
 const rounds = warmUpRounds + measuredRounds
-/** Operations may fail during a fault, but a load that mostly fails would prove nothing. */
+/** The minimum success rate. Faults cause failures, but a mostly failing load proves nothing. */
 const leastSuccessShare = 0.8
 
 /**
@@ -81,7 +81,7 @@ export async function runSoak(options: SoakOptions): Promise<SoakReport> {
     throw signal.aborted ? new RingsetError('CANCELLED', 'the soak test was stopped') : error
   } finally {
     await load?.close()
-    // Without a timeout, because paused processes cannot react to SIGTERM.
+    // Kill immediately, because paused processes cannot react to SIGTERM.
     await cluster?.stopAll({ timeoutMs: 0 })
     cluster?.close()
     receiver.close()

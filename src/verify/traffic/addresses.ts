@@ -4,10 +4,10 @@ import { hasSites } from '@ringset/server/config/rules/zone-rules.ts'
 import type { ClusterConfig, ClusterConfigInput } from '@ringset/server/config/schema/schema.ts'
 
 /**
- * Addresses of the gateways for clients: address → gateway.
- * @param web selects WebSocket addresses instead of TCP. This is the default if there are no TCP
- * addresses.
- * @param set only those of this set.
+ * Maps each client-facing address to its gateway.
+ * @param web if true, returns WebSocket addresses. These are also used if there are no TCP
+ *   addresses.
+ * @param set if given, includes only this set's gateways.
  */
 export function gatewayAddresses(
   config: ClusterConfigInput,

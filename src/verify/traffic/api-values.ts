@@ -6,12 +6,12 @@ import * as page from '../check/page-value.ts'
 /** A type that no recorded message uses. */
 const unknownType = 255
 
-/** See `contentOf` of the checks. */
+/** Adapts the checker's `contentOf` to SDK messages. */
 export function contentOf({ type, body }: Pick<Message, 'type' | 'body'>): content.MessageContent {
   return content.contentOf(numberOf(type), body)
 }
 
-/** The number at the beginning of the body: see `numberIn` of the checks. */
+/** Returns the number that a body starts with; see the checker's `numberIn`. */
 export function numberIn({ body }: Pick<Message, 'body'>): number {
   return content.numberIn(bufferOf(body))
 }

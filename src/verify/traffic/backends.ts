@@ -25,14 +25,14 @@ interface BackendsOptions {
 
 interface Backend {
   readonly name: string
-  /** The session with the only user that it writes to. */
+  /** The session between this back end and the one user that it writes to. */
   readonly session: string
   readonly client: LogicClient
 }
 
 const deadlineMs = 10_000
 const sequences = 4
-/** How many numbers a request reserves. */
+/** The possible counts of sequence numbers for one request to reserve. */
 const counts = [1, 1, 5, 100, 20_000]
 
 /** Logic clients that append, read and request sequence numbers. */

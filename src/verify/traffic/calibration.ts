@@ -10,23 +10,25 @@ export interface Strain {
   readonly ackMs: number
 }
 
-/** In messages per second. */
+/** A range of rates, in messages per second. */
 export interface RateRange {
   readonly least: number
   readonly most: number
 }
 
-/** A process that starts after a fault needs a whole core, which is half of a small machine. */
+/** The maximum CPU usage. A restarting process needs a whole core: half of a small machine. */
 const busyShareMax = 0.5
-/** Shorter waits vary by more than `slowerTimes` without a queue. */
+/**
+ * Waits below this count as prompt, since they vary by over `slowerTimes` even without queueing.
+ */
 const promptMs = 50
 const slowerTimes = 3
 const stepMs = 1_000
 const leastShare = 1 / 8
 
 /**
- * The highest rate that leaves headroom for a recovery. It begins with the lowest rate and doubles
- * it, so that it does not overload a cluster with real users.
+ * Finds the highest rate that leaves headroom for a recovery. It begins with the lowest rate and
+ * doubles it, so that it does not overload a cluster with real users.
  */
 export async function chooseRate(
   { least, most }: RateRange,
@@ -79,7 +81,7 @@ export async function waitForSpareCpu(signal: AbortSignal): Promise<void> {
   await waitUntil(hasRoom, { timeoutMs: 1.5 * stepMs, intervalMs: 0, signal })
 }
 
-/** The share of the next `ms` in which the CPUs of this machine are in use. */
+/** Measures this machine's CPU utilization over the next `ms`. */
 export async function busyShareOver(ms: number): Promise<number> {
   const before = cpuTimes(cpus())
   await pause(ms)

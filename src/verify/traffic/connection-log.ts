@@ -6,10 +6,10 @@ export interface Outage {
   readonly device: string
   /** The previous gateway. */
   readonly transfer: string
-  /** When the device had connected to it. */
+  /** When the device had connected to that gateway. */
   readonly sinceMs: number
   readonly lostMs: number
-  /** When the device connected to any gateway again; 0: not yet. */
+  /** When the device reconnected to any gateway, or 0 if it has not yet. */
   backMs: number
   /** The device's connection attempts so far. */
   attempts: number
@@ -26,7 +26,10 @@ export class ConnectionLog {
     return [...this.#outages]
   }
 
-  /** Records the connections of a client from now on. @param gateways address → gateway. */
+  /**
+   * Records a client's connections from now on.
+   * @param gateways maps each address to its gateway id.
+   */
   follow(client: BasicClient, device: string, gateways: ReadonlyMap<string, string>): void {
     client.on('state', ({ state }) => {
       if (state === 'connected') this.connected(device, gateways.get(client.gateway ?? ''))
@@ -35,7 +38,7 @@ export class ConnectionLog {
     })
   }
 
-  /** @param transfer undefined: the address is not in the configuration. */
+  /** @param transfer the gateway id, or undefined if the address is not in the configuration. */
   connected(device: string, transfer: string | undefined): void {
     const outage = this.#open.get(device)
     if (outage !== undefined) outage.backMs = performance.now()
@@ -54,7 +57,7 @@ export class ConnectionLog {
     return this.#gateways.get(device)?.transfer
   }
 
-  /** The connection has ended, or an attempt to open another one has failed. */
+  /** Records a lost connection or a failed attempt to reconnect. */
   lost(device: string): void {
     const open = this.#open.get(device)
     if (open !== undefined) open.attempts++
@@ -66,7 +69,7 @@ export class ConnectionLog {
     this.#outages.add(outage)
   }
 
-  /** The device disconnects intentionally, so an open outage cannot be measured. */
+  /** Records an intentional disconnect, and discards any open outage as unmeasurable. */
   left(device: string): void {
     this.#gateways.delete(device)
     const outage = this.#open.get(device)

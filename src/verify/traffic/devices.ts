@@ -26,7 +26,7 @@ interface DevicesOptions {
   readonly gateways: ReadonlyMap<string, string>
   /** Where devices connect first: at an entry point, or at gateways. */
   readonly start: Pick<ClientSettings, 'entry' | 'addresses'>
-  /** Devices use only WebSocket. */
+  /** Whether devices use only WebSocket. */
   readonly webSocket: boolean
   readonly token: NonNullable<WorkloadOptions['token']>
   /** @param number the message number, taken from its body. */
@@ -47,7 +47,7 @@ export class Devices {
   readonly #sessionsOf = new Map<string, string[]>()
   /** Session → highest msgid acknowledged or received. */
   readonly #latest = new Map<string, number>()
-  /** How often a device has received a message beyond its newest one of the session. */
+  /** Counts how often any device has advanced in a session. */
   #advances = 0
 
   constructor(options: DevicesOptions) {
@@ -100,7 +100,7 @@ export class Devices {
     this.connect(device)
   }
 
-  /** The device keeps trying until it is connected. */
+  /** Connects a device, retrying until it succeeds. */
   connect({ client }: Device): void {
     void connectPatiently(client)
   }
@@ -131,7 +131,7 @@ export class Devices {
     if (msgid > this.latestOf(session)) this.#latest.set(session, msgid)
   }
 
-  /** Devices that are not connected or lack messages, as text. */
+  /** Describes the devices that are disconnected or are missing messages. */
   missing(devices: readonly Device[] = this.all): string[] {
     return devices.flatMap(device => {
       const { uid, deviceId, client, held } = device
@@ -194,7 +194,7 @@ export class Devices {
       uid,
       token: token(uid),
       ...start,
-      // Faults of entry points would fill the terminal with warnings.
+      // Silence the log, because entry point faults would fill the terminal with warnings.
       ...(start.entry !== undefined && { log: silentLog }),
       deviceId,
       class: classes[deviceId] ?? 'web',
@@ -227,7 +227,7 @@ export class Devices {
     })
   }
 
-  /** After a restore or a recovery, even a new conversation begins with a break. */
+  /** Whether this is the break that starts even new conversations after a restore or recovery. */
   #isFirstBreak({ type, msgid }: Message): boolean {
     return type === 'break' && msgid <= this.#options.history.era * eraMessages
   }

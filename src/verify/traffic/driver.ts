@@ -62,7 +62,7 @@ export class Driver {
   readonly signal: AbortSignal = this.#stop.signal
 
   constructor() {
-    // Each rate and each waiting operation adds a listener.
+    // Lift the listener limit, because each rate and each waiting operation adds a listener.
     setMaxListeners(0, this.signal)
   }
 
@@ -94,7 +94,7 @@ export class Driver {
   /**
    * Visits each user once in each interval. Users are visited in batches, because visiting all at
    * once would delay the operations. After a stall, each user is visited at most once.
-   * @param users may change meanwhile.
+   * @param users the users to visit. The array may change during the sweep.
    */
   sweep<User>(users: readonly User[], intervalMs: number, visit: (user: User) => void): void {
     const groups = Math.ceil(intervalMs / sweepStepMs)

@@ -40,7 +40,7 @@ interface GroupTrafficOptions {
 
 const namesTried = 50
 const firstMembers = 20
-/** Of this many operations, one changes a membership, and one moves a read cursor. */
+/** Out of this many operations, one changes a membership and one moves a read cursor. */
 const operationsPerChange = 10
 /**
  * The checker's model retains every membership interval, so the number of joins per group is
@@ -64,7 +64,7 @@ export class GroupTraffic {
     this.#options = options
   }
 
-  /** Creates the groups. Their users are connected. */
+  /** Creates the groups. Their users must already be connected. */
   async create(count: number, uids: readonly string[]): Promise<void> {
     const { prefix, random, clientOf, setOf } = this.#options
     const sets = [...new Set(uids.map(setOf))]
@@ -83,7 +83,7 @@ export class GroupTraffic {
     }
   }
 
-  /** One random operation in a random group. */
+  /** Runs one random operation in a random group. */
   async operate(): Promise<void> {
     const { random, errors, clientOf } = this.#options
     const group = [...this.#groups.values()][random.below(this.#groups.size)]!
@@ -103,7 +103,7 @@ export class GroupTraffic {
     }
   }
 
-  /** The device must receive all messages of its user's memberships. */
+  /** Declares that the device must receive all messages from its user's group memberships. */
   expect({ uid, deviceId }: GroupDevice): void {
     this.#options.history.add('members', 'ok', 'group.device', null, { uid, device: deviceId })
   }
@@ -139,7 +139,7 @@ export class GroupTraffic {
     }
   }
 
-  /** The groups in which the device lacks messages, as text. */
+  /** Describes the groups in which the device is missing messages. */
   missing({ uid, deviceId, held }: GroupDevice): string[] {
     return [...this.#groups.values()].flatMap(({ session, latest, members, owner }) => {
       const member = members.get(uid)
@@ -223,7 +223,7 @@ export class GroupTraffic {
   }
 }
 
-/** A message that is refused after an attempt without a response ends with CANCELLED. */
+/** Returns the error code. A refusal that follows an unanswered attempt is wrapped in CANCELLED. */
 function codeOf(error: unknown): string {
   if (!(error instanceof RingsetError)) return 'INTERNAL'
   return error.facts.reason === 'NOT_MEMBER' ? 'NOT_MEMBER' : error.code

@@ -52,8 +52,9 @@ export class HistoryRecorder {
   }
 
   /**
-   * After a restore or a recovery, even a new conversation begins with a break. For the checks, the
-   * msgids before it have expired. Any result may be the first to show that.
+   * Records a session's first msgid. After a restore or a recovery, even a new conversation begins
+   * with a break. For the checks, the msgids before it have expired. Any result may be the first to
+   * show that.
    */
   #recordStart(f: string, session: string, value: unknown): void {
     if (!showMsgids.includes(f) || this.#started.has(session)) return
@@ -114,13 +115,13 @@ export class HistoryRecorder {
   #cut(): void {
     if (this.#newest.length === 0) return
     const lines = this.#newest
-    // Clear them first, so that a line that cannot be written does not fail again each time.
+    // Clear the buffer first, so that a line that cannot be written does not fail again each time.
     this.#newest = []
     this.#pieces.push(deflateSync(lines.map(formatLine).join(''), { level: 1 }))
   }
 }
 
-/** One line for each check that had data or did not pass. */
+/** Formats one line for each check that had data or did not pass. */
 export function judgementText({ verdict, checks, lines }: Judgement): string {
   const shown = checks.filter(({ judged, ok }) => judged > 0 || ok !== true)
   const texts = shown.map(({ name, ok, detail, examples }) =>

@@ -25,7 +25,7 @@ export class MessageBodies {
   readonly #largeShare: number
   readonly #largestBytes: number
 
-  /** @param largeShare share of messages with more than 1,000 bytes. */
+  /** @param largeShare the fraction of messages with more than 1,000 bytes. */
   constructor(random: Random, largeShare: number, limits: Limits) {
     const { bodyBytes, sendBytesPerSecondPerUser: budget } = limits
     this.#random = random
@@ -34,7 +34,7 @@ export class MessageBodies {
     this.#largestBytes = Math.min(largestBytes, bodyBytes, affordable)
   }
 
-  /** @param number at most 15 digits. */
+  /** @param number the message number, of at most 15 digits. */
   next(number: number): MessageBody {
     const large = this.#random.float() < this.#largeShare
     const [least, most] = large ? [smallBytes, this.#largestBytes] : [1, smallBytes]

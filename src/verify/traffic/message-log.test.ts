@@ -49,7 +49,7 @@ describe('the log of messages', () => {
     log.acked(0, 20, 1)
     log.reached(0, 5, 50, false)
     expect(waited()).toBe(30)
-    // It was not connected before.
+    // This device was not yet connected when the message was acknowledged.
     log.reached(0, 40, 95, false)
     expect(waited()).toBe(30)
     log.reached(0, 5, 95, false)

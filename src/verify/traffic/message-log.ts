@@ -6,7 +6,7 @@ interface Piece {
   readonly msgid: Float64Array
   readonly deliveredMs: Float64Array
   readonly liveWaitMs: Float64Array
-  /** 1: see `MessageSample.ownWait`. */
+  /** 1 if `MessageSample.ownWait` is true. */
   readonly ownWait: Uint8Array
   readonly number: Float64Array
   readonly path: Uint32Array
@@ -32,9 +32,9 @@ export class MessageLog {
 
   /**
    * Adds a message.
-   * @param path share one object between all messages with the same path.
-   * @param number its clientMsgId in the history.
-   * @returns its row.
+   * @param path the message's path. Pass the same object for all messages with the same path.
+   * @param number the message's clientMsgId in the history.
+   * @returns the message's row.
    */
   add(path: MessagePath, number: number, dueMs: number): number {
     const row = this.#count++
@@ -71,9 +71,9 @@ export class MessageLog {
   }
 
   /**
-   * A device that was connected since `onlineMs` received the message. Messages from before that
-   * time are not delivered live.
-   * @param own a device of the sender.
+   * Records that a device connected since `onlineMs` received the message. Messages from before
+   * that time are not delivered live.
+   * @param own whether the device belongs to the sender.
    */
   reached(row: number, onlineMs: number, atMs: number, own: boolean): void {
     const { ackedMs, liveWaitMs, ownWait } = this.#pieceOf(row)

@@ -3,11 +3,11 @@ export interface MessagePath {
   readonly session: string
   readonly sender: string
   readonly receiver: string
-  /** Set of the sender. */
+  /** The sender's set. */
   readonly senderSet: string
-  /** Home set of the session. */
+  /** The session's home set. */
   readonly homeSet: string
-  /** Set of the receiver. */
+  /** The receiver's set. */
   readonly receiverSet: string
 }
 
@@ -15,7 +15,7 @@ export interface MessagePath {
 export interface ReadSample {
   readonly uid: string
   readonly isBackend?: boolean
-  /** Set of the reader. */
+  /** The reader's set. */
   readonly set: string
   readonly atMs: number
   readonly ms: number
@@ -24,14 +24,14 @@ export interface ReadSample {
 
 /** When a message was due, acknowledged and delivered. Times are `performance.now` timestamps. */
 export interface MessageSample extends MessagePath {
-  /** Its clientMsgId in the history. */
+  /** The message's clientMsgId in the history. */
   readonly number: number
   readonly dueMs: number
-  /** 0: not yet. */
+  /** When the message was acknowledged, or 0 if it has not been yet. */
   ackedMs: number
   /** When the sender got an error instead of the acknowledgement. */
   readonly failedMs?: number | undefined
-  /** Its position in the session, from the acknowledgement. 0: not yet. */
+  /** The msgid from the acknowledgement, or 0 if there is none yet. */
   readonly msgid: number
   deliveredMs: number
   /** Longest time that a connected device waited for the message after its acknowledgement. */
@@ -51,13 +51,13 @@ export const operationNames = [
   'event at the sink'
 ] as const
 
-/** One attempt of a user to do something. Times are `performance.now` timestamps. */
+/** One attempt at a user operation. Times are `performance.now` timestamps. */
 export interface OperationSample {
   readonly name: (typeof operationNames)[number]
   /** The sets of its users, and the conversation's home set. */
   readonly sets: readonly string[]
   readonly atMs: number
   readonly ms: number
-  /** The code; undefined if it succeeded. */
+  /** The error code, or undefined if the operation succeeded. */
   readonly error?: string | undefined
 }

@@ -20,11 +20,11 @@ export interface Proof {
   readonly acked: number
   readonly lost: number
   readonly duplicated: number
-  /** Operations that failed after all retries. */
+  /** The number of operations that failed after all retries. */
   readonly errors: number
   /** The longest time from the due time of a message to its acknowledgement or delivery. */
   readonly longestGapMs: number
-  /** No message was lost, duplicated, out of order or rejected. */
+  /** True if no message was lost, duplicated, out of order or rejected. */
   readonly ok: boolean
   /** Descriptions of all problems. */
   readonly findings: readonly string[]
@@ -53,7 +53,7 @@ export class Probe {
   static async start({ control, config, hasSettings }: RolledCluster): Promise<Probe> {
     const table = compileTable(await control.any(node => node.table()))
     const history = new HistoryRecorder()
-    // Each name is used once, because a conversation is checked from its first message.
+    // Use fresh names, because each conversation is checked from its first message.
     const prefix = `${probePrefix}${randomBytes(5).toString('hex')}-`
     const uids = usersOfEachSet(table, prefix, usersPerSet).flat()
     const tokens = new Map<string, string>()
@@ -97,8 +97,8 @@ export class Probe {
   }
 
   /**
-   * Sets the messages per second.
-   * @param rate default: the result of a short calibration.
+   * Sets the message rate.
+   * @param rate the messages per second. By default, a short calibration chooses the rate.
    */
   async pace(rate?: number): Promise<void> {
     const workload = this.#workload
@@ -111,7 +111,7 @@ export class Probe {
     return this.#workload.acked
   }
 
-  /** Messages that are due but still unacknowledged. */
+  /** The number of messages that are due but still unacknowledged. */
   get waiting(): number {
     return this.#workload.sent - this.#workload.acked
   }
@@ -126,8 +126,9 @@ export class Probe {
 
   /**
    * Ends the traffic, waits until all messages have arrived, and checks the history.
-   * @param wasDown whether a set was unavailable since a time of `performance.now`. A message that
-   * is missing after such an outage may only be delayed, so the probe waits again.
+   * @param wasDown returns whether any set has been unavailable since a `performance.now`
+   *   timestamp. A message that is missing after such an outage may only be delayed, so the probe
+   *   waits again.
    */
   async end(wasDown = (_sinceMs: number) => false): Promise<Proof> {
     try {

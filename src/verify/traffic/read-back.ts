@@ -24,7 +24,7 @@ export class ReadBack {
   readonly #backend: LogicClient | undefined
   readonly #uids: readonly string[]
 
-  /** @param backend undefined: only users read. */
+  /** @param backend the back end that also reads. If undefined, only users read. */
   constructor(
     devices: Devices,
     reads: RecordedReads,
@@ -45,7 +45,7 @@ export class ReadBack {
   /**
    * Each user, and a backend on behalf of each, reads all sessions. A read that fails is retried
    * until no read has succeeded for `patienceMs`. Returns the first failures.
-   * @param isSettled all replicas and devices have caught up, so no page or count may lag.
+   * @param isSettled true if all replicas and devices have caught up, so no page or count may lag.
    */
   byCalls(isSettled = true, patienceMs = 0): Promise<string[]> {
     const patience = new Patience(patienceMs)
@@ -62,7 +62,7 @@ export class ReadBack {
 
   /**
    * Each user gets a new device that fetches everything from the leader of the user's set.
-   * @param deviceId must be new for each call.
+   * @param deviceId the id for the new devices, which must differ on each call.
    * @param patienceMs how long to wait while no device advances.
    * @returns what is missing on the first devices that do not receive everything.
    */
@@ -123,7 +123,7 @@ export class ReadBack {
   }
 }
 
-/** Random users, until the limit of messages is reached. */
+/** Picks random users until their messages reach the limit. */
 function drawn(
   uids: readonly string[],
   random: Random,

@@ -5,7 +5,7 @@ export class RecordedOperations {
   /** Error code → number of operations. */
   readonly errors = new Map<string, number>()
   readonly #history: HistoryRecorder
-  /** Name → free lanes. A lane is a process of the history. */
+  /** The free lanes for each name. Each lane appears as a separate process in the history. */
   readonly #lanes = new Map<string, number[]>()
 
   constructor(history: HistoryRecorder) {

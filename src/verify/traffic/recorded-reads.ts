@@ -7,7 +7,7 @@ import type { MessagePath, ReadSample } from './message-sample.ts'
 import type { RecordedOperations } from './recorded-operations.ts'
 
 interface Range {
-  /** Undefined if the newest messages. */
+  /** The first msgid to read, or undefined to read the newest messages. */
   readonly from?: number
   /** Whether all replicas and devices have caught up. It is set only after the load. */
   readonly settled?: boolean
@@ -25,7 +25,7 @@ const retryMs = 500
  * visible.
  */
 export class RecordedReads {
-  /** Of the reads during the load. */
+  /** The timings of the reads made during the load. */
   readonly times: Omit<ReadSample, 'set'>[] = []
   readonly #operations: RecordedOperations
 
@@ -44,7 +44,7 @@ export class RecordedReads {
 
   /**
    * Reads the end of a session in one of three ways.
-   * @param msgid an acknowledged message.
+   * @param msgid the msgid of an acknowledged message.
    */
   async byUser(client: BasicClient, session: string, msgid: number): Promise<void> {
     const way = msgid % 3
@@ -56,12 +56,12 @@ export class RecordedReads {
     )
   }
 
-  /** @param uid a member of the session. */
+  /** @param uid the member on whose behalf the back end reads. */
   async byBackend(client: LogicClient, uid: string, session: string, from: number): Promise<void> {
     await this.#page(uid, session, { from }, () => client.history(uid, session, from, limit), true)
   }
 
-  /** Returns false if the request failed. */
+  /** Reads a session's latest msgid. Returns false if the request failed. */
   async latest(client: LogicClient, who: string, session: string): Promise<boolean> {
     const done = await this.#operations.recorded(
       who,
@@ -76,7 +76,7 @@ export class RecordedReads {
 
   /**
    * After the load: reads the whole session and its newest page. Returns false if a read failed.
-   * @param settled see `Range`.
+   * @param settled whether all replicas and devices have caught up.
    */
   async wholeByUser(client: BasicClient, session: string, settled: boolean): Promise<boolean> {
     const options = { timeoutMs: patientMs }

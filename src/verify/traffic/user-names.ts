@@ -8,22 +8,22 @@ const namesTriedMax = 100_000
 type Plan = Pick<TrafficPlan, 'users' | 'tenants'>
 
 /**
- * Prefix of a tenant's users.
- * @param number from 1.
- * @param prefix common prefix of all names.
+ * Returns the uid prefix for a tenant's users.
+ * @param number the tenant's number, starting at 1.
+ * @param prefix the prefix shared by all names.
  */
 export function tenantPrefix(number: number, prefix = ''): string {
   return `${prefix}t${number}-`
 }
 
-/** User names may contain spaces, slashes and characters of any language. */
+/** Suffixes that exercise spaces, slashes and non-ASCII characters in user names. */
 const endings = ['', '@example.org', '.Müller', ' 王', '/a_b%2F', '', '', '']
 
 const nameOf = (number: number): string => `user-${number}${endings[number % endings.length]}`
 
 /**
  * The generated users of a drill, in groups whose users write to each other.
- * @param prefix common prefix of all names.
+ * @param prefix the prefix shared by all names.
  */
 export function userGroups({ users, tenants }: Plan, prefix = ''): string[][] {
   const names = Array.from({ length: users }, (_, i) => nameOf(i + 1))
@@ -36,15 +36,15 @@ export function userGroups({ users, tenants }: Plan, prefix = ''): string[][] {
 }
 
 /**
- * The name of a user who joins later. They are distributed over the groups of `userGroups`.
- * @param index from 0.
+ * Names a user who joins later. Such users are spread over the groups of `userGroups`.
+ * @param index the late user's index, starting at 0.
  */
 export function lateUser({ tenants }: Plan, index: number, prefix = ''): string {
   const group = tenants === 0 ? prefix : tenantPrefix((index % tenants) + 1, prefix)
   return `${group}late-${index + 1}`
 }
 
-/** `count` names with this prefix for each set that owns users. Throws NO_TABLE. */
+/** Returns `count` names with this prefix for each set that owns users. Throws NO_TABLE. */
 export function usersOfEachSet(table: TableView, prefix: string, count: number): string[][] {
   const owners = new Set(table.table?.runs.map(({ setId }) => setId))
   const bySet = new Map([...owners].map(setId => [setId, [] as string[]]))

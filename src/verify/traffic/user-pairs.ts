@@ -11,8 +11,8 @@ export class UserPairs {
   readonly #paths: MessagePath[]
 
   /**
-   * @param groups users who write to each other.
-   * @param setOf the current set of a routing key.
+   * @param groups the groups of users who write to each other.
+   * @param setOf returns the set that currently owns a routing key.
    */
   constructor(groups: readonly (readonly string[])[], setOf: (key: string) => string) {
     this.#setOf = setOf
@@ -21,7 +21,7 @@ export class UserPairs {
 
   /**
    * Adds a user with contacts in a group.
-   * @param place position in the group that determines the contacts.
+   * @param place the user's position in the group, which determines their contacts.
    */
   join(uid: string, group: readonly string[], place: number): readonly MessagePath[] {
     const paths = this.#pathsOf(uid, group, place)

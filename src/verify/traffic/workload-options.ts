@@ -9,7 +9,7 @@ export interface TrafficPlan {
   readonly tenants: number
   /** Share of users with a second device. */
   readonly secondDevices: number
-  /** Users connect over WebSocket instead of TCP. */
+  /** If true, users connect over WebSocket instead of TCP. */
   readonly webSocket?: boolean
   readonly messagesPerSecond: number
   /** Share of messages with more than 1,000 bytes. */
@@ -20,10 +20,15 @@ export interface TrafficPlan {
   readonly newDevicesPerSecond: number
   /** New users per second, until their number has doubled. */
   readonly newUsersPerSecond: number
-  /** Groups of about 20 users, and their messages, read cursors and changes per second. */
+  /**
+   * The number of groups, each of about 20 users, and the rate of group operations: messages, read
+   * cursor updates and membership changes.
+   */
   readonly groups?: number
   readonly groupOperationsPerSecond?: number
-  /** Logic clients that append, read the latest msgid and request sequence numbers. */
+  /**
+   * The number of logic clients that append, read the latest msgid and request sequence numbers.
+   */
   readonly backends: number
   readonly backendOperationsPerSecond: number
 }
@@ -49,6 +54,6 @@ export interface WorkloadOptions {
   readonly history: HistoryRecorder
   readonly seed: number
   readonly plan: TrafficPlan
-  /** One for each user of the plan. Default: the prefix, then `user-1` and so on. */
+  /** One uid per planned user. Defaults to the prefix plus `user-1` and so on. */
   readonly uids?: readonly string[]
 }

@@ -28,7 +28,8 @@ const firstConnectMs = 60_000
 /** When all devices must connect, how long to wait for each next connection. */
 const nextConnectMs = 30_000
 /**
- * Clients retry a lost request after 8 s, so a connection that needs a retry exceeds this limit.
+ * The deadline for connecting. Clients retry a lost request after 8 s, so a connection that needs a
+ * retry exceeds this limit.
  */
 const promptLoginMs = 6_000
 const offlineMaxMs = 3_000
@@ -119,7 +120,8 @@ export class Workload {
 
   /**
    * Connects all users and records which messages each device must receive.
-   * @param needsAll waits while devices connect, and rejects with TIMEOUT if some do not.
+   * @param needsAll if true, keeps waiting as long as devices connect, and rejects with TIMEOUT if
+   *   some do not.
    */
   async connect(onProgress: (online: number) => void = () => {}, needsAll = false): Promise<void> {
     const { plan } = this.#options
@@ -137,7 +139,7 @@ export class Workload {
       const text = `${absent.length} of ${devices.length} devices did not connect: ${absent[0]}`
       throw new RingsetError('TIMEOUT', text)
     }
-    // Without any connection there is nothing to test. This rejects with the reason.
+    // If no device connected, there is nothing to test. Connect again to throw the reason.
     if (this.lateLogins.length === devices.length) await devices[0]!.client.connect()
     this.#policies = (await Promise.all(this.#groups.map(([uid]) => this.#policyOf(uid!)))).flat()
     await this.#groupTraffic.create(plan.groups ?? 0, this.#groups[0]!)
@@ -146,7 +148,9 @@ export class Workload {
     await this.#backends.ready()
   }
 
-  /** Above 0 if the cluster was restored or recovered before this workload. */
+  /**
+   * The cluster's era. It is above 0 if the cluster was restored or recovered before this workload.
+   */
   get #era(): number {
     const { origin, recovery } = this.#options.table.table!
     return Math.max(origin?.era ?? 0, recovery?.era ?? 0)
@@ -164,7 +168,7 @@ export class Workload {
     )
   }
 
-  /** No fault has been injected yet, so a slow connection is the cluster's problem. */
+  /** Connects a device. No fault is active yet, so a slow connection counts against the cluster. */
   async #login({ client, uid, deviceId }: Device, timeoutMs: number): Promise<void> {
     const connected = client.connect({ timeoutMs }).then(() => true)
     if (await within(promptLoginMs, connected)) return
@@ -234,12 +238,12 @@ export class Workload {
     return this.#messages.count
   }
 
-  /** Times of all messages. Each call creates a new array. */
+  /** Returns the timings of all messages. Each call creates a new array. */
   samples(): MessageSample[] {
     return this.#messages.samples()
   }
 
-  /** Times of all reads of history during the load. */
+  /** The timings of all history reads during the load. */
   get reads(): ReadSample[] {
     return this.#reads.times.map(read => ({ set: this.setOf(read.uid), ...read }))
   }
@@ -280,13 +284,15 @@ export class Workload {
     this.#devices.recordUnfinished()
   }
 
-  /** Call after `settle`. */
+  /** Creates the reader for the final read-back. Call it after `settle`. */
   readBack(): ReadBack {
     const random = new Prng(this.#options.seed, 'read back')
     return new ReadBack(this.#devices, this.#reads, this.#backends?.client, this.#uids, random)
   }
 
-  /** Undefined without a secret for its users' tokens. */
+  /**
+   * Creates the service check. Returns undefined if there is no secret to sign its users' tokens.
+   */
   serviceCheck(signal: AbortSignal): ServiceCheck | undefined {
     const { config, secret, credential, prefix = '' } = this.#options
     if (secret === undefined || credential === undefined) return undefined
@@ -382,7 +388,7 @@ export class Workload {
     this.#away.delete(device)
   }
 
-  /** Adds a device to a user without a second one. It must fetch all messages. */
+  /** Adds a second device to a user who has only one. The new device must fetch all messages. */
   #addDevice(): void {
     const uid = this.#uids[this.#random.below(this.#uids.length)]!
     const known = this.#devices.of(uid).some(({ deviceId }) => deviceId === 'd3')

@@ -15,7 +15,7 @@ const drainTimeoutMs = 60_000
 
 /** Users of the public SDK, who send texts to random contacts. */
 export class ChattingUsers {
-  /** Messages so far. */
+  /** The number of messages sent so far. */
   sent = 0
   readonly #uids: readonly string[]
   readonly #clients: BasicClient[] = []
@@ -32,7 +32,7 @@ export class ChattingUsers {
     this.#addressees = Math.min(Math.ceil(contacts / 2), Math.floor((users - 1) / 2))
   }
 
-  /** @param program `ringset.js` of another build, whose SDK is used. */
+  /** @param program the path to another build's `ringset.js`, to use that build's SDK. */
   async signIn({ config, secret }: BenchCluster, program: string | undefined): Promise<void> {
     const sdk: { connect: typeof connect } =
       program === undefined ? { connect } : createRequire(resolve(program))('ringset/client')
@@ -49,7 +49,7 @@ export class ChattingUsers {
     })
   }
 
-  /** Number of conversations. Each of the first messages starts a new one. */
+  /** The number of conversations. The initial messages each start a new conversation. */
   get conversations(): number {
     return this.#uids.length * this.#addressees
   }
@@ -67,7 +67,7 @@ export class ChattingUsers {
     throw new RingsetError('TIMEOUT', `${this.#unfinished} messages were not delivered`)
   }
 
-  /** Returns false on timeout. Throws the first send error. */
+  /** Waits until `holds` is true. Returns false on timeout. Throws the first send error. */
   async until(holds: () => boolean, timeoutMs = Number.POSITIVE_INFINITY): Promise<boolean> {
     const hasEnded = (): boolean => {
       if (this.#failure !== undefined) throw this.#failure

@@ -33,8 +33,8 @@ const warmUpLoad = { inFlight: 64 }
 
 /**
  * Counts the function calls and allocated bytes of all nodes, and the allocated bytes of the SDK,
- * for each message. They include idle work, and messages share batches, so they depend on the load.
- * Counting is slow, so it has a cluster of its own.
+ * for each message. The counts include idle work, and messages share batches, so they depend on the
+ * load. Counting is slow, so it has a cluster of its own.
  */
 export async function countWork(options: CountsOptions): Promise<BenchRun[]> {
   const { layout, loads, onProgress } = options

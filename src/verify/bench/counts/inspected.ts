@@ -17,7 +17,7 @@ export interface Inspected {
 /** A quantity that V8 counts for the main thread of a process. */
 export interface Counter {
   start(inspected: Inspected): Promise<unknown>
-  /** The amount since `start`. */
+  /** Stops counting, and returns the total since `start`. */
   stop(inspected: Inspected): Promise<number>
 }
 
@@ -90,7 +90,7 @@ export async function inspectNode(logFile: string): Promise<Inspected> {
     waiting.get(answer.id)?.(answer)
     waiting.delete(answer.id)
   })
-  // `close` follows each error.
+  // Ignore errors, because a `close` event always follows.
   socket.on('error', () => {})
   socket.on('close', () => {
     for (const resolve of waiting.values()) resolve(closed)

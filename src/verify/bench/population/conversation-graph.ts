@@ -62,7 +62,7 @@ export class ConversationGraph {
     return found
   }
 
-  /** Number of conversations of each user who is online, ascending. */
+  /** Returns each online user's conversation count, in ascending order. */
   onlineCounts(): Uint32Array {
     const counts = new Uint32Array(this.users)
     for (const members of [this.starters, this.partners])
@@ -78,7 +78,9 @@ interface GraphPlan {
   partnerOf(user: number, index: number): number
 }
 
-/** Beyond this distance on a ring, two users could start the same conversation. */
+/**
+ * The maximum ring distance between partners. Beyond it, both could start the same conversation.
+ */
 function distanceMax(users: number): number {
   return Math.floor((users - 1) / 2)
 }

@@ -24,7 +24,7 @@ const untrackedBody = Buffer.alloc(bodyBytes, 'x').fill(0, 0, idBytes)
 const messageTimeoutMs = 30_000
 /** A wait for clients fails if none of them has caught up in this time. */
 const stallTimeoutMs = 120_000
-/** As in the SDK. */
+/** The tick interval, which matches the SDK's. */
 const tickMs = 100
 /** Above this number of users, idle ticks are less frequent. */
 const crowdAbove = 25_000
@@ -56,7 +56,7 @@ export class OnlineUsers {
   comparisons = 0
   disconnections = 0
   attempts = 0
-  /** Calls of `message` so far. */
+  /** The number of calls to `message` so far. */
   messages = 0
   readonly #graph: ConversationGraph
   readonly #firstUser: number
@@ -135,7 +135,7 @@ export class OnlineUsers {
     return this.#clients.length
   }
 
-  /** Users who are connected, and have caught up. */
+  /** The number of users who are connected and caught up. */
   get connected(): number {
     return this.count - this.#behind.size
   }
@@ -232,7 +232,7 @@ export class OnlineUsers {
   acknowledgedMessage(dueMs: number, timeoutMs: number, onDone: OnDone): void {
     this.#send(this.#anyConversation(), untrackedBody, dueMs + timeoutMs, result => {
       if (result instanceof RingsetError) onDone(dueMs, result.code)
-      // The client checks deadlines only in its ticks.
+      // Recheck the deadline, because the client checks it only on ticks.
       else onDone(dueMs, performance.now() > dueMs + timeoutMs ? 'TIMEOUT' : undefined)
     })
   }

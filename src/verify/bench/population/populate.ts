@@ -16,7 +16,7 @@ const progressMs = 2_000
 interface PopulationRecord {
   /** The options that determine the data. */
   readonly content: object
-  /** All conversations before this one exist. */
+  /** The number of conversations known to exist. All those with a lower index have been created. */
   readonly created: number
 }
 
@@ -30,7 +30,9 @@ export class StoredPopulation {
     this.#content = { layout, ...('users' in shape ? skewed : shape) }
   }
 
-  /** Number of existing conversations. Throws INVALID_ARGUMENT for another population. */
+  /**
+   * Counts existing conversations. Throws INVALID_ARGUMENT if they belong to another population.
+   */
   createdIn(directory: string): number {
     const text = textOf(fileIn(directory))
     if (text === undefined) return 0
@@ -49,7 +51,7 @@ export class StoredPopulation {
     const directory = own.cluster.dataDirectory
     const before = this.createdIn(directory)
     const client = logicClientOf(own, appendTimeoutMs)
-    // With the same ids, a retry after an interruption appends nothing.
+    // Use fixed ids, so that a retry after an interruption is deduplicated.
     const message = { deviceId: 'first', clientMsgId: 1, body: Buffer.alloc(64) }
     const inProgress = new Set<number>()
     let next = before

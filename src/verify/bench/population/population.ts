@@ -27,15 +27,15 @@ export interface OverloadPlan {
   readonly saturationPerSecond: number
   /** Offered load, as a multiple of saturation. */
   readonly factor: number
-  /** A later acknowledgement does not count. */
+  /** Acknowledgements that take longer than this are not counted. */
   readonly timeoutMs: number
 }
 
 const warmupSeconds = 2
-/** More frequent samples would show in the 99th percentile. */
+/** The usage sampling interval. Sampling more often would distort the 99th percentile. */
 const messageSampleMs = 60_000
 const afterReadingMs = 500
-/** Time for the just-in-time compilers, before the first measurement with messages. */
+/** The JIT warm-up time before the first measurement that sends messages. */
 const firstWarmupSeconds = 6
 
 /** A cluster with conversations and connected users, and the measurements on it. */
@@ -93,8 +93,8 @@ export class Population {
   }
 
   /**
-   * Measures an idle cluster, in which users only send heartbeats. @param settleSeconds time before
-   * the measurement.
+   * Measures an idle cluster, in which users only send heartbeats.
+   * @param settleSeconds how long to wait before measuring.
    */
   async silence(seconds: number, settleSeconds: number): Promise<BenchRun> {
     const users = this.#users
@@ -122,7 +122,7 @@ export class Population {
     return { name: 'silence', rows: [], usage, facts }
   }
 
-  /** Messages at a fixed rate. */
+  /** Measures messages sent at a fixed rate. */
   steady(
     name: string,
     seconds: number,
@@ -173,7 +173,7 @@ export class Population {
     return this.#connections('reconnect', onProgress => this.#users.reconnect(onProgress))
   }
 
-  /** Each set changes its leader at the start of a period with messages at a fixed rate. */
+  /** Changes every set's leader at the start of a fixed-rate measurement. */
   async leaderChange(seconds: number, perSecond: number): Promise<BenchRun> {
     const name = 'leader-change'
     const { cluster } = this.#own

@@ -37,7 +37,7 @@ export interface Arena {
   readonly disks?: NodeDisks | undefined
   /** Prefix of the names of users, backends and sequences. */
   readonly prefix: string
-  /** The cluster outlives the drill, so every fault must be repaired. */
+  /** Whether the cluster outlives the drill, in which case every fault must be repaired. */
   readonly lasting: boolean
   /** Changes that have not been undone yet. */
   readonly changes: OpenChanges

@@ -60,7 +60,7 @@ function actionsOf({ faults }: Scenario, fits: (action: FaultAction) => boolean)
 /** What a drill can do to a running cluster. */
 export interface Abilities {
   readonly config: ClusterConfig
-  /** The drill can signal and start the processes, and read their folders. */
+  /** Whether the drill can signal and start the processes, and read their folders. */
   readonly hasProcesses: boolean
   readonly nodes: readonly {
     readonly id: string
@@ -102,7 +102,7 @@ function sharesProcesses(group: string, config: ClusterConfig): boolean {
   })
 }
 
-/** Why a scenario cannot run on any existing cluster; undefined if it can. */
+/** Returns an error if the scenario cannot run on any existing cluster. */
 export function permanentBlocker(scenario: Scenario): RingsetError | undefined {
   const never = needThrowAway(scenario)
   return never.length === 0
@@ -110,14 +110,14 @@ export function permanentBlocker(scenario: Scenario): RingsetError | undefined {
     : unable(scenario, `a temporary cluster for ${never.join(', ')}`)
 }
 
-/** Why a `fitted` scenario cannot run on this cluster; undefined if it can. */
+/** Returns an error if a `fitted` scenario cannot run on this cluster. */
 export function obstacle(scenario: Scenario, abilities: Abilities): RingsetError | undefined {
   const { config, hasProcesses } = abilities
   const found = permanentBlocker(scenario) ?? (hasProcesses ? undefined : remoteBlocker(scenario))
   return found ?? configBlocker(scenario, config) ?? nodeBlocker(scenario, abilities)
 }
 
-/** Why the targets or the users of a `fitted` scenario do not fit a configuration. */
+/** Returns an error if a `fitted` scenario's targets or users do not fit the configuration. */
 export function configBlocker(scenario: Scenario, config: ClusterConfig): RingsetError | undefined {
   try {
     selectionsOf(scenario.faults, namesOf(config))
@@ -165,22 +165,22 @@ function unable({ name }: Scenario, need: string): RingsetError {
   return new RingsetError('DRILL_UNABLE', `${name} needs ${need}`)
 }
 
-/** Allows for a test user's devices, plus a user who joins later. */
+/** The connections allowed per test user: their devices, plus a user who joins later. */
 const connectionsPerUser = 4
 const checkConnections = 100
 
 /**
- * The limits of the cluster that the users of the drill would exceed, as text. The cluster would
- * rightly delay or refuse them, and the drill would report that as a failure.
+ * Describes the cluster limits that the drill's users would exceed. The cluster would rightly delay
+ * or refuse them, and the drill would report that as a failure.
  */
 export function tooTight({ workload }: Scenario, { limits, entry }: ClusterConfig): string[] {
-  // All users have one address, and may be on one gateway.
+  // All users share one IP address, and may all connect to the same gateway.
   const connections = workload.users * connectionsPerUser + checkConnections
   const least = {
     bodyBytes: 256,
     sendBytesPerSecondPerUser: 16_384,
     readBytesPerSecondPerUser: 131_072,
-    // Each new member of a group counts.
+    // Each new group member counts as a new conversation.
     newConversationsPerHour: workload.groups > 0 ? 60 : 20,
     connectionsPerSecondPerAddress: 10,
     connectionsPerAddress: connections,

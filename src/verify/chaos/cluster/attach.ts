@@ -20,11 +20,9 @@ import { LogKeeper } from './log-keeper.ts'
 import { abilitiesOf, type ClusterPlace, type Reached, reach } from './reach.ts'
 
 export interface AttachOptions extends ClusterPlace {
-  /** The operator accepts that users notice outages. */
+  /** Whether the operator accepts outages that users will notice. */
   readonly acceptOutages: boolean
-  /**
-   * The operator accepts that data directories of nodes are damaged and restored from their peers.
-   */
+  /** Whether the operator accepts that node data is damaged and then restored from peers. */
   readonly acceptDamage: boolean
 }
 
@@ -43,7 +41,7 @@ const tokenSeconds = 2 * 86_400
  * Runs a drill on a running cluster. Throws before any change: USAGE if consent is missing,
  * DRILL_UNABLE, FAULT_CONTROL_OFF, ALREADY_RUNNING (another drill or a rolling restart), TIMEOUT or
  * NODE_FAILED if the cluster is not healthy, and connection errors.
- * @param work receives the `fitted` scenario.
+ * @param work runs the drill, given the `fitted` scenario.
  */
 export async function withRunningCluster<T>(
   options: RunningClusterOptions,
@@ -79,7 +77,7 @@ export async function withRunningCluster<T>(
   }
 }
 
-/** For each scenario, why it cannot run on the cluster; undefined if it can. Changes nothing. */
+/** Returns, for each scenario, why it cannot run on the cluster, or undefined. It is read-only. */
 export async function blockersOn(
   place: ClusterPlace,
   scenarios: readonly Scenario[]
@@ -106,7 +104,7 @@ function arenaOf({ cluster, processes, secret, credential }: Reached, changes: O
     processes,
     secret,
     credential,
-    // Each name is used once, because a conversation is checked from its first message.
+    // Use fresh names, because each conversation is checked from its first message.
     prefix: `${probePrefix}${randomBytes(5).toString('hex')}-`,
     lasting: true,
     changes,

@@ -5,7 +5,7 @@ import { userGroups } from '../../traffic/user-names.ts'
 import { gatewaysOn, namesOf, nodesOf, parseTarget, type Target } from '../faults/targets.ts'
 import { clusterPlan, mayHaveGateway, plannedNames } from './cluster-plan.ts'
 
-/** `node: roles` for each process. */
+/** Describes each planned process as `node: roles`. */
 async function processes(sets: number, layout: 'together' | 'apart' | 'split'): Promise<string[]> {
   const config = parseConfig(await clusterPlan({ sets, layout }))
   return config.nodes.map(({ id, roles }) => `${id}: ${roles.map(({ role }) => role).join(' ')}`)

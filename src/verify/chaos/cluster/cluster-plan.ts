@@ -24,7 +24,7 @@ const arbiterIds = ['a1', 'a2', 'a3']
 
 type Topology = Pick<Scenario, 'sets' | 'layout'> & Partial<Pick<Scenario, 'arbiters'>>
 
-/** The names in the result of `clusterPlan`. */
+/** Returns the node, zone and set names that `clusterPlan` will use. */
 export function plannedNames({ sets, layout, arbiters }: Topology): ClusterNames {
   const alone = standAlone[layout].flatMap(([initial]) => [`${initial}1`, `${initial}2`])
   const ofSets = setIds(sets).flatMap(set => [...zones, ...alone].map(end => `${set}-${end}`))
@@ -44,12 +44,12 @@ export function mayHaveGateway(target: Target, layout: Scenario['layout']): bool
 }
 
 /**
- * The cluster of a drill, on free ports. Every set and the arbiter group are spread over the zones
+ * Plans a drill's cluster on free ports. Every set and the arbiter group are spread over the zones
  * a, b and c. One arbiter is also an entry point, where test users sign in. If the scenario uses
  * sites or zone drains, every arbiter is. With sites, the sets' home sites are the zones that have
  * gateways.
- * @param tenantCount tenants with a slot each.
- * @param hasApi one arbiter is also an API server.
+ * @param tenantCount the number of tenants, each with one slot.
+ * @param hasApi whether one arbiter also runs an API server.
  */
 export async function clusterPlan(
   {
@@ -99,7 +99,7 @@ export function plannedTenants(count: number): { id: string; prefix: string; slo
   })
 }
 
-/** Two free ports for each role. */
+/** Finds two free ports for each role. */
 async function portsBeside(nodes: readonly NodeInput[]): Promise<number[]> {
   const roles = nodes.flatMap(node => node.roles)
   const used = nodes.flatMap(node => portsOf(node).map(({ port }) => port))

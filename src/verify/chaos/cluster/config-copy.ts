@@ -22,9 +22,9 @@ export function fittedTo(config: ClusterConfig, written: Scenario): Scenario {
 }
 
 /**
- * A temporary cluster on this machine with the nodes, roles, zones, timeouts and limits of the
- * user's configuration. Only the listed settings are copied. The others may refer to real systems,
- * such as sinks, push services and the backup store, which must not receive drill data.
+ * Plans a temporary cluster on this machine with the nodes, roles, zones, timeouts and limits of
+ * the user's configuration. Only the listed settings are copied. The others may refer to real
+ * systems, such as sinks, push services and the backup store, which must not receive drill data.
  * @param tenantCount if not 0, the tenants of the drill replace those of the configuration.
  * @param hasApi whether the cluster needs an API server.
  */
@@ -78,8 +78,8 @@ export async function copyOf(
 }
 
 /**
- * The role with free ports and without public addresses. All replicas are initial members of their
- * groups.
+ * Returns the role with free ports and without public addresses. All replicas are initial members
+ * of their groups.
  */
 function onLoopback(role: RoleInput, ports: number[]): RoleInput {
   const fields = Object.entries(role).flatMap(([field, value]) => {

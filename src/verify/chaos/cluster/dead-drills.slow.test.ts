@@ -26,7 +26,7 @@ const node = `
 describe.skipIf(process.platform !== 'linux')('the remains of a dead drill', () => {
   const children: ReturnType<typeof spawn>[] = []
   let temporary = ''
-  // Other processes may clean up the system temp directory.
+  // Use a private directory, because other processes may clean up the system temp directory.
   beforeEach(() => {
     temporary = mkdtempSync(join(tmpdir(), 'ringset-sweep-'))
     vi.stubEnv('TMPDIR', temporary)
@@ -37,7 +37,7 @@ describe.skipIf(process.platform !== 'linux')('the remains of a dead drill', () 
     rmSync(temporary, { recursive: true, force: true })
   })
 
-  /** @param change changes the name that a folder of this process would have. */
+  /** @param change transforms the folder name that this process would normally use. */
   function folderNamed(change: (name: string) => string): string {
     const folder = drillFolder()
     rmSync(folder, { recursive: true })

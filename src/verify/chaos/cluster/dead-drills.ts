@@ -26,7 +26,7 @@ export function ownerStem(pid: number): string {
   return `${pid}-${startOf(pid) ?? 0}`
 }
 
-/** @param stem made by `ownerStem` on this machine, in the same pid namespace. */
+/** @param stem a result of `ownerStem` from this machine and this pid namespace. */
 export function isOwnerDead(stem: string): boolean {
   return ownerStem(Number.parseInt(stem, 10)) !== stem
 }
@@ -51,14 +51,14 @@ export async function sweepFolders(): Promise<void> {
     try {
       rmSync(folder, { recursive: true, force: true })
     } catch {
-      // A failed cleanup must not fail this drill. The next one tries again.
+      // A failed cleanup must not fail this drill. The next drill tries again.
     }
   }
 }
 
 /**
- * Also waits until the processes have exited, because a live process still writes. The wait has a
- * timeout: a process may hang on disk I/O.
+ * Kills the processes and waits for them to exit, because a live process still writes. The wait has
+ * a timeout: a process may hang on disk I/O.
  */
 export async function killAll(pids: readonly number[]): Promise<void> {
   for (const pid of pids) {
@@ -117,7 +117,7 @@ function threadsOf(pid: number): number {
   return entriesOf(`/proc/${pid}/task`).length
 }
 
-/** Empty if the folder cannot be read. */
+/** Lists a folder's entries, or returns none if it is unreadable. */
 function entriesOf(folder: string): string[] {
   try {
     return readdirSync(folder)
@@ -126,7 +126,9 @@ function entriesOf(folder: string): string[] {
   }
 }
 
-/** Fields of `/proc/PID/stat` from the state on; undefined if the process does not exist. */
+/**
+ * Returns the `/proc/PID/stat` fields starting at the state, or undefined if there is no process.
+ */
 function statOf(pid: number): string[] | undefined {
   try {
     // The program name is in parentheses and may contain any character, including parentheses.

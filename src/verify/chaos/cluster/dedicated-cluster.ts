@@ -54,7 +54,7 @@ export async function withDedicatedCluster<T>(
   const plan = await (config
     ? copyOf(config, tenants, hasApi)
     : clusterPlan(scenario, tenants, hasApi))
-  // The next drill would remove a folder that is named after this process.
+  // A kept folder must not be named after this process, or the next drill would remove it.
   const directory = onKept ? mkdtempSync(join(tmpdir(), 'ringset-kept-')) : drillFolder()
   let isKept = false
   let cluster: RunningCluster | undefined
@@ -83,7 +83,7 @@ export async function withDedicatedCluster<T>(
     return await work({ ...arenaOf(cluster, directory), disks, receiver, endpoints }, scenario)
   } finally {
     if (cluster !== undefined) {
-      // Without a timeout, because paused processes cannot react to SIGTERM.
+      // Kill immediately, because paused processes cannot react to SIGTERM.
       if (!isKept) await cluster.stopAll({ timeoutMs: 0 })
       cluster.close()
       if (reportDirectory !== undefined) new LogKeeper(directory).keep(reportDirectory)

@@ -15,13 +15,13 @@ import { logFolder } from '../report/report-folder.ts'
 /** Only the end of each log is kept, because a log may be larger than memory. */
 const keptBytes = 64 * 1024 * 1024
 
-/** Keeps the logs of all nodes, also of nodes that were removed. */
+/** Keeps the logs of all nodes, including nodes that were removed. */
 export class LogKeeper {
   readonly #folder: DataFolder
-  /** Node id → size of its log at the beginning. */
+  /** The initial size of each node's log, by node id. */
   readonly #starts = new Map<string, number>()
 
-  /** @param fromNow excludes earlier log output. */
+  /** @param fromNow if true, excludes earlier log output. */
   constructor(dataDirectory: string, fromNow = false) {
     this.#folder = dataFolder(dataDirectory)
     if (!fromNow) return

@@ -12,17 +12,19 @@ import { promisify } from 'node:util'
 import { type DataFolder, dataFolder } from '@ringset/server/config/data-folder.ts'
 import pRetry from 'p-retry'
 
-/** Images are sparse: each uses 7 MiB and the data that its node writes. */
+/**
+ * The image size. Images are sparse, so each uses only 7 MiB plus the data that its node writes.
+ */
 const sizeText = '4G'
-/** The threads of a killed process may keep its files open for a short time. */
+/** How long a disk may stay busy, since a killed process can briefly keep its files open. */
 const busyMs = 5_000
 const pollMs = 20
 
 const runTool = promisify(execFile)
 
 /**
- * An ext4 file system in an image file for the folder of each node. A node can lose its unsynced
- * data, as in a power loss. After SIGKILL alone, the kernel would still write it.
+ * Gives each node its own ext4 file system in an image file. A node can lose its unsynced data, as
+ * in a power loss. After SIGKILL alone, the kernel would still write it.
  */
 export class NodeDisks {
   readonly #folder: DataFolder
@@ -83,8 +85,9 @@ function imagesIn({ root }: DataFolder): string {
 }
 
 /**
- * A container or service that started during the drill has its own copy of the mount. That keeps
- * the aborted file system open, and a new mount of the same image would share it.
+ * Replaces an image with a copy. A container or service that started during the drill has its own
+ * copy of the mount. That keeps the aborted file system open, and a new mount of the same image
+ * would share it.
  */
 async function replaceByCopy(image: string): Promise<void> {
   const copy = `${image}.copy`

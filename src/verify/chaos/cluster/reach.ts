@@ -10,11 +10,11 @@ import type { Abilities } from './attach-rules.ts'
 import { RemoteCluster } from './remote-cluster.ts'
 
 export interface ClusterPlace {
-  /** Data directory of nodes on this machine. With `connect`: the folder of the credential. */
+  /** The data directory of the local nodes or, with `connect`, the folder with the credential. */
   readonly data: string
   /** Control addresses of nodes. */
   readonly connect?: string | undefined
-  /** File with the credential; default: the one in the data directory. */
+  /** The credential file. Defaults to the file in the data directory. */
   readonly credential?: string | undefined
 }
 
@@ -71,7 +71,7 @@ export async function abilitiesOf({ cluster, processes }: Reached): Promise<Abil
   }
 }
 
-/** Where users sign in: at the public address, or else at the entry points. */
+/** Returns the sign-in URLs: the public address if there is one, or else the entry points. */
 export async function entryUrls({ config, control }: DrillCluster): Promise<string[]> {
   if (config.entry.publicUrl !== undefined) return [config.entry.publicUrl]
   const { nodes } = await control.sample()

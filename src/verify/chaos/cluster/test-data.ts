@@ -61,9 +61,9 @@ export async function removeTestData({
   }
 }
 
-/** The time grows with the length of the drill, so this gives up only if there is no progress. */
+/** Waits for the erasures. Longer drills take longer, so it gives up only if progress stops. */
 async function awaitErasures(backend: LogicClient, uids: readonly string[]): Promise<string[]> {
-  /** User → finished conversations. */
+  /** The number of conversations erased so far, by user. */
   const running = new Map(uids.map(uid => [uid, 0]))
   const hasProgress = async (): Promise<boolean> => {
     const moved = await pMap(

@@ -9,7 +9,7 @@ function fault(text: string): ScenarioFault {
   return parseScenario(`${head}  - { ${text}, at: 1 }`, 'a.yaml', 'running').faults[0]!
 }
 
-/** `node: peer direction what` for each fault. */
+/** Describes each fault as `node: peer direction what`. */
 function told(text: string, from: readonly string[], to: readonly string[] | undefined): string[] {
   return [...linkDisturbances(fault(text), config, from, to)].flatMap(([node, { links }]) =>
     links.map(({ peer, direction, cut, flapMs, delayMs, lossShare, bytesPerSecond }) => {

@@ -14,7 +14,7 @@ export interface Disturbance {
   readonly disk: DiskFault | undefined
   readonly clockOffsetMs: number
   readonly pressure?: PressureFault | undefined
-  /** Id of a set, or `arbiter`. */
+  /** The isolated Raft group: a set id, or `arbiter`. */
   readonly isolated?: string
 }
 
@@ -23,7 +23,7 @@ export type Disturbances = ReadonlyMap<string, Disturbance>
 
 /** Represents users and backends as the other end of a link. */
 export const clientPeer = 'clients'
-/** Longer than any fault, so that a write waits until the fault ends. */
+/** The write delay of a stuck disk. It exceeds any fault, so writes wait until the fault ends. */
 const stuckMs = 60_000
 
 const untouchedLink: LinkFault = {
@@ -60,7 +60,7 @@ function disturbance(fault: ScenarioFault): Partial<LinkFault> {
 /**
  * The link faults that each node must apply for a fault between `from` and `to`. Both ends apply a
  * cut; the sender applies a delay or a limit.
- * @param to undefined: the clients.
+ * @param to the nodes at the other end, or undefined for the clients.
  */
 export function linkDisturbances(
   fault: ScenarioFault,
@@ -124,7 +124,7 @@ export function nodeDisturbances(
   return new Map(nodes.map(node => [node, what[action]]))
 }
 
-/** All nodes drop the packets from and to the replicas of a group. */
+/** Makes all nodes drop the packets to and from a group's replicas. */
 export function isolation(group: string, { nodes }: ClusterConfig): Disturbances {
   return new Map(nodes.map(({ id }) => [id, { ...untouched, isolated: group }]))
 }

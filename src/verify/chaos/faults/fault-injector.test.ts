@@ -15,7 +15,8 @@ afterEach(() => {
 })
 
 /**
- * Sets up running nodes with non-empty data directories. @param ends how they exit when stopped.
+ * Sets up running nodes with non-empty data directories.
+ * @param ends how the nodes exit when stopped.
  * @param disturb what happens to nodes that are given a disk failure.
  */
 function setUp(

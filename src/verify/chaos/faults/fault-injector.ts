@@ -21,7 +21,7 @@ import type { ProcessAction, ScenarioFault } from '../scenario.ts'
 import { type Disturbances, nodeDisturbances } from './disturbances.ts'
 import type { LeasedFaults } from './leased-faults.ts'
 
-/** The highest value that can be configured, so that any disk counts as nearly full. */
+/** The largest configurable disk reserve, which makes any disk count as nearly full. */
 const reserveBytes = 2 ** 40
 /**
  * Timeout for a process to stop after a disk error. Under load it writes many times in this period.
@@ -90,8 +90,9 @@ export class FaultInjector {
   }
 
   /**
-   * Resolves with the time when the fault was confirmed to be in force; undefined: immediately.
-   * Throws if the fault could not be applied to all nodes as planned.
+   * Injects a fault. Resolves with the time at which it was confirmed to be in force, or with
+   * undefined if it took effect immediately. Throws if the fault could not be applied to all nodes
+   * as planned.
    */
   async do(
     fault: ScenarioFault,
@@ -121,7 +122,9 @@ export class FaultInjector {
     throw new RingsetError('NODE_FAILED', texts.join(', '))
   }
 
-  /** A process that does not write keeps running. It is killed when the fault ends. */
+  /**
+   * Fails a disk. A process that does not write keeps running, and is killed when the fault ends.
+   */
   async #failDisk(
     fault: ScenarioFault,
     action: 'diskFull' | 'syncError',
@@ -187,7 +190,7 @@ export class FaultInjector {
     rmSync(copy, { recursive: true, force: true })
   }
 
-  /** The copy is atomic, because it will be the node's only one. */
+  /** Copies a node's data atomically, because the copy will become the node's only data. */
   #copy(id: string): void {
     const copy = this.#copyOf(id)
     // A killed drill may have left a copy.
@@ -299,7 +302,7 @@ export function copiesFolder({ dataDirectory }: Pick<RunningCluster, 'dataDirect
   return join(dataDirectory, 'copies')
 }
 
-/** All of a node's folder except its log, which is needed for debugging. */
+/** Whether a path is node data. That excludes only the log, which is needed for debugging. */
 function isData(path: string): boolean {
   return basename(path) !== 'node.log'
 }

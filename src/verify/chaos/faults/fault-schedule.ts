@@ -45,7 +45,7 @@ export interface OperationOutcome {
   /** A description of the result or of the refusal. */
   readonly text: string
   readonly ok: boolean
-  /** The load has ended before the operation had a result. This does not count as a refusal. */
+  /** True if the load ended before the operation had a result. This does not count as a refusal. */
   readonly isUnfinished?: boolean
 }
 
@@ -62,9 +62,9 @@ export interface FaultScheduleOptions {
   readonly signal: AbortSignal
   /** Called with a description when a fault or operation starts or ends. */
   readonly onEvent: (event: string) => void
-  /** A fault has taken effect. */
+  /** Called when a fault takes effect. */
   readonly onHit?: (record: FaultRecord) => void
-  /** Each fault waits for the result of this function. Undefined means that it need not wait. */
+  /** Called before each fault, which waits for the returned promise, if any. */
   readonly beforeFault?: (signal: AbortSignal) => Promise<void> | undefined
 }
 
@@ -112,7 +112,7 @@ export class FaultSchedule {
     const { cluster, processes } = arena
     this.#options = options
     this.#cluster = cluster
-    // Each fault of the scenario adds a listener.
+    // Lift the listener limit, because each fault in the scenario adds a listener.
     setMaxListeners(0, this.#ended.signal)
     this.#selections = selectionsOf(scenario.faults, namesOf(cluster.config))
     this.#leased = new LeasedFaults(cluster)
@@ -142,7 +142,7 @@ export class FaultSchedule {
     await Promise.all(links.map(disturbances => this.#leased.do(disturbances)))
   }
 
-  /** @param quietSeconds time before the first fault. */
+  /** @param quietSeconds the delay before the first fault. */
   start(quietSeconds: number): void {
     const { faults } = this.#options.scenario
     this.#timers = faults.map((fault, i) =>
@@ -150,7 +150,7 @@ export class FaultSchedule {
     )
   }
 
-  /** Resolves after the last fault; never, if a fault repeats without a limit. */
+  /** Resolves after the last fault. It never resolves if a fault repeats indefinitely. */
   async over(): Promise<void> {
     await Promise.all(this.#timers)
     await Promise.allSettled(this.#underWay)
@@ -273,7 +273,7 @@ export class FaultSchedule {
     await this.#disturb(disturbances, { fault, record, what }, texts)
   }
 
-  /** The other roles of the nodes continue, so only the group counts as affected. */
+  /** Isolates a Raft group. The nodes' other roles keep running, so only the group is affected. */
   async #isolate(fault: ScenarioFault, target: Target): Promise<void> {
     const { config } = this.#cluster
     const chosen = drawn(target, config, this.#options.random)
@@ -370,7 +370,9 @@ export class FaultSchedule {
     return this.#options.signal.aborted && !this.#options.arena.lasting
   }
 
-  /** A fault that repeats may find no target. A single fault waits for one. */
+  /**
+   * Picks the target nodes. A repeating fault may find none, while a one-off fault waits for them.
+   */
   async #chosen(
     { every }: ScenarioFault,
     target: Target,

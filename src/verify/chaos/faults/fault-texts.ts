@@ -48,7 +48,7 @@ export interface FaultTexts {
 
 /**
  * The progress lines of a fault, such as `killed s1-c, the leader of s1` and `restarted s1-c`.
- * @param subjects its nodes, its group, or a description of its links.
+ * @param subjects the affected nodes or group, or a description of the affected links.
  * @param ledGroups the groups whose leader runs on one of the nodes.
  */
 export function textsOfFault(

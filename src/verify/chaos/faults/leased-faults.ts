@@ -5,8 +5,8 @@ const leaseMs = 5_000
 const renewMs = 1_000
 
 /**
- * Makes nodes inject faults into themselves. Renews the leases of the faults, also on nodes that
- * have restarted.
+ * Makes nodes inject faults into themselves. Renews the leases of the faults, including on nodes
+ * that have restarted.
  */
 export class LeasedFaults {
   readonly #node: (id: string) => Callable<'setFaults'>

@@ -34,7 +34,7 @@ export interface OperationRequest {
 
 interface OperatorActionsOptions {
   readonly cluster: DrillCluster
-  /** Undefined: supervisors restart the nodes, and sets cannot be added or removed. */
+  /** If undefined, supervisors restart the nodes, and sets cannot be added or removed. */
   readonly processes: RunningCluster | undefined
   readonly changes: OpenChanges
   readonly random: Prng
@@ -69,8 +69,9 @@ export class OperatorActions {
   }
 
   /**
-   * Resolves with the result as text; undefined if the load ended before the operation did. Throws
-   * the cluster's error if it refuses, and DRILL_UNABLE if there was nothing to do.
+   * Runs an operation. Resolves with a description of the result, or with undefined if the load
+   * ended before the operation did. Throws the cluster's error if it refuses, and DRILL_UNABLE if
+   * there was nothing to do.
    */
   async do({ fault, nodes, ledGroups }: OperationRequest): Promise<string | undefined> {
     switch (fault.do) {

@@ -6,7 +6,8 @@ import { plainFault, type Scenario, type ScenarioFault, scenarioSchema } from '.
 type Action = ScenarioFault['do']
 
 /**
- * The fault family is chosen first, so that crashes are as frequent as the many kinds of pressure.
+ * The faults, grouped into families. The fault family is chosen first, so that crashes are as
+ * frequent as the many kinds of pressure.
  */
 const families: readonly (readonly Action[])[] = [
   ['kill', 'kill', 'terminate'],
@@ -15,7 +16,7 @@ const families: readonly (readonly Action[])[] = [
   ['flap', 'delay', 'loss', 'slowDisk', 'cpuPressure', 'clockOffset'],
   ['wipe', 'moveSlots']
 ]
-/** The longer durations outlast the liveness bound. */
+/** The possible fault durations. The longer ones outlast the liveness bound. */
 const lengthsSeconds = [1, 3, 6, 12, 20]
 /** How long a node gets to restart before its next fault. */
 const restSeconds = 6
@@ -61,7 +62,7 @@ export function withRandomFaults(scenario: Scenario, seed: number): Scenario {
   return { ...scenario, randomFaults: false, faults }
 }
 
-/** A scenario file without the fields that have their default values. */
+/** Serializes a scenario, omitting the fields that have default values. */
 export function scenarioText(scenario: Scenario): string {
   const { name, workload, expect, faults } = scenario
   const defaults = scenarioSchema.parse({ name })

@@ -3,7 +3,9 @@ import { waitUntil, within } from '@ringset/core/base/wait.ts'
 import type { DrillCluster } from '../cluster/arena.ts'
 import type { ProcessAction, ScenarioFault } from '../scenario.ts'
 
-/** Kubernetes delays the restart after repeated crashes by up to five minutes. */
+/**
+ * The restart timeout. After repeated crashes, Kubernetes delays a restart by up to five minutes.
+ */
 const restartMs = 330_000
 const pollMs = 100
 /** A paused process cannot confirm the pause. The request is assumed to arrive within this time. */
@@ -12,7 +14,7 @@ const requestDelayMs = 50
 interface FaultRequest {
   readonly crash: boolean
   readonly atMs: number
-  /** Rejects if the node has not accepted it. */
+  /** Rejects if the node did not accept the request. */
   readonly accepted: Promise<void>
 }
 
@@ -70,7 +72,8 @@ export class RemoteInjector {
     try {
       await this.#cluster.node(id).calls.failProcess({ crash, forMs })
     } catch (error) {
-      // A crash ends the connection, and a pause may outlast the call.
+      // Tolerate an unknown outcome: a crash closes the connection, and a pause may outlast the
+      // call.
       if (!(error instanceof RingsetError) || error.outcome !== 'unknown') throw error
     }
   }

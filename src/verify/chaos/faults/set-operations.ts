@@ -14,7 +14,7 @@ export class SetActions {
   readonly #signal: AbortSignal
   readonly #over: AbortSignal
   readonly #added: string[] = []
-  /** Serialised: a set is removed only after it was added. */
+  /** Serialises the operations, so that a set is removed only after it has been added. */
   #turn: Promise<unknown> = Promise.resolve()
 
   /**
@@ -27,7 +27,7 @@ export class SetActions {
     this.#over = over
   }
 
-  /** Resolves with the result as text. */
+  /** Adds a set, and resolves with a description of the result. */
   add(pace: MovePace): Promise<string> {
     return this.#inTurn(() => this.#add(pace))
   }
@@ -77,7 +77,7 @@ export class SetActions {
   }
 }
 
-/** Throws CANCELLED if some slots did not move, because the drill must show that all do. */
+/** Describes the moves. Throws CANCELLED if any slot did not move, since the drill needs all to. */
 function moved(carried: CarriedSlots): string {
   const text = `${carried.moved} of ${carried.total} slots moved`
   if (carried.moved < carried.total) throw new RingsetError('CANCELLED', text)

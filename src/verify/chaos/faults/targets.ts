@@ -41,7 +41,8 @@ export function namesOf({ nodes, sets }: ClusterConfig): ClusterNames {
 /**
  * Syntax: `everything` · `node ID` · `zone ZONE` · `leader|follower|followers|minority|majority|all
  * of GROUP` · `router|transfer|logic of SET` · `clients`. GROUP is a set id, `arbiter` or `any`.
- * @param names undefined: the cluster is not known yet, so every name is accepted.
+ * @param names the valid names. If undefined, the cluster is not known yet and any name is
+ *   accepted.
  * @returns the target, or a text that says why it is invalid.
  */
 export function parseTarget(text: string, names: ClusterNames | undefined): Target | string {
@@ -197,7 +198,7 @@ function arbiterNodes(config: ClusterConfig): string[] {
     .map(({ id }) => id)
 }
 
-/** For a set, this includes its gateways and logics. */
+/** Returns all of a group's nodes. For a set, this includes its gateways and logics. */
 function allOf(config: ClusterConfig, group: string, replicas: readonly string[]): string[] {
   if (group === 'arbiter') return [...replicas]
   return config.nodes

@@ -23,7 +23,7 @@ export interface LeaderChange {
   readonly group: string
   readonly node: string
   readonly term: number
-  /** When it was last seen as leader. */
+  /** When the node was last seen as leader. */
   untilMs: number
 }
 
@@ -42,7 +42,7 @@ export interface EpochObservation extends EpochChange {
 /** Observations of one process during a drill. */
 export interface NodeSights {
   readonly node: string
-  /** Its boot id. */
+  /** The process's boot id. */
   readonly pid: number
   /** Epochs in ascending order, each with the time when it was first seen. */
   readonly epochs: EpochObservation[]
@@ -69,9 +69,9 @@ export class ClusterWatch {
   readonly nodes: NodeConfig[] = []
   /** Set id or `arbiter` → the node that was last seen as leader in the newest term. */
   readonly leaders: Map<string, string>
-  /** Group → its last leader change. */
+  /** The most recent leader change, by group. */
   readonly #leading = new Map<string, LeaderChange>()
-  /** Group, node and process → its last state. */
+  /** Each replica's last state, keyed by group, node and process. */
   readonly #following = new Map<string, FollowingChange>()
   readonly #cluster: DrillCluster
   readonly #history: HistoryRecorder
@@ -81,8 +81,8 @@ export class ClusterWatch {
   epoch = 0
 
   /**
-   * Starts at once.
-   * @param leaders is kept up to date.
+   * Starts watching immediately.
+   * @param leaders a map from each group to its leader's node, which the watch keeps up to date.
    */
   constructor(
     cluster: DrillCluster,
@@ -92,7 +92,7 @@ export class ClusterWatch {
     this.leaders = leaders
     this.#cluster = cluster
     this.#history = history
-    // Each node adds a listener.
+    // Lift the listener limit, because each node adds a listener.
     setMaxListeners(0, this.#stop.signal)
     this.#done = this.#watchAll()
   }
@@ -102,7 +102,7 @@ export class ClusterWatch {
     await this.#done
   }
 
-  /** Nodes are added and removed with their sets. */
+  /** Watches all nodes, including those that come and go as sets are added and removed. */
   async #watchAll(): Promise<void> {
     const watched = new Map<string, Promise<void>>()
     const { signal } = this.#stop
@@ -202,7 +202,7 @@ export class ClusterWatch {
   }
 }
 
-/** @param set empty for the arbiter group. */
+/** @param set the set id, or an empty string for the arbiter group. */
 function groupOf(set: string): string {
   return set === '' ? 'arbiter' : set
 }

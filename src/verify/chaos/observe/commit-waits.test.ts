@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { CommitWaits } from './commit-waits.ts'
 
-/** The long waits of a leader that is seen every 100 ms for five seconds. */
+/** Returns the long commit waits of a leader observed every 100 ms for five seconds. */
 function waitsOf(at: (ms: number) => { commit: number; lastIndex: number; term?: number }) {
   const waits = new CommitWaits()
   for (let ms = 0; ms <= 5_000; ms += 100) waits.saw('s1', 's1-a', { term: 1, ...at(ms) }, ms)

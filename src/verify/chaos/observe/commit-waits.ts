@@ -14,14 +14,16 @@ export interface CommitWait {
 
 type Progress = Pick<NodeObservation['replicas'][number], 'term' | 'commit' | 'lastIndex'>
 
-/** A slow disk or a busy machine can cause a shorter wait. */
+/**
+ * The shortest wait that is reported. Shorter waits can come from a slow disk or a busy machine.
+ */
 const leastMs = 1_000
 
 /** Finds replicas that remain leaders although no majority stores their entries. */
 export class CommitWaits {
   /** Waits of at least a second. */
   readonly long: CommitWait[] = []
-  /** Group → the current wait of its leader. */
+  /** The leader's current wait, by group. */
   readonly #open = new Map<string, { readonly progress: Progress; readonly wait: CommitWait }>()
 
   /** Call it for each observation of the newest leader of a group. */

@@ -19,7 +19,7 @@ describe('CPU usage', () => {
     times.set('self', '1400 600 9')
     times.set(7, '300 100 2')
     meter.look()
-    // Its process has exited, and another one has started.
+    // The node's process exits, and a new process starts.
     times.delete(7)
     times.set(8, '100 100 2')
     const use = meter.use()!

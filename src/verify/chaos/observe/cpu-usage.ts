@@ -6,7 +6,7 @@ import { type CpuTimes, cpuTimes } from '../../traffic/calibration.ts'
 /** CPU usage of the machine that runs the drill. */
 export interface CpuUsage {
   readonly count: number
-  /** Share of time in which they were used by any process, 0 to 1. */
+  /** The fraction of time in which any process used the CPUs, from 0 to 1. */
   readonly busyShare: number
   /**
    * Share of the runnable time in which the main threads of the drill and its nodes waited for a
@@ -34,12 +34,14 @@ export const lookEveryMs = 200
 /** At or above this utilization, the CPUs are considered fully busy. */
 const fullBusyShare = 0.97
 /**
- * Processes that wake each other reach this wait ratio even on two partly idle cores, so it applies
- * only if the CPUs are fully busy. See docs/operate/chaos.md for measurements.
+ * The wait ratio that indicates contention. Processes that wake each other reach this wait ratio
+ * even on two partly idle cores, so it applies only if the CPUs are fully busy. See
+ * docs/operate/chaos.md for measurements.
  */
 const contendedWaitShare = 0.5
 /**
- * Applies even if there is idle time, which a quota or CPU affinity may keep the drill from using.
+ * The wait ratio that indicates starvation. It applies even if CPUs are idle, since a quota or CPU
+ * affinity may keep the drill from using them.
  */
 const starvedWaitShare = 0.8
 
@@ -69,7 +71,10 @@ export class CpuMeter {
     this.look()
   }
 
-  /** Call this often: when a process exits, its wait time since the last call is lost. */
+  /**
+   * Takes a sample. Call this often: when a process exits, its wait time since the last call is
+   * lost.
+   */
   look(): void {
     const { nodes, read = pid => textOf(`/proc/${pid}/schedstat`) } = this.#options
     for (const pid of ['self' as const, ...nodes()]) {
@@ -86,7 +91,7 @@ export class CpuMeter {
     this.#readings.push({ atMs: nowMs(), count: all.length, ...cpuTimes(all), ...waits })
   }
 
-  /** Null if the system reports nothing. */
+  /** Returns the CPU usage so far, or null if the system does not report it. */
   use(): CpuUsage | null {
     this.look()
     return useBetween(this.#readings[0]!, this.#readings.at(-1)!)
@@ -113,9 +118,9 @@ function useBetween(first: Reading, last: Reading): CpuUsage | null {
 }
 
 /**
- * Uses CPU usage to determine the cause of a slow recovery. `busy`: the machine explains the delay.
- * `calm`: it does not. Undefined: inconclusive.
- * @param excess the time of the recovery, divided by its limit.
+ * Uses CPU usage to explain a slow recovery. Returns `busy` if the machine's load explains the
+ * delay, `calm` if it does not, and undefined if the data is inconclusive.
+ * @param excess the recovery time divided by its limit.
  */
 export function machineDuring(use: CpuUsage | null, excess: number): 'busy' | 'calm' | undefined {
   if (use === null) return undefined
@@ -135,14 +140,14 @@ export function isSaturated(use: CpuUsage | null): boolean {
   return use.waitShare >= (isFull ? contendedWaitShare : starvedWaitShare)
 }
 
-/** `2 × Xeon, 8 GiB`. Timings from different machines cannot be compared. */
+/** Describes the machine, such as `2 × Xeon, 8 GiB`. Timings are comparable only on one machine. */
 export function machineText(): string {
   const processors = cpus()
   const memory = `${Math.round(totalmem() / 2 ** 30)} GiB`
   return `${processors.length} × ${processors[0]?.model.trim() || 'CPU'}, ${memory}`
 }
 
-/** `2 cores, 88 % busy, runnable processes waited 12 % of the time`. */
+/** Formats CPU usage, such as `2 cores, 88 % busy, runnable processes waited 12 % of the time`. */
 export function useText({ count, busyShare, waitShare }: CpuUsage): string {
   const percent = (share: number): string => `${Math.round(share * 100)} %`
   const waits =

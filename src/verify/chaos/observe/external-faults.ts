@@ -63,7 +63,7 @@ function silences({ sights }: Observations, id: string, endMs: number): Period[]
   })
 }
 
-/** The drill may still reach a node that is cut off from the others. */
+/** Finds a node's leaderless periods, which reveal a partition even if the drill can reach it. */
 function leaderless(
   { followings }: Observations,
   id: string,
@@ -76,7 +76,7 @@ function leaderless(
     const toMs =
       own.find(change => change.group === group && change.led && change.atMs > atMs)?.atMs ?? endMs
     if (toMs - atMs < electionTimeouts * raft.electionMinMs) return []
-    // The replica has first waited for its election timeout.
+    // Backdate the fault, because the replica first waited for its election timeout.
     const fromMs = atMs - 2 * raft.electionMinMs - reportMs
     return { fromMs, toMs, certainMs: atMs, sign: 'had no leader' }
   })

@@ -23,7 +23,7 @@ export function* blocksOf(file: string): Generator<Buffer> {
   }
 }
 
-/** The lines of a file that may be larger than memory. */
+/** Streams the lines of a file, which may be larger than memory. */
 export function* linesOf(file: string): Generator<string> {
   const decoder = new StringDecoder()
   let rest = ''

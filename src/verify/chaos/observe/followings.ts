@@ -1,4 +1,4 @@
-/** A replica has changed the leader that it follows. */
+/** A change in which leader a replica follows. */
 export interface FollowingChange {
   readonly atMs: number
   /** Set id or `arbiter`. */
@@ -6,7 +6,7 @@ export interface FollowingChange {
   readonly node: string
   /** The newest term known to the replica. */
   readonly term: number
-  /** Whether it knows the leader of that term. */
+  /** Whether the replica knows the leader of that term. */
   readonly led: boolean
   /** Whether the same process knew a leader before. */
   readonly wasLed: boolean
@@ -21,8 +21,8 @@ export interface FollowingQuery {
 }
 
 /**
- * When the failure of a leader was detected: the first replica no longer follows it, or is in a
- * newer term.
+ * Returns when a leader's failure was detected, which is when the first replica stops following it
+ * or is in a newer term.
  * @param term the term of the failed leader.
  */
 export function noticedAt(
@@ -37,8 +37,8 @@ export function noticedAt(
 }
 
 /**
- * When all replicas follow a leader of that term or a newer one.
- * @returns undefined: some replica does not.
+ * Finds when all replicas first followed a leader of `term` or later.
+ * @returns the time, or undefined if some replica does not follow such a leader.
  */
 export function followedAt(
   changes: readonly FollowingChange[],

@@ -5,23 +5,23 @@ import { dataFolder } from '@ringset/server/config/data-folder.ts'
 /** How much the nodes have logged. */
 export interface LogGrowth {
   readonly ms: number
-  /** Largest first. A node appends to the same log after a restart. */
+  /** The bytes logged per node, largest first. A node appends to the same log after a restart. */
   readonly nodes: readonly { readonly node: string; readonly bytes: number }[]
 }
 
-/** Measures the logs of all nodes from its creation on. */
+/** Measures how much the node logs have grown since the meter was created. */
 export class LogMeter {
   readonly #startMs = performance.now()
   readonly #cluster: Pick<RunningCluster, 'dataDirectory'>
   readonly #before: ReadonlyMap<string, number>
 
-  /** @param nodes ids. The logs of nodes that are added later count from their beginning. */
+  /** @param nodes the initial node ids. The logs of nodes added later are counted in full. */
   constructor(cluster: Pick<RunningCluster, 'dataDirectory'>, nodes: readonly string[]) {
     this.#cluster = cluster
     this.#before = new Map(nodes.map(node => [node, this.#sizeOf(node)]))
   }
 
-  /** @param nodes ids, also of removed nodes. */
+  /** @param nodes the node ids, including those of removed nodes. */
   growth(nodes: readonly string[]): LogGrowth {
     const grown = nodes.map(node => {
       const bytes = this.#sizeOf(node) - (this.#before.get(node) ?? 0)

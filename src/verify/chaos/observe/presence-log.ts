@@ -7,7 +7,7 @@ export interface WrongOnline {
   /** Index of the fault. */
   readonly fault: number
   readonly transfer: string
-  /** Since the fault; 0 if no lookup returned it afterwards. */
+  /** How long after the fault lookups still returned the gateway; 0 if none did. */
   readonly totalMs: number
   /** The longest part of that time without an election. A new leader grants a full lease. */
   readonly ms: number
@@ -21,7 +21,7 @@ export interface UserObservation {
   readonly routes: readonly { readonly transferId: string; readonly transferBootId: number }[]
 }
 
-/** One process of a gateway. */
+/** The observed lifetime of one gateway process. */
 interface Life {
   readonly transfer: string
   readonly firstMs: number
@@ -45,9 +45,9 @@ const silentMs = 1_000
 export class PresenceLog {
   /** First and last sighting of each gateway process. */
   readonly #lives = new Map<string, Life>()
-  /** User → the gateways with a connection of the user, for each change. */
+  /** For each user, the history of the gateways that they were connected to. */
   readonly #gateways = new Map<string, { atMs: number; names: string }[]>()
-  /** Group → times of requests that got a response, ascending. */
+  /** For each group of users, the times of the answered requests, in ascending order. */
   readonly #asked = new Map<number, number[]>()
   #vanishing = new Set<string>()
 
@@ -83,7 +83,7 @@ export class PresenceLog {
     }
   }
 
-  /** The gateways that held a connection of a user at a time; empty: none known. */
+  /** Returns the gateways that a user was connected to at a given time, or '' if none is known. */
   gatewaysOf(uid: string, atMs: number): string {
     return this.#gateways.get(uid)?.findLast(one => one.atMs <= atMs)?.names ?? ''
   }
@@ -99,7 +99,7 @@ export class PresenceLog {
   /**
    * For each killed gateway whose users vanished: the last time when a lookup returned it, or may
    * have done so while there was no response.
-   * @param gatewaysOf a node's gateways.
+   * @param gatewaysOf returns a node's gateways.
    */
   after(
     faults: readonly FaultRecord[],

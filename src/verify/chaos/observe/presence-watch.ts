@@ -19,8 +19,8 @@ export class PresenceWatch {
   #work: Promise<unknown> = Promise.resolve()
 
   /**
-   * @param groups users by the set that stores their presence.
-   * @param name name of the backend.
+   * @param groups the users, grouped by the set that stores their presence.
+   * @param name the back end's name.
    */
   constructor(
     addresses: readonly string[],

@@ -5,7 +5,7 @@ import { dataFolder } from '@ringset/server/config/data-folder.ts'
 
 const tailBytes = 64 * 1024
 const causeMaxLength = 400
-/** Once a node has restarted, the exit of its old process is no longer visible. */
+/** The polling interval. Once a node restarts, its old process's exit is no longer visible. */
 const lookMs = 500
 
 /** A process that exited without a fault or operation. */
@@ -19,7 +19,7 @@ export interface ProcessCrash {
 
 type Processes = Pick<RunningCluster, 'dataDirectory' | 'exitedUnexpectedly' | 'exitStatusOf'>
 
-/** Finds processes of a cluster that exit unexpectedly, from its creation until `end`. */
+/** Detects cluster processes that exit unexpectedly, from construction until `end`. */
 export class ProcessCrashes {
   readonly #cluster: Processes
   readonly #found = new Map<number, Promise<ProcessCrash>>()

@@ -16,7 +16,7 @@ const retryMs = 500
 /**
  * Reads all messages from every replica. Only a leader serves reads, so each replica of a set
  * becomes leader in turn, while new devices fetch everything.
- * @param control undefined: leaders do not change, and only they are read.
+ * @param control used to transfer leadership. If undefined, only the current leaders are read.
  * @param withinMs timeout for each hand-over, and for devices that make no progress.
  * @returns what could not be read, as text. Stops after the first replica with missing messages.
  */
@@ -46,9 +46,7 @@ export async function readEachReplica(
   return failed
 }
 
-/**
- * Retries, because a busy replica may not take over in time. Returns the reason if it never does.
- */
+/** Transfers leadership, retrying if the replica is busy. Returns the reason if it never works. */
 async function handOver(
   control: ClusterControl,
   { set, replica }: { readonly set: string; readonly replica: number },

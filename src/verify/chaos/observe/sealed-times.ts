@@ -7,15 +7,15 @@ import { linesOf } from './file-lines.ts'
 /** The logs to read. */
 export interface LogsOfRun {
   readonly cluster: Pick<RunningCluster, 'dataDirectory'>
-  /** Includes removed nodes. */
+  /** All nodes, including removed nodes. */
   readonly nodes: readonly NodeConfig[]
-  /** Wall clock; earlier lines are ignored. */
+  /** Log lines before this wall-clock time are ignored. */
   readonly sinceMs: number
 }
 
 /**
- * Undefined if the logs are not accessible, or their level omits moves.
- * @param startMs by `performance.now`.
+ * Returns the logs to read, or undefined if they are inaccessible or their level omits moves.
+ * @param startMs the start of the run, on the `performance.now` clock.
  */
 export function logsWithMoves(
   { cluster, processes }: Arena,
@@ -38,7 +38,7 @@ export function sealedTimes({ cluster, nodes, sinceMs }: LogsOfRun): number[] {
   })
 }
 
-/** A set has taken over a slot, under a new ownership epoch. */
+/** A set's takeover of a slot, under a new ownership epoch. */
 export interface Taking {
   readonly node: string
   readonly set: string
@@ -46,7 +46,7 @@ export interface Taking {
   readonly epoch: number
 }
 
-/** All take-overs that leaders have logged, by time. */
+/** Returns all slot takeovers that leaders have logged, in time order. */
 export function takings({ cluster, nodes, sinceMs }: LogsOfRun): Taking[] {
   const folder = dataFolder(cluster.dataDirectory)
   const found: (Taking & { readonly atMs: number })[] = []
@@ -67,7 +67,7 @@ export function takings({ cluster, nodes, sinceMs }: LogsOfRun): Taking[] {
     .map(({ node, set, slot, epoch }) => ({ node, set, slot, epoch }))
 }
 
-/** One duration for each slot of the batch that a line reports. Empty for all other lines. */
+/** Returns one duration per slot for a `slot_taken` log line, and none for other lines. */
 export function sealedIn(line: string, sinceMs: number): number[] {
   const fields = fieldsOf(line, 'slot_taken', sinceMs)
   if (typeof fields?.sealedMs !== 'number') return []
@@ -87,7 +87,7 @@ function fieldsOf(
     const atMs = typeof time === 'string' ? Date.parse(time) : Number(time)
     return fields.event === event && atMs >= sinceMs ? { ...fields, atMs } : undefined
   } catch {
-    // An incomplete last line of a killed process.
+    // A killed process may leave an incomplete last line.
     return undefined
   }
 }

@@ -26,7 +26,7 @@ export async function sinkBacklog(
     return sinks.filter(({ state }) => state !== 'held' && state !== 'paused')
   }
   if ((await active()).length === 0) return undefined
-  // Events of other users may be waiting at any time.
+  // Check the lag, not just the count, since other users' events may be waiting at any time.
   return remaining(patienceMs, signal, async () => {
     const sinceMs = performance.now() - endMs
     const behind = (await active()).filter(({ waiting, lagMs }) => waiting > 0 && lagMs >= sinceMs)

@@ -3,7 +3,7 @@ import type { EpochChange, NodeSights } from './cluster-watch.ts'
 /** How long a routing table took to reach all processes. */
 export interface TableSpread {
   readonly epoch: number
-  /** From the first process with the table to the last; null if one did not receive it in time. */
+  /** The time from the first process receiving it to the last, or null if any process timed out. */
   readonly ms: number | null
   /** The last node to receive the table, or one that did not. */
   readonly node: string
@@ -13,8 +13,8 @@ export interface TableSpread {
  * One entry for each new routing table. Considers only processes that were running before it was
  * published and responded until they had the table or `patienceMs` had passed. Polling can make a
  * table appear late by one interval.
- * @param patienceMs timeout for a process to receive the table. A process without a response for as
- * long does not count.
+ * @param patienceMs timeout for a process to receive the table. Processes that are unresponsive for
+ *   this long are ignored.
  */
 export function tableSpreads(
   epochs: readonly EpochChange[],

@@ -8,13 +8,13 @@ export interface UsersBack {
   /** Index of the fault. */
   readonly fault: number
   readonly transfer: string
-  /** Time since the fault, for each device that lost its connection. */
+  /** The time from the fault until reconnection, for each device that lost its connection. */
   readonly ms: readonly number[]
 }
 
 /** Devices may notice the loss of their gateway up to this long after the fault ended. */
 const noticeMs = 5_000
-/** A client ends a connection when its gateway has not responded for 10 s. */
+/** The time allowed for noticing a silent gateway. Clients disconnect after 10 s of silence. */
 const silentMs = 12_000
 
 /**
@@ -57,7 +57,7 @@ export function droppedEarly(
   return early.map(({ transfer }) => `a device lost its connection to ${transfer}`)
 }
 
-/** Idle users who lost their connection although their gateway was not under a fault, as text. */
+/** Describes the idle users who were disconnected although their gateway had no fault. */
 export function cutWhileIdle(
   cuts: readonly IdleCut[],
   faults: readonly FaultRecord[],

@@ -70,7 +70,7 @@ export class FaultyNetwork {
     const server = connect({ host, port: Number(port || 80), noDelay: true })
     for (const socket of [client, server]) {
       this.#sockets.add(socket)
-      // The loop that reads the socket gets the error too.
+      // Ignore errors here, because the socket's read loop also receives them.
       socket.on('error', () => {}).on('close', () => this.#sockets.delete(socket))
     }
     let isAsked = false
@@ -87,7 +87,7 @@ export class FaultyNetwork {
     })
   }
 
-  /** @param pass returns what to forward; undefined ends the connection. */
+  /** @param pass returns the data to forward, or undefined to close the connection. */
   async #forward(
     from: Socket,
     to: Socket,
@@ -122,7 +122,7 @@ export class FaultyNetwork {
     return kinds[this.#random.below(kinds.length)]
   }
 
-  /** The request has taken effect, and the client never gets a complete response. */
+  /** Breaks the connection after the request took effect, so the response never fully arrives. */
   async #break(kind: Break, client: Socket, answer: Buffer): Promise<void> {
     this.counts[kind]++
     if (kind === 'cut') {
@@ -132,8 +132,8 @@ export class FaultyNetwork {
   }
 
   /**
-   * Preserves the content length declared in the header. An address that is too short to overwrite
-   * is left unchanged.
+   * Rewrites addresses to their proxies, preserving the content length declared in the header. An
+   * address that is too short to overwrite is left unchanged.
    */
   #withProxies(answer: Buffer): Buffer {
     let text = answer.toString('latin1')

@@ -44,7 +44,7 @@ const usersPerSet = 8
 const startMs = 60_000
 /** The pause between instance faults. */
 const calmMs = 2_000
-/** One freeze is shorter than the default of `handlers.silenceMs`, and one is longer. */
+/** The fault sequence. One freeze is shorter than the default `handlers.silenceMs`, one longer. */
 const plan = [
   ['kill', 500],
   ['freeze', 2_500],
@@ -57,7 +57,7 @@ const plan = [
 const crashLoop = { kills: 3, lifeMs: 300 } as const
 const endMs = 20_000
 
-/** The total is the sum of the outcomes, so each retry counts as a request. */
+/** Formats the outcome counts. The total counts each retry as a request. */
 function outcomesText(outcomes: ReadonlyMap<string, number>): string {
   const total = [...outcomes.values()].reduce((sum, count) => sum + count, 0)
   const parts = [...outcomes].map(([code, count]) => `${grouped(count)} ${code}`)
@@ -166,8 +166,8 @@ export class HandlerDrill {
     await Promise.all(this.#instances.map(({ process }) => process.end(endMs, signal)))
     rmSync(this.#folder, { recursive: true, force: true })
     if (!arena.lasting || command !== undefined || this.#handler === undefined) return
-    // Otherwise the cluster would report the handler as missing. An older cluster has no record of
-    // it.
+    // Unregister the handler, or the cluster would report it as missing. An older cluster has no
+    // record of it.
     const entry = { tenant: '', name: this.#handler.name, version: '' }
     await new CanaryOperator(arena.cluster.control).setStable([entry]).catch(() => {})
   }

@@ -2,7 +2,9 @@ import { execFileSync } from 'node:child_process'
 import { closeSync, constants, openSync, readSync, rmSync, writeSync } from 'node:fs'
 
 const pollMs = 5
-/** The size of a pipe on Linux. One poll reads no more, so a flood cannot stop the drill. */
+/**
+ * The pipe capacity on Linux. Each poll reads at most this much, so floods cannot stall the drill.
+ */
 const pipeBytes = 65_536
 const pageBytes = 4_096
 
@@ -31,7 +33,7 @@ export class OutputPipe {
     this.#timer = setInterval(() => this.#read(), pollMs)
   }
 
-  /** A descriptor whose writes block while the pipe is full. The caller closes it. */
+  /** Opens a descriptor whose writes block while the pipe is full. The caller closes it. */
   openWriter(): number {
     return openSync(this.#path, constants.O_WRONLY)
   }

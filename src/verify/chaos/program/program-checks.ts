@@ -12,7 +12,7 @@ interface ExitStatus {
   readonly hasEnded: boolean
   readonly lastErrors: readonly string[]
   readonly uncaught: string | undefined
-  /** A `performance.now` timestamp; undefined if the drill had no fault. */
+  /** The first fault's `performance.now` timestamp, or undefined if there was no fault. */
   readonly firstFaultMs: number | undefined
 }
 
@@ -49,7 +49,10 @@ export interface Life {
 /** A fault counts as tested if the program ran for this long after the fault began. */
 export const meetingMs = 1_000
 
-/** Checks that the program was running during the faults. @param faultsMs their start times. */
+/**
+ * Checks that the program was running during the faults.
+ * @param faultsMs the start time of each fault.
+ */
 export function meetingCheck(lives: readonly Life[], faultsMs: readonly number[]): ReportCheck {
   const met = faultsMs.filter(atMs =>
     lives.some(({ fromMs, toMs }) => fromMs <= atMs && atMs + meetingMs <= toMs)
@@ -70,7 +73,7 @@ export function afterCrash(check: ReportCheck): ReportCheck {
   return { name: check.name, ok: 'unknown', detail, examples: [] }
 }
 
-/** No check if the program has written no history. Checks for which it has no data are omitted. */
+/** Checks the program's history, if it wrote one. Checks without data are omitted. */
 export function historyChecks(file: string): ReportCheck[] {
   if (!existsSync(file)) return []
   const name = 'program-history'

@@ -31,7 +31,7 @@ interface LineReader {
 const programLineLength = 4_096
 const programLogBytes = 16 * 1_024 * 1_024
 const terminateMs = 5_000
-/** A process that has left the group may keep the output open. */
+/** How long to wait for the output to end. A process that left the group may keep it open. */
 const outputEndMs = 1_000
 const lastLinesKept = 4
 /**
@@ -43,7 +43,7 @@ const errorLine = /^(?:[\w.$]*(?:Error|Exception)\b|panic:)/
 /** The user's program, in a process group of its own so that its children are killed with it. */
 export class ProgramProcess {
   exit: ProgramExit | undefined
-  /** The tail of its stderr. */
+  /** The tail of the program's stderr. */
   readonly lastErrors: string[] = []
   /** The last line of the program's standard error that names an uncaught error. */
   uncaught: string | undefined
@@ -75,7 +75,7 @@ export class ProgramProcess {
       child.on('error', error => end(error.message))
       child.once('exit', (code, signal) => end(code ?? signal!))
     })
-    // The exit code shows why the program no longer reads.
+    // Ignore write errors. The exit code shows why the program stopped reading.
     child.stdin!.on('error', () => {})
     const errors = this.#lines(line => {
       if (errorLine.test(line)) this.uncaught = line
@@ -104,10 +104,7 @@ export class ProgramProcess {
     await this.#ended
   }
 
-  /**
-   * Closes its input, and sends SIGTERM after `graceMs`. Returns false if it had not exited by
-   * then.
-   */
+  /** Closes stdin, and sends SIGTERM after `graceMs`. Returns false if the signal was needed. */
   end(graceMs: number, signal?: AbortSignal): Promise<boolean> {
     this.#ended ??= this.#end(graceMs, signal)
     return this.#ended

@@ -40,7 +40,7 @@ interface ProgramOptions {
   /** Records the protocol lines, so that their messages can be traced. */
   readonly history: HistoryRecorder
   readonly arena: Arena
-  /** The length of the load. */
+  /** The duration of the load. */
   readonly seconds: number
   readonly reportDirectory: string | undefined
   readonly signal: AbortSignal
@@ -54,7 +54,7 @@ const overlappingSends = 3
 const lifeMs = 3_000
 const blockedMs = 1_000
 const programStartMs = 15_000
-/** A fault of the cluster waits at most this long for a restart of the program. */
+/** The maximum time that a cluster fault waits for the program to restart. */
 const restartMs = 30_000
 const programEndMs = 20_000
 /** Shell exit codes: the command is not executable, or was not found. */
@@ -78,7 +78,7 @@ export class Program {
   #kills = 0
   readonly #lives: Life[] = []
   #spawnedAtMs = 0
-  /** The last fault of the cluster that has waited in `beforeFault`. */
+  /** The time of the last cluster fault that waited in `beforeFault`. */
   #faultAtMs = Number.NEGATIVE_INFINITY
   #hasPrinted = false
   #isEnding = false
@@ -153,7 +153,7 @@ export class Program {
     return this.#process
   }
 
-  /** A program that writes a history is not killed, because the history would lose lines. */
+  /** Kills the program periodically, unless it writes a history, which would then lose lines. */
   async #killRepeatedly(): Promise<void> {
     const { signal } = this.#loaded
     const hasExited = (): boolean => this.#process!.exit !== undefined
@@ -260,7 +260,9 @@ export class Program {
     return (await this.#process?.end(graceMs, this.#options.signal)) ?? true
   }
 
-  /** Undefined values mask inherited variables, which refer to another cluster. */
+  /**
+   * Builds the environment. Undefined values mask inherited variables meant for another cluster.
+   */
   async #variables(uids: readonly string[]): Promise<NodeJS.ProcessEnv> {
     const { arena, seconds } = this.#options
     const { config } = arena.cluster

@@ -22,16 +22,16 @@ interface SendCommand {
    * yet.
    */
   state: 'due' | 'awaited' | 'done'
-  /** Number of `send` lines. */
+  /** The number of `send` lines written for this command. */
   requests: number
-  /** From `sent` lines. */
+  /** The msgids reported in `sent` lines. */
   readonly msgids: number[]
-  /** From `received` lines of the recipient. */
+  /** The receipts reported in the recipient's `received` lines. */
   readonly receipts: { readonly msgid: number; readonly run: number }[]
   failure?: string
 }
 
-/** What is wrong with a command. `isLate`: it might still be corrected, with more time. */
+/** A problem with a command. If `isLate` is set, it might still resolve itself with more time. */
 interface Problem {
   readonly text: string
   readonly isLate?: true
@@ -59,7 +59,7 @@ export class UserLines {
   readonly #history: HistoryRecorder | undefined
   /** The commands by id, in the sequence of their first `send` lines. */
   readonly #orders = new Map<string, SendCommand>()
-  /** User → the newest commands. */
+  /** Each user's newest commands. */
   readonly #current = new Map<string, SendCommand[]>()
   /** `pairOf` key → highest msgid received. */
   readonly #cursors = new Map<string, number>()
@@ -70,7 +70,7 @@ export class UserLines {
   #bursts = 0
   #run = 1
 
-  /** @param burst number of `send` lines that a user gets at once. */
+  /** @param burst the number of `send` lines that a user gets at once. */
   constructor(
     uids: readonly string[],
     write: (line: string) => void,
@@ -164,7 +164,7 @@ export class UserLines {
     else if (word === 'received') this.#receive(rest, line)
   }
 
-  /** @param stored session → all its messages. */
+  /** @param stored all stored messages, by session. */
   check(stored: ReadonlyMap<string, readonly StoredMessage[]>, note: string): ReportCheck {
     const problems = [...this.#problems(stored)]
     if (this.#orders.size === 0 && this.mode !== undefined) {
@@ -253,9 +253,7 @@ export class UserLines {
     return { text: `was reported with msgid ${wrong}, but has msgid ${stored[0]}` }
   }
 
-  /**
-   * A run may receive the same messages as an earlier run, because a kill may undo a confirmation.
-   */
+  /** Checks receipts. A run may get an earlier run's messages again, as a kill can lose an ack. */
   #receivingProblem(command: SendCommand): Problem | undefined {
     const { receipts, run } = command
     if (this.mode === 'send') return undefined
@@ -335,7 +333,7 @@ export class UserLines {
     } else if (uid !== command.from) this.#mistake(line, `names a message to ${command.to}`)
   }
 
-  /** The checks of the history ignore these lines. */
+  /** Records a protocol line in the history. The history checks ignore these lines. */
   #record(
     { id, from, to }: SendCommand,
     type: LineType,
@@ -352,14 +350,14 @@ export class UserLines {
   }
 }
 
-/** The sender and the recipient. */
+/** Returns a key for the sender and recipient pair. */
 function pairOf({ from, to }: SendCommand): string {
   return `${from} ${to}`
 }
 
 /**
- * One frequent problem must not hide the others. Problems that differ only in ids, users or numbers
- * are of the same kind.
+ * Sorts distinct kinds first, so that one frequent problem cannot hide the others. Problems that
+ * differ only in ids, users or numbers are of the same kind.
  */
 function differentFirst(problems: readonly string[]): string[] {
   const kindOf = (problem: string) => problem.replace(/^(".*"|\S+ from \S+ to \S+)|\d+/g, '')

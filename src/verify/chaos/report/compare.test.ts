@@ -15,12 +15,12 @@ const report: ChaosReport = {
   conditions: { rate: 100, users: 40, scenarioCrc32: 1, machine: '2 × x', saturated: false }
 }
 
-/** Recoveries with this time until the first acknowledgement; null if there was none. */
+/** Builds recoveries with this time to first acknowledgement, or null for no acknowledgement. */
 function recovered(firstAckMs: number | null, count = 5): Partial<ChaosReport> {
   return { recoveries: Array(count).fill({ ...report.recoveries[0]!, firstAckMs }) }
 }
 
-/** One run per seed from 1 on, with this time until the first acknowledgement. */
+/** Builds one run per time to first acknowledgement, with seeds counting up from 1. */
 function runs(firstAcks: readonly number[], change: Partial<ChaosReport> = {}): ChaosReport[] {
   return firstAcks.map((ms, i) => {
     return { ...report, scenario: 'a', seed: i + 1, ...recovered(ms), ...change }

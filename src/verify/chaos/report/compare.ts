@@ -6,7 +6,7 @@ import { measuresOf, type SuiteMeasures, worstVerdict } from './suite-rows.ts'
 /** One measure of a scenario in two reports: the median over its runs. */
 export interface ComparedMetric {
   readonly scenario: string
-  /** `first-ack p99` and the like, in milliseconds. */
+  /** The name of the measure, such as `first-ack p99`. Values are in milliseconds. */
   readonly measure: string
   readonly before: number
   /**
@@ -16,7 +16,7 @@ export interface ComparedMetric {
   readonly after: number | null
   /** `after / before`; null if `before` is 0 or `after` is null. */
   readonly ratio: number | null
-  /** `unjudged` and `never`: a 99th percentile, or too few samples for a verdict. */
+  /** `unjudged` and `never` are used for a 99th percentile, or if there are too few samples. */
   readonly change: 'better' | 'worse' | 'same' | 'unjudged' | 'never'
 }
 
@@ -41,9 +41,9 @@ export interface Comparison {
 const single = { times: 3, ms: 300 }
 /** Thresholds if both reports have at least `runs` runs and their values do not overlap. */
 const several = { runs: 5, times: 2, ms: 100 }
-/** Medians of fewer samples are not reliable. */
+/** The minimum number of samples for a reliable median. */
 const timesLeast = 5
-/** Every set that recovers reports these metrics. The others depend on which nodes a fault hits. */
+/** Whether every recovery reports this metric. The others depend on which nodes a fault hits. */
 const isOfEveryRecovery = (field: keyof SuiteMeasures): boolean =>
   ['firstAck', 'firstDelivery', 'fullRate'].includes(field)
 
@@ -60,7 +60,7 @@ const measureNames: Readonly<Record<keyof SuiteMeasures, string>> = {
   usersBack: 'users-back'
 }
 
-/** Throws USAGE with all reasons why the runs are not comparable. */
+/** Compares two sets of runs. If they are not comparable, throws USAGE with all the reasons. */
 export function compareReports(
   before: readonly ChaosReport[],
   after: readonly ChaosReport[]
@@ -155,7 +155,7 @@ function statsOf(
   const waits = (runs: readonly ChaosReport[]): number[] =>
     runs.flatMap(({ longestWait }) => longestWait?.ms ?? [])
   if (waits(before).length === 0) return figures
-  // The longest wait is a single sample, so only several runs are reliable.
+  // The longest wait is a single sample, so judge it only if there are several runs.
   const wait = changeOf(waits(before), waits(after), before.length >= several.runs)
   return [...figures, { scenario, measure: 'longest wait', ...wait }]
 }
@@ -175,8 +175,8 @@ function timesOf(runs: readonly ChaosReport[], field: keyof SuiteMeasures): Perc
 type Change = Omit<ComparedMetric, 'scenario' | 'measure'>
 
 /**
- * @param old one time per run.
- * @param judged false: the times are shown, but are not reliable enough for a verdict.
+ * @param old the baseline durations, one per run.
+ * @param judged if false, the durations are shown but are too unreliable for a verdict.
  */
 function changeOf(old: readonly number[], now: readonly number[], judged: boolean): Change {
   const before = percentiles(old).p50Ms

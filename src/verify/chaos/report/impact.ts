@@ -9,7 +9,7 @@ import { duration } from './page/report-html.ts'
 import { type FaultRecord, type Percentiles, percentiles } from './recovery.ts'
 import { examplesMax, isTemporary, type ReportCheck, type RunFacts } from './report-checks.ts'
 
-/** The percentiles cover only successful operations. */
+/** Latencies and errors of a group of operations. The percentiles cover only the successes. */
 interface Outcomes extends Percentiles {
   /** Error code → number of operations. */
   readonly errors: Readonly<Record<string, number>>
@@ -45,7 +45,7 @@ export function impactRows(facts: RunFacts): ImpactRow[] {
 
 export const impactColumns = ['during faults', 'unaffected users', 'affected users']
 
-/** The texts for `impactColumns`. */
+/** Returns a row's cells, in the order of `impactColumns`. */
 export function impactCells({ operation, affected, unaffected }: ImpactRow): string[] {
   const texts = [unaffected, affected].map(({ count, p99Ms, errors }) => {
     const failed = Object.entries(errors).map(([code, times]) => `${grouped(times)} ${code}`)
@@ -80,7 +80,7 @@ function listed(
   return [{ name, ok, detail: ok ? passed : failed, examples, timeLimit: true }]
 }
 
-/** An operation may fail only around the time of a fault in one of its dependencies. */
+/** Checks that operations failed only around a fault in one of their dependencies. */
 function worked(
   facts: RunFacts,
   { wrong, failed, omitted }: NonNullable<RunFacts['features']>

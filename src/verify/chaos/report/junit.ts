@@ -17,8 +17,9 @@ interface TestCase {
 }
 
 /**
- * JUnit XML with a test case for each check.
- * @param isSafetyOnly timing checks that did not pass are skipped, as in the exit code.
+ * Renders JUnit XML with one test case per check.
+ * @param isSafetyOnly if true, timing checks that did not pass are reported as skipped, matching
+ *   the exit code.
  */
 export function junitOfDrill(report: ChaosReport, isSafetyOnly = false): string {
   const cases = report.checks.map((check): TestCase => {
@@ -32,7 +33,7 @@ export function junitOfDrill(report: ChaosReport, isSafetyOnly = false): string 
   return documentOf([suiteOf(report.scenario, report.durationSeconds, cases)])
 }
 
-/** JUnit XML of a drill or suite that has no verdict. */
+/** Renders JUnit XML for a drill or suite that has no verdict. */
 export function junitOfError(name: string, reason: string): string {
   const drill: TestCase = { name: 'drill', result: 'error', message: reason, lines: [] }
   return documentOf([suiteOf(name, 0, [drill])])

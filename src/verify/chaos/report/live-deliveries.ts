@@ -4,7 +4,7 @@ import type { FaultRecord, Recovery } from './recovery.ts'
 
 /** A period in which pushes may be lost or delayed. */
 interface Disturbance {
-  /** Undefined: all sets. */
+  /** The affected set, or undefined for all sets. */
   readonly set?: string
   readonly fromMs: number
   readonly toMs: number
@@ -33,7 +33,7 @@ const disconnecting: readonly FaultAction[] = [
 ]
 
 /**
- * The received messages that the cluster had to deliver at once. A push lost to a fault is
+ * Selects the received messages that the cluster had to deliver at once. A push lost to a fault is
  * retransmitted with the next heartbeat, which says nothing about live delivery.
  */
 export function liveDeliveries(
@@ -54,7 +54,7 @@ export function liveDeliveries(
   })
 }
 
-/** A set that acknowledges messages without the nodes of a fault must deliver them as well. */
+/** Returns a set's disturbed periods. Once it acknowledges messages again, it must deliver them. */
 function ofSet(fault: FaultRecord, { set, firstAckMs, fullRateMs }: Recovery): Disturbance[] {
   const { fromMs, toMs: afterRepairMs } = periodOf(fault)
   // With a long election timeout, the outage outlasts the fault.
@@ -70,7 +70,7 @@ function ofSet(fault: FaultRecord, { set, firstAckMs, fullRateMs }: Recovery): D
   return fault.undoneMs === 0 ? [failover] : [failover, { ...whole, fromMs: fault.undoneMs }]
 }
 
-/** A fault of one set can delay the slots that move between it and any other set. */
+/** Returns the periods in which a fault in one set can delay slots moving to or from other sets. */
 function ofMoves(faults: readonly FaultRecord[]): Disturbance[] {
   const moves = faults.filter(({ nodes }) => nodes.length === 0).map(periodOf)
   const others = faults.filter(({ nodes }) => nodes.length > 0).map(periodOf)

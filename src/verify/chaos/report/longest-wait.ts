@@ -13,7 +13,7 @@ export interface LongestWait {
   readonly ms: number
   /** False if the wait had not ended when the drill ended. */
   readonly ended: boolean
-  /** Seconds since the start of the load. */
+  /** When the wait began, in seconds since the start of the load. */
   readonly from: number
   /** Index of the fault that explains the wait; null if none does. */
   readonly fault: number | null
@@ -25,7 +25,10 @@ export interface LongestWait {
    * The user's normal wait without faults, if it is much longer than other users'; otherwise null.
    */
   readonly usualMs: number | null
-  /** Users who sent or received a message, and how many of them waited more than a second. */
+  /**
+   * The number of users who sent or received a message, and how many of them waited more than a
+   * second.
+   */
   readonly users: number
   readonly waitedOverSecond: number
 }
@@ -35,7 +38,7 @@ interface Wait {
   readonly user: string
   readonly sample: MessageSample
   readonly fromMs: number
-  /** 0: the wait had not ended when the drill ended. */
+  /** When the wait ended, or 0 if it outlasted the drill. */
   readonly untilMs: number
 }
 
@@ -47,7 +50,7 @@ const aftermathMs = 5_000
  */
 const usualTimes = 3
 
-/** Undefined if no message was due. */
+/** Finds the longest wait, or returns undefined if no message was due. */
 export function longestWait(facts: RunFacts, usual: UsualWaits): LongestWait | undefined {
   const { samples, startMs, endMs, faults } = facts
   const longest = new Map<string, number>()

@@ -39,7 +39,8 @@ const compared = z.object({
 })
 
 /**
- * @param path a `report.json`, the report folder of a drill, or that of a suite. Throws USAGE.
+ * Reads one or more reports. Throws USAGE.
+ * @param path the path to a `report.json`, or to a drill's or a suite's report folder.
  */
 export function readReports(path: string): ChaosReport[] {
   if (!existsSync(path)) throw new RingsetError('USAGE', `${path}: no such file or folder`)

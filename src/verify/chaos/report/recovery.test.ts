@@ -46,7 +46,7 @@ describe('recovery', () => {
     // A node that was hit may return later.
     expect(led([])).toEqual([110, 1_500])
     expect(led(['s1-a', 's1-c'])).toEqual([150, 150])
-    // A new process has no leader yet, which is not a detection.
+    // A new process has no leader yet, which does not count as detecting the failure.
     const young = { ...followings[0]!, node: 's1-c', atMs: 6_010, led: false }
     expect(led(['s1-a'], [young, ...followings])).toEqual([110, 180])
     const stays = followings.filter(({ node, term }) => node !== 's1-c' || term === 1)

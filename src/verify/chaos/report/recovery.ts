@@ -7,22 +7,25 @@ import { SetTraffic } from './set-traffic.ts'
 /** A fault that was injected. */
 export interface FaultRecord {
   readonly action: FaultAction
-  /** Index of its line in the scenario. */
+  /** The fault's index in the scenario. */
   readonly line: number
   readonly target: string
   readonly nodes: readonly string[]
-  /** For a fault of links: the nodes at their other ends, or `clients`. */
+  /** For link faults: the nodes at their other ends, or `clients`. */
   peers?: readonly string[]
   /** Sets whose users may be affected. */
   sets: readonly string[]
   /** Groups whose leader ran on one of the nodes, if the fault makes them elect another leader. */
   readonly ledGroups: readonly string[]
   readonly atMs: number
-  /** When it was confirmed to be in force, which takes time if other nodes apply it. 0: never. */
+  /**
+   * When the fault was confirmed to be in force, or 0 if it never was. Confirmation takes time if
+   * other nodes apply the fault.
+   */
   inForceMs: number
-  /** When its removal began. 0: not yet. */
+  /** When the repair began, or 0 if it has not begun. */
   undoneMs: number
-  /** When its removal was complete: killed nodes run again, links work again. 0: not yet. */
+  /** When killed nodes were running and links were working again, or 0 if they are not yet. */
   repairedMs: number
 }
 
@@ -31,8 +34,9 @@ export const isInjected = ({ action, inForceMs }: FaultRecord): boolean =>
   inForceMs > 0 && !isOperation(action)
 
 /**
- * How a set recovered after a fault, regardless of other faults in the meantime. Milliseconds since
- * the fault; null: not observed, or the fault was never in force.
+ * How a set recovered after a fault, regardless of other faults in the meantime. Times are in
+ * milliseconds since the fault. They are null if the event was not observed or the fault was never
+ * in force.
  */
 export interface Recovery {
   readonly fault: number
@@ -41,20 +45,21 @@ export interface Recovery {
    * known then.
    */
   readonly set: string
-  /** A replica of a group whose leader was hit no longer follows it. */
+  /** When the first replica stopped following the failed leader. */
   readonly detectedMs: number | null
-  /** A group whose leader was hit has another leader. */
+  /** When the group had a new leader. */
   readonly electedMs: number | null
-  /** All replicas of that group follow the new leader, except those on nodes that were hit. */
+  /** When all replicas followed the new leader, except those on nodes that were hit. */
   readonly convergedMs: number | null
-  /** First acknowledgement of a message of the set that was due after the fault took effect. */
+  /** When the set first acknowledged a message that was due after the fault took effect. */
   readonly firstAckMs: number | null
   /** First delivery of such a message to a receiver who belongs to the set. */
   readonly firstDeliveryMs: number | null
   /**
-   * End of the first half second after the first acknowledgement in which the share of messages
-   * acknowledged in time is 95 % of that before the fault, and remains so for the rest of the
-   * fault. Messages of the backlog were due earlier and do not count.
+   * When the set was back at full rate. This is the end of the first half second, after the first
+   * acknowledgement, in which the fraction of timely acknowledgements reaches 95 % of its pre-fault
+   * level. It must stay there for the rest of the fault. Backlogged messages were due earlier and
+   * do not count.
    */
   readonly fullRateMs: number | null
 }
@@ -194,8 +199,8 @@ function succession(
 }
 
 /**
- * A half-second window contains few messages, and may miss users who are still waiting. So the rate
- * must also hold from there until `aloneMs`.
+ * Finds when a set returned to its full rate. A half-second window contains few messages, and may
+ * miss users who are still waiting. So the rate must also hold from there until `aloneMs`.
  */
 function fullRateAt(
   traffic: SetTraffic,
@@ -221,19 +226,19 @@ export interface AroundFaults {
   readonly during: Waits
   /** `count` is 0 if no message was due afterwards. */
   readonly after: Waits
-  /** The messages of `during`. */
+  /** The messages that `during` covers. */
   readonly messages: readonly MessageSample[]
 }
 
 /** Waits of the acknowledged messages that were due in a period. */
 export interface Waits extends Percentiles {
-  /** Messages that were never acknowledged. */
+  /** The number of messages that were never acknowledged. */
   readonly unacked: number
 }
 
 /**
- * Only messages whose sender, home and receiver sets were not affected by any fault. Null if there
- * is nothing to compare.
+ * Compares waits around the faults, using only messages whose sender, home and receiver sets were
+ * not affected by any fault. Null if there is nothing to compare.
  */
 export function untouched(
   faults: readonly FaultRecord[],
@@ -246,7 +251,7 @@ export function untouched(
   return underFaults(faults, own)
 }
 
-/** All messages. Null if there is nothing to compare. */
+/** Compares the waits of all messages around the faults. Null if there is nothing to compare. */
 export function underFaults(
   faults: readonly FaultRecord[],
   samples: readonly MessageSample[]

@@ -29,9 +29,9 @@ import { type FaultRecord, isInjected, percentiles } from './recovery.ts'
 export interface RunFacts {
   readonly scenario: Scenario
   readonly seed: number
-  /** The drill was stopped before its end. */
+  /** Whether the drill was stopped early. */
   readonly interrupted?: boolean
-  /** Messages of the drill may have expired under the cluster's retention policy. */
+  /** Whether the drill's messages may have expired under the cluster's retention policy. */
   readonly hasReachedRetention?: boolean
   /** The history's time origin. Default: `startMs`. */
   readonly historyStartMs?: number
@@ -43,11 +43,11 @@ export interface RunFacts {
   readonly reads?: readonly ReadSample[]
   readonly lookups?: readonly ReadSample[] | undefined
   readonly layout: Layout
-  /** Messages per second. Default: that of the scenario. */
+  /** Messages per second. Defaults to the scenario's rate. */
   readonly rate?: number
-  /** The number of users. Default: that of the scenario. */
+  /** The number of users. Defaults to the scenario's user count. */
   readonly users?: number
-  /** The cluster was running before the drill, and may have other users. */
+  /** Whether the cluster was running before the drill, and may have other users. */
   readonly isAttached?: boolean
   /** Operations other than `samples` and `reads`. */
   readonly attempts?: readonly OperationSample[]
@@ -72,7 +72,7 @@ export interface RunFacts {
   readonly wrongOnline: readonly WrongOnline[]
   readonly outages: readonly Outage[]
   readonly usersBack: readonly UsersBack[]
-  /** The gateways that held a connection of a user; empty if unknown. */
+  /** Returns the gateways that a user was connected to, or an empty string if unknown. */
   readonly gatewaysOf: (uid: string, atMs: number) => string
   /** The `raft.electionMinMs` setting of the cluster. */
   readonly electionMinMs: number
@@ -85,15 +85,15 @@ export interface RunFacts {
   readonly followings: readonly FollowingChange[]
   readonly epochChanges: readonly EpochChange[]
   readonly sights: readonly NodeSights[]
-  /** How long each moving slot was unavailable; undefined: no readable log has the moves. */
+  /** How long each moving slot was unavailable. Undefined if no readable log records the moves. */
   readonly sealedMs?: readonly number[] | undefined
-  /** Moves that the logs report. A move across a leader change has no entry in `sealedMs`. */
+  /** The number of logged moves. A move across a leader change has no entry in `sealedMs`. */
   readonly slotsMoved?: number
   /** Undefined if the logs cannot be read. */
   readonly logs?: LogGrowth | undefined
   /** Devices and replicas that did not catch up, and slots whose move did not finish. */
   readonly missing: readonly string[]
-  /** The final reads that did not succeed; undefined: none were made. */
+  /** The final reads that failed. Undefined if no final reads were made. */
   readonly unread?: readonly string[] | undefined
   /**
    * Why the cluster did not serve the users before any fault. If set, the drill stopped at that
@@ -126,7 +126,7 @@ export interface RunFacts {
   readonly processors: CpuUsage | null
   /** The CPU use from the repair of all faults until the end of the final reads. */
   readonly processorsAtEnd?: CpuUsage | null
-  /** The CPU use in a part of the load. */
+  /** Returns the CPU usage during a part of the load. */
   cpuUsageDuring?(fromMs: number, untilMs: number): CpuUsage | null
 }
 
@@ -142,14 +142,15 @@ export interface ReportCheck extends Pick<Check, 'name' | 'ok' | 'detail' | 'exa
    */
   readonly machine?: 'busy' | 'calm'
   /**
-   * The check belongs to the timing verdict: a busy machine can make it fail. All other checks
-   * belong to the safety verdict, and fail only because of a wrong result that was observed.
+   * If true, the check belongs to the timing verdict, because a busy machine can make it fail. All
+   * other checks belong to the safety verdict, and fail only because of a wrong result that was
+   * observed.
    */
   readonly timeLimit?: boolean
 }
 
 export const examplesMax = 5
-/** Each problem of the service check may have its own cause. */
+/** How many service check problems are listed, since each may have a different cause. */
 const problemsShown = 20
 
 /** Clients report these codes on timeout, even though the codes are not marked as retryable. */
@@ -175,9 +176,9 @@ export function judgeChecks({ checks }: Judgement): ReportCheck[] {
 }
 
 /**
- * Checks that need more than the history.
- * @param live see `liveDeliveries`.
- * @param slowUsers waited much longer than the others without a fault.
+ * Runs the checks that need more than the history.
+ * @param live the messages selected by `liveDeliveries`.
+ * @param slowUsers the users who waited much longer than the others even without a fault.
  */
 export function ownChecks(
   facts: RunFacts,
@@ -200,7 +201,7 @@ export function ownChecks(
   return checks
 }
 
-/** A failed read proves neither that its messages are stored nor that they are lost. */
+/** Checks the final reads. A failed read is inconclusive: its messages may be stored or lost. */
 function readBack(unread: readonly string[]): ReportCheck {
   const ok = unread.length === 0 || 'unknown'
   const detail = ok === true ? 'the final reads succeeded' : 'the final reads made no progress'
@@ -220,7 +221,7 @@ function settled({ missing }: RunFacts): ReportCheck {
   return { name: 'settled', ok, detail, examples: missing.slice(0, examplesMax) }
 }
 
-/** A set that stops responding has not lost an acknowledged message, so the `loss` check passes. */
+/** Checks that all sets serve at the end. An unresponsive set would still pass the `loss` check. */
 function serving({ faults, samples, healedMs }: RunFacts): ReportCheck {
   const when = faults.length === 0 ? 'at the end of the load' : 'after the repair of the last fault'
   const due = samples.filter(({ dueMs }) => dueMs >= healedMs)
@@ -243,8 +244,8 @@ function serving({ faults, samples, healedMs }: RunFacts): ReportCheck {
 }
 
 /**
- * Most steps compare their result after a timeout. On a busy machine, a result that seems wrong may
- * therefore only be incomplete.
+ * Reports the service check. Most steps compare their result after a timeout. On a busy machine, a
+ * result that seems wrong may therefore only be incomplete.
  */
 function served(
   facts: RunFacts,
@@ -277,9 +278,9 @@ function distinct(texts: readonly string[]): string[] {
 }
 
 /**
- * A message that waits for the next heartbeat is not lost, but it arrives late. Even one such
- * message fails the check, unless acknowledgements were as slow. A user who is always slow does not
- * count.
+ * Checks live delivery times. A message that waits for the next heartbeat is not lost, but it
+ * arrives late. Even one such message fails the check, unless acknowledgements were as slow. A user
+ * who is always slow does not count.
  */
 function delivered(
   facts: RunFacts,
@@ -316,7 +317,7 @@ function delivered(
     : withCause(check, facts, delays, forgottenMs, 'max')
 }
 
-/** A fault of the scenario without a confirmed effect proves nothing. */
+/** Checks that the scenario's faults took effect, since an unconfirmed fault proves nothing. */
 function happened({ faults, scenario }: RunFacts): ReportCheck {
   if (scenario.externalFaults) {
     const detail = `${counted(faults.length, 'fault')} observed: nodes that did not respond or had no leader`
@@ -336,7 +337,7 @@ function happened({ faults, scenario }: RunFacts): ReportCheck {
   }
 }
 
-/** Also fails if a process had crashed before its fault, or did not start again afterwards. */
+/** Checks that faults ran as planned. Fails if a process crashed beforehand or did not restart. */
 function carriedOut({ faults, failures }: RunFacts): ReportCheck {
   const ok = failures.length === 0
   const planned =
@@ -350,8 +351,8 @@ function carriedOut({ faults, failures }: RunFacts): ReportCheck {
 }
 
 /**
- * A process with a failed disk must stop. Every other process that a fault terminates is killed by
- * the drill itself.
+ * Returns the crashes that no fault explains. Only a disk fault makes a process exit on its own; in
+ * other faults, the drill kills it.
  */
 export function unexpectedCrashes({ faults, deaths = [] }: RunFacts): ProcessCrash[] {
   return deaths.filter(({ node, atMs }) => {
@@ -385,7 +386,10 @@ function expectsOperations({ outcomes, scenario }: RunFacts): boolean {
   return faults.some(fault => isOperation(fault.do))
 }
 
-/** If most operations are unfinished, the drill has not tested what the scenario claims. */
+/**
+ * Checks the operations. If most operations are unfinished, the drill has not tested what the
+ * scenario claims.
+ */
 function operated({ outcomes, scenario }: RunFacts): ReportCheck {
   const finished = outcomes.filter(({ isUnfinished }) => !isUnfinished)
   const refused = finished.filter(({ ok }) => !ok)
@@ -433,9 +437,7 @@ function moved(
   }
 }
 
-/**
- * A process must not continue after a disk error, because it could acknowledge data that is lost.
- */
+/** Checks that processes stop after a disk error, since they could acknowledge lost data. */
 function stopped({ failStops }: RunFacts): ReportCheck {
   const ranOn = failStops.filter(stop => !stop.stopped)
   return {

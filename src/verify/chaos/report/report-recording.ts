@@ -16,7 +16,7 @@ const routineEvents = ['link_open', 'link_closed', 'signed_in']
 
 /**
  * Loads the recording from a report directory.
- * @param logs node → its log file. Default: those in the folder.
+ * @param logs each node's log file. Defaults to the logs in that directory.
  */
 export function recordingOf(
   directory: string,

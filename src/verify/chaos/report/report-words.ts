@@ -49,7 +49,7 @@ function consequences(failed: ChaosReport['checks']): string[] {
   return failed.flatMap(({ name }) => known[name] ?? [])
 }
 
-/** The fault and its nodes: `kill s1-a`. */
+/** Names a fault and its nodes, such as `kill s1-a`. */
 export function faultText({ action, nodes, sets }: ChaosReport['faults'][number]): string {
   if (action === 'isolate') return `isolate ${sets[0] ?? 'arbiter'}`
   return nodes.length === 0 ? action : `${action} ${nodes.join(', ')}`
@@ -91,8 +91,8 @@ export function headline(report: ChaosReport): string {
 }
 
 /**
- * What happened to users, the result of the checks, and what may explain it.
- * @param isBrief only names the checks, for a reader who has just seen their findings.
+ * Summarizes what happened to users, the result of the checks, and what may explain it.
+ * @param isBrief if true, only names the checks, for a reader who has just seen their findings.
  */
 export function verdictText(report: ChaosReport, isBrief = false): string {
   const { verdict, checks, messages, faults } = report
@@ -132,17 +132,17 @@ export function verdictText(report: ChaosReport, isBrief = false): string {
 }
 
 const findingsMax = 3
-/** These failures cause others. */
+/** The checks whose failure causes other checks to fail. */
 const causes = ['processes', 'carried-out', 'recipients']
 
-/** Missed deadlines come last, because a busy machine can cause them. */
+/** Sorts failed checks. Missed deadlines come last, because a busy machine can cause them. */
 function byImportance(failed: readonly ReportCheck[]): ReportCheck[] {
   const rank = ({ name, timeLimit }: ReportCheck): number =>
     causes.includes(name) ? causes.indexOf(name) : causes.length + (timeLimit ? 1 : 0)
   return failed.toSorted((a, b) => rank(a) - rank(b))
 }
 
-/** The first example of each check: it names the function, user, session or message. */
+/** Lists each failed check's first example, which names the function, user, session or message. */
 function findings(failed: readonly ReportCheck[], isBrief: boolean): string {
   const ordered = byImportance(failed)
   const texts = ordered.slice(0, isBrief ? 0 : findingsMax).map(({ name, detail, examples }) => {

@@ -10,9 +10,9 @@ export interface WorstMessage {
   /** The history identifies the message by clientMsgId and session. */
   readonly number: number
   readonly session: string
-  /** Seconds since the load began. */
+  /** When the message was due, in seconds since the load began. */
   readonly due: number
-  /** Milliseconds after `due`; null if never. */
+  /** The latencies in milliseconds after `due`, or null if the event never happened. */
   readonly ackMs: number | null
   readonly deliveryMs: number | null
   /** Sender, sets with their leaders, and receiver, as text. */
@@ -29,8 +29,7 @@ export function worstMessages(facts: RunFacts): WorstMessage[] {
   const { samples, endMs } = facts
   const wholeMs = ({ dueMs, ackedMs, deliveredMs }: MessageSample): number =>
     (ackedMs > 0 && deliveredMs > 0 ? Math.max(ackedMs, deliveredMs) : endMs) - dueMs
-  // Only numbers and indexes: millions of objects would need more memory than the rest of the
-  // report.
+  // Use typed arrays: millions of objects would need more memory than the rest of the report.
   const tookMsOf = Float64Array.from(samples, wholeMs)
   const slowest = Uint32Array.from(samples.keys()).sort((a, b) => tookMsOf[b]! - tookMsOf[a]!)
   const chosen: { readonly sample: MessageSample; readonly tookMs: number }[] = []

@@ -7,7 +7,7 @@ import { buildReport } from './report.ts'
 import type { RunFacts } from './report-checks.ts'
 import { adviceText, verdictText } from './report-words.ts'
 
-/** The set's messages are not acknowledged from this time on. */
+/** Builds traffic in which a set stops acknowledging messages at `fromMs`. */
 function mute(set: string, fromMs: number) {
   return traffic(6_000, 6_200, 12_000).map(message => {
     return message.homeSet === set && message.dueMs >= fromMs ? { ...message, ackedMs: 0 } : message
@@ -314,7 +314,7 @@ describe('a report', () => {
     const delivery = { user: 'b', for: 'delivery', peer: 'a', ms: 2_000, fault: null }
     const found = buildReport(facts({ samples })).longestWait
     expect(found).toMatchObject({ ...delivery, ended: true, waitedOverSecond: 1 })
-    // The laptop of the sender received it last.
+    // The sender's laptop was the last device to receive the message.
     Object.assign(late, { liveWaitMs: 3_000, ownWait: true })
     const laptop = { user: 'a', for: 'delivery', peer: 'b', ms: 3_000, ended: true }
     expect(buildReport(facts({ samples })).longestWait).toMatchObject(laptop)

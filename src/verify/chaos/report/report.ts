@@ -48,7 +48,7 @@ import { type Stall, stalls } from './stalls.ts'
 /** Incremented whenever the report's fields change. */
 export const reportFormat = 12
 
-/** Timings from two runs are comparable only if these are equal. */
+/** Timings from two runs are comparable only if these conditions are equal. */
 interface RunConditions {
   /** Checksum of the faults, load and length. */
   readonly scenarioCrc32: number
@@ -60,7 +60,10 @@ interface RunConditions {
   readonly saturated: boolean
 }
 
-/** `report.json`. Times are seconds since the load began unless the name says otherwise. */
+/**
+ * The contents of `report.json`. Times are seconds since the load began unless the name says
+ * otherwise.
+ */
 export interface ChaosReport extends Verdicts {
   readonly format: typeof reportFormat
   readonly scenario: string
@@ -86,7 +89,10 @@ export interface ChaosReport extends Verdicts {
     readonly duplicated: number
     /** How often a user received or read a message from someone else's conversation. */
     readonly misdirected: number
-    /** Messages that overtook their sender's previous message in the same conversation. */
+    /**
+     * The number of messages that overtook their sender's previous message in the same
+     * conversation.
+     */
     readonly reversed: number
     readonly errors: Readonly<Record<string, number>>
     readonly ack: Percentiles
@@ -96,7 +102,9 @@ export interface ChaosReport extends Verdicts {
      */
     readonly usualAckMs: number
     readonly delivery: Percentiles
-    /** From the acknowledgement to delivery on the last connected device; see `liveDeliveries`. */
+    /**
+     * The time from acknowledgement to delivery on the last connected device; see `liveDeliveries`.
+     */
     readonly live: Percentiles
   }
   /** Latency by path, for the messages sent before the first fault. */
@@ -117,9 +125,9 @@ export interface ChaosReport extends Verdicts {
     readonly nodes: readonly string[]
     readonly sets: readonly string[]
     readonly from: number
-    /** When its nodes or links were working again. */
+    /** When the fault's nodes or links were working again. */
     readonly to: number
-    /** False if it could not be injected, or no node confirmed it. */
+    /** False if the fault could not be injected, or no node confirmed it. */
     readonly inForce: boolean
   }[]
   /** Processes that crashed without a fault, and the second in which that was noticed. */
@@ -141,17 +149,19 @@ export interface ChaosReport extends Verdicts {
     readonly group: string
     readonly node: string
     readonly term: number
-    /** When it was last seen as leader. */
+    /** When the node was last seen as leader. */
     readonly to: number
   }[]
   readonly stalls: readonly Stall[]
   readonly epochs: readonly { readonly at: number; readonly epoch: number }[]
   readonly seconds: readonly SecondRow[]
-  /** Slowest first. */
+  /** The slowest messages, slowest first. */
   readonly worst: readonly WorstMessage[]
-  /** `of` is the example of a check, or the number of one of the slowest messages. */
+  /** Traced messages. `of` is the check example, or the slow message's number, that led to each. */
   readonly journeys: readonly (Journey & { readonly of: string })[]
-  /** Shows how reliable the measured times are; null if the system does not report it. */
+  /**
+   * The CPU usage, which shows how reliable the timings are. Null if the system does not report it.
+   */
   readonly processors: CpuUsage | null
   readonly durationSeconds: number
   readonly historyLines: number

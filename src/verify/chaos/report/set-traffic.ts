@@ -16,16 +16,18 @@ export class SetTraffic {
    * waiting.
    */
   readonly inTimeMs: number
-  /** Messages of sessions whose home is this set, by due time. */
+  /** The messages whose home set is this set, sorted by due time. */
   readonly #sent: readonly MessageSample[]
-  /** Messages to receivers who belong to this set, by due time. */
+  /** The messages whose receiver is in this set, sorted by due time. */
   readonly #received: readonly MessageSample[]
-  /** Messages whose acknowledgement needs this set, as home or as set of the sender. */
+  /**
+   * The messages that need this set for an acknowledgement, as their home or their sender's set.
+   */
   readonly #passing: readonly MessageSample[]
   /** Index in `#passing` → the number of earlier messages that were acknowledged in time. */
   readonly #inTimeBefore: number[] = [0]
 
-  /** @param faultMs time of the first fault. */
+  /** @param faultMs the time of the first fault. */
   constructor(set: string, samples: readonly MessageSample[], faultMs: number) {
     const byDue = (a: MessageSample, b: MessageSample): number => a.dueMs - b.dueMs
     this.#sent = samples.filter(({ homeSet }) => homeSet === set).sort(byDue)
@@ -43,7 +45,8 @@ export class SetTraffic {
   }
 
   /**
-   * When the first message that was due after `atMs` was acknowledged; null: not before `endMs`.
+   * Returns the first acknowledgement time of a message due after `atMs`, or null if none by
+   * `endMs`.
    */
   firstAck(atMs: number, endMs: number): number | null {
     return firstOf(this.#sent, 'ackedMs', atMs, endMs)

@@ -25,7 +25,7 @@ function pathOf({ senderSet, homeSet, receiverSet }: TimedMessage): string {
   return receiverSet === homeSet ? paths[0]! : paths[1]!
 }
 
-/** @param delivered messages that were delivered. */
+/** @param delivered the delivered messages, with their timings. */
 export function pathRows(delivered: readonly TimedMessage[]): PathRow[] {
   return paths.flatMap(path => {
     const own = delivered.filter(message => message.ackedMs > 0 && pathOf(message) === path)
@@ -40,7 +40,7 @@ export function pathRows(delivered: readonly TimedMessage[]): PathRow[] {
 
 export const pathColumns = ['median of messages', 'acknowledged', 'delivered']
 
-/** The texts for `pathColumns`. */
+/** Returns a row's cells, in the order of `pathColumns`. */
 export function pathCells({ path, ack, delivery }: PathRow, roundTripMs: number | null): string[] {
   const texts = [ack, delivery].map(({ p50Ms }) => {
     const trips = roundTripMs === null ? '' : `, ${(p50Ms / roundTripMs).toFixed(1)} round trips`
@@ -68,6 +68,6 @@ export function homeChecks(facts: RunFacts): ReportCheck[] {
   const detail = ok
     ? 'no leader changed before the first fault, and all were in their home sites at the end'
     : 'leaders have changed without a fault, or have not returned to their home sites'
-  // A busy machine can cause elections.
+  // This is a timing check, because a busy machine can cause elections.
   return [{ name: 'homes', ok, detail, examples: problems.slice(0, examplesMax), timeLimit: true }]
 }

@@ -1,6 +1,8 @@
 import type { RunFacts } from './report-checks.ts'
 
-/** A period in which a group could not commit entries. Seconds since the load began. */
+/**
+ * A period in which a group could not commit entries. Times are in seconds since the load began.
+ */
 export interface Stall {
   /** Set id or `arbiter`. */
   readonly group: string
@@ -20,7 +22,10 @@ interface Period {
   readonly untilMs: number
 }
 
-/** Replicas are polled ten times per second, so a shorter gap may lie between two polls. */
+/**
+ * The shortest stall that is reported. Replicas are polled ten times per second, so a shorter gap
+ * may just be the time between two polls.
+ */
 const leastMs = 150
 /** Replicas that reach each other elect a leader within this many minimum election timeouts. */
 export const electionTimeouts = 8
@@ -40,7 +45,7 @@ export function stalls(facts: RunFacts): Stall[] {
   return [...leaderless, ...led]
 }
 
-/** A new stall begins when a majority of the replicas starts or stops responding. */
+/** Splits a period into stalls wherever a majority of the replicas starts or stops responding. */
 function stallsIn(whole: Period, group: string, leader: string | null, facts: RunFacts): Stall[] {
   const { followings, sights, startMs, electionMinMs } = facts
   if (whole.untilMs - whole.fromMs < leastMs) return []

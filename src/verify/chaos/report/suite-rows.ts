@@ -8,12 +8,12 @@ export type SeenTimes = Pick<ChaosReport, 'messages' | 'recoveries' | 'wrongOnli
 export interface SuiteRun {
   readonly scenario: string
   readonly seed: number
-  /** `failed`: the drill could not run; `failures` has the reason. */
+  /** The verdict, or `failed` if the drill could not run. `failures` then gives the reason. */
   readonly verdict: ChaosReport['verdict'] | 'failed'
   /** Names of checks that did not pass, or the reason why the drill could not run. */
   readonly failures: readonly string[]
   readonly faults: number
-  /** Including start, settling and checks. */
+  /** The run's duration, including startup, settling and checks. */
   readonly seconds: number
   /** Undefined if the drill could not run. */
   readonly seen: SeenTimes | undefined
@@ -26,7 +26,7 @@ export interface SuiteRow {
   readonly seed: number
   /** The worst verdict of all runs. */
   readonly verdict: SuiteRun['verdict']
-  /** The distinct reasons of all runs. */
+  /** The distinct failure reasons across all runs. */
   readonly failures: readonly string[]
   /** Sums over all runs. */
   readonly faults: number
@@ -35,25 +35,25 @@ export interface SuiteRow {
   readonly runs: readonly Pick<SuiteRun, 'seed' | 'verdict' | 'failures' | 'faults' | 'seconds'>[]
 }
 
-/** Milliseconds, over all faults, sets and runs. */
+/** Timings in milliseconds, aggregated over all faults, sets and runs. */
 export interface SuiteMeasures extends RecoveryTimes {
-  /** From due to acknowledged, for all messages. */
+  /** The time from when a message was due until its acknowledgement, over all messages. */
   readonly ack: Percentiles
-  /** From due to delivered, for all messages. */
+  /** The time from when a message was due until its delivery, over all messages. */
   readonly delivery: Percentiles
   readonly wrongOnline: Percentiles
   readonly usersBack: Percentiles
 }
 
-/** From best to worst. */
+/** The verdicts, ordered from best to worst. */
 const verdicts = ['pass', 'inconclusive', 'interrupted', 'fail', 'failed'] as const
 
-/** @param runs at least one. */
+/** @param runs the runs to consider. There must be at least one. */
 export function worstVerdict(runs: readonly Pick<SuiteRun, 'verdict'>[]): SuiteRun['verdict'] {
   return verdicts.findLast(verdict => runs.some(run => run.verdict === verdict))!
 }
 
-/** @param runs of one scenario, at least one. */
+/** @param runs all runs of one scenario. */
 export function rowOf(runs: readonly [SuiteRun, ...SuiteRun[]]): SuiteRow {
   const { scenario, seed } = runs[0]
   const sum = (field: 'faults' | 'seconds'): number =>

@@ -44,7 +44,7 @@ export const groupValues = {
   'group.summary': z.object({
     uid: name,
     device: name,
-    /** False if it has arrived but has not been delivered. */
+    /** False if the summary has arrived but has not been delivered. */
     delivered: z.boolean(),
     after: count,
     msgid: position,

@@ -8,9 +8,9 @@ import { type GroupEntry, type GroupValue, groupValues } from './group-values.ts
 /** The observations for one group. */
 class Observed {
   readonly entries = new Map<number, GroupEntry>()
-  /** User → device → the msgids that it has received, in that order. */
+  /** The msgids received, in order of arrival, by user and device. */
   readonly received = new Map<string, Map<string, number[]>>()
-  /** User → the msgids that were shown in any other way. */
+  /** The msgids that each user saw in any other way. */
   readonly read = new Map<string, Set<number>>()
   readonly results: GroupValue<'group.result'>[] = []
   readonly summaries: GroupValue<'group.summary'>[] = []
@@ -116,7 +116,7 @@ export class Groups {
 
 /**
  * Checks that a device has received each message. A passive device may have received summaries
- * instead, and an unfinished one may lack those after its newest.
+ * instead, and a device that has not caught up may be missing the newest messages.
  */
 function checkDevice(
   group: Observed,
@@ -166,8 +166,7 @@ function summaryProblem(
 }
 
 /**
- * An accepted request appears in the timeline exactly once, at its msgid. A refused one does not
- * appear.
+ * Checks that each accepted request is in the timeline once, at its msgid, and no refused one is.
  */
 function checkResults(
   group: Observed,
@@ -194,7 +193,8 @@ function checkResults(
 }
 
 /**
- * A guest changes a group only by leaving it, is added only by a back end, and cannot be a visitor.
+ * Checks that a guest changes a group only by leaving it, is added only by a back end, and cannot
+ * be a visitor.
  */
 function checkGuest(
   group: Observed,
@@ -238,7 +238,7 @@ function isRestatement(group: Observed, model: GroupModel, msgid: number): boole
 function stateProblem(model: GroupModel, state: GroupValue<'group.state'>): string | undefined {
   const { uid, readTo, readMin, readMax } = state
   const latest = state.latest ?? model.deliveriesOf(uid).at(-1)?.msgid ?? 0
-  // Counts may include messages that were lost.
+  // Skip counts from before a break, because they may include lost messages.
   if (readTo < model.lastBreak) return undefined
   const interval = model.intervalAt(uid, latest)
   if (interval === undefined) return `knows of ${latest}, but was not a member then`
@@ -280,7 +280,7 @@ function stateProblem(model: GroupModel, state: GroupValue<'group.state'>): stri
   return `has ${reported} instead of ${rangeText(unreadRange)} and ${rangeText(mentionRange)}`
 }
 
-/** The messages that certainly count, and those that may. */
+/** A lower and an upper bound: the messages that must be counted, and those that may be. */
 type Range = readonly (readonly unknown[])[]
 
 const isIn = ([certain, possible]: Range, count: number): boolean =>

@@ -35,7 +35,7 @@ export interface Wait extends Needs {
   readonly kind: (typeof waitKinds)[number]
   readonly who: string
   readonly fromMs: number
-  /** For an open wait, the end of the observation. */
+  /** When the wait ended or, if it is still open, when the observation ended. */
   readonly untilMs: number
   readonly outcome: 'done' | 'failed' | 'open'
 }
@@ -54,7 +54,7 @@ export interface Timeouts {
   readonly idleHeartbeatMs: number
 }
 
-/** A period in which a request could be served and was not, and which is longer than `limitMs`. */
+/** A period longer than `limitMs` in which a request could have been served but was not. */
 export interface Overdue {
   readonly wait: Wait
   readonly duty: Duty
@@ -162,7 +162,7 @@ export function sparesOthers({ fromMs, untilMs }: Overdue, waits: readonly Wait[
   const quartersMs: number[][] = [[], [], [], []]
   for (const wait of waits) {
     if (wait.kind !== 'send' || wait.outcome !== 'done') continue
-    // The backlog of the delayed users completes in the last moments.
+    // Ignore the last fifth of the period, in which the delayed users' backlog completes.
     const quarter = Math.floor((4 * (wait.untilMs - fromMs)) / (0.8 * (untilMs - fromMs)))
     quartersMs[quarter]?.push(wait.untilMs - wait.fromMs)
   }
@@ -238,7 +238,7 @@ function* withRetries(waits: readonly Wait[], phases: readonly Phase[]): Generat
   }
 }
 
-/** @param doneMs when requests of the same class completed, ascending. */
+/** @param doneMs the completion times of requests in the same class, in ascending order. */
 function* overduePeriods(
   wait: Wait,
   phases: readonly Phase[],

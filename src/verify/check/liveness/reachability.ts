@@ -35,7 +35,9 @@ export interface Faults {
 export interface Needs {
   /** The set of the user, and then the home set of the conversation if the request needs it. */
   readonly sets: readonly string[]
-  /** The back end that calls the routers directly. Undefined: a device, through a gateway. */
+  /**
+   * The back end that calls the routers directly, or undefined for a device that uses a gateway.
+   */
   readonly backend?: string | undefined
 }
 

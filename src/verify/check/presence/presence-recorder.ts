@@ -21,7 +21,7 @@ export interface SeenRoute {
   readonly connSeq: number
 }
 
-/** Step numbers give the order of the recorder's events. */
+/** A device's connection. Its step numbers order it relative to the recorder's other events. */
 interface Connection {
   readonly device: string
   readonly isOwn: (route: SeenRoute) => boolean
@@ -78,7 +78,9 @@ export class PresenceRecorder {
     user.open.delete(device)
   }
 
-  /** The cluster has recovered, so the connections that are still open never lost their routes. */
+  /**
+   * Call after recovery, to record that connections that are still open never lost their routes.
+   */
   confirm(): void {
     this.#step++
     for (const { open } of this.#users.values()) {
@@ -88,7 +90,7 @@ export class PresenceRecorder {
 
   /**
    * Begins a lookup, and returns the function that records its result for one user.
-   * @param atMs its time, which helps a reader to find the fault.
+   * @param atMs the time of the lookup, which helps a reader find the fault.
    */
   lookup(atMs: number): (uid: string, routes: readonly SeenRoute[]) => void {
     const askedStep = ++this.#step
@@ -112,7 +114,7 @@ export class PresenceRecorder {
 
   /**
    * Appends the operations of each user who was looked up, and forgets them.
-   * @param startMs the times of lookups are written relative to it.
+   * @param startMs the time origin for the lookup timestamps.
    */
   writeTo(history: History, startMs = 0): void {
     for (const [uid, user] of this.#users) {

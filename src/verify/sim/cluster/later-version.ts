@@ -41,7 +41,9 @@ export class LaterVersion {
     process.after(roundTripMs, () => process.packet(from, to, answer(strange, 'ERROR', payload)))
   }
 
-  /** The receiver must identify the packet in its error, and continue with the next one. */
+  /**
+   * Checks that the receiver's error identifies the packet, and that it handles the next packet.
+   */
   #judgeRefusal(strange: Packet): void {
     const writer = this.#writer
     writer.reset()

@@ -20,7 +20,7 @@ const waitMaxMs = 2_500
 const sliceMs = 3
 
 /**
- * Gives a process a share of one core. The process runs in short slices, and between them its
+ * Gives a process a share of one core. The process runs in short slices, and between slices its
  * events wait for a time that grows with the work of the last slice.
  */
 export class SimCpu {

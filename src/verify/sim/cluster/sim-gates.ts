@@ -18,11 +18,11 @@ import { tokenExpiryMs } from './sim-tokens.ts'
 const connectTimeoutMs = 5_000
 /** Timeout for a gateway to close a connection after its token has expired. */
 const expiryMs = 1_000
-/** Maximum age of the backlog of a slow device. A gateway does not keep a larger one. */
+/** Maximum age of the backlog of a slow device. Gateways do not keep a larger backlog. */
 const backlogMaxMs = 5_000
 /**
- * No heartbeat repairs the loss of these packets, and TCP cannot lose one on a connection that
- * survives. A muted device receives them afterwards.
+ * The packet kinds that a muted device receives later. No heartbeat would repair their loss, and
+ * TCP never loses data on a connection that survives.
  */
 const retransmittedKinds = new Set<Packet['kind']>(['PRESENCE', 'ROOM_PUSH', 'ROOM_LEFT'])
 const retransmitMs = 200
@@ -34,9 +34,9 @@ const retransmitMs = 200
 export interface ClientEnd {
   readonly name: string
   readonly uid: string
-  /** Packets in both directions are dropped, except `retransmittedKinds`. */
+  /** If true, packets in both directions are dropped, except `retransmittedKinds`. */
   muted: boolean
-  /** Interval at which it reads packets; 0: immediately. */
+  /** The interval at which the device reads packets, or 0 to read them immediately. */
   readsEveryMs: number
 }
 
@@ -86,7 +86,7 @@ export class SimGates {
     return this.#world
   }
 
-  /** The listener of a gateway since its process started. */
+  /** Opens a gateway's listener when its process starts. */
   open(process: SimProcess, transferId: string): Gate {
     const gate = new Gate(this, process, transferId)
     this.#gates.set(clientAddressOf(transferId), gate)
@@ -290,10 +290,10 @@ export class Gate implements ClientLinks {
   }
 
   /**
-   * A device is redirected to the best gateways of its user's set, according to the table of the
-   * redirecting gateway. A gateway that drains omits itself, even while its table lists it as the
-   * only one outside the drained zones. If the table lists none as up, it may come from a minority
-   * partition, so any other gateway of the set is acceptable.
+   * Checks that a device is redirected to the best gateways of its user's set, according to the
+   * table of the redirecting gateway. A gateway that drains omits itself, even while its table
+   * lists it as the only one outside the drained zones. If the table lists none as up, it may come
+   * from a minority partition, so any other gateway of the set is acceptable.
    */
   #judgeRedirect({ uid }: ClientEnd, addresses: readonly string[]): void {
     const view = this.process.keeper.view()

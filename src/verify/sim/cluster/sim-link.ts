@@ -6,7 +6,7 @@ import type { PathSelector } from '@ringset/core/protocol/paths/path-selector.ts
 import { LinkUse } from '@ringset/core/protocol/table/link-use.ts'
 import type { SimProcess } from './sim-process.ts'
 
-/** A packet on a link. Without endpoints it is for the link itself. */
+/** A packet on a link. If it has no endpoints, it is addressed to the link itself. */
 export interface Envelope {
   readonly from: EndpointId | undefined
   readonly to: EndpointId | undefined
@@ -21,25 +21,23 @@ export class Side {
   readonly link: Link
   readonly process: SimProcess
   other!: Side
-  /** This process considers the connection open. */
+  /** Whether this process considers the connection open. */
   open = false
-  /** Whether packets from here are held back, on the path of the connection. */
+  /** Whether packets from this side are blocked on the connection's current path. */
   cut = false
-  /** Whether the direct path from here is cut. */
+  /** Whether the direct path from this side is cut. */
   isDirectCut = false
   selector: PathSelector | undefined
-  /** Factor by which packets from here take longer than usual. */
+  /** Factor by which packets from this side take longer than usual. */
   slowFactor = 1
   /** The bandwidth from this side; 0 means unlimited. */
   bytesPerSecond = 0
   /** When the packets queued on this side will have cleared the bandwidth limit. */
   freeAtMs = 0
-  /**
-   * The window of the link, once the connection has had a limit. Only then are the bytes counted.
-   */
+  /** The link's window. It exists, and bytes are counted, only after a bandwidth limit was set. */
   window: LinkWindow | undefined
   sentBytes = 0
-  /** When the newest packet from here arrives. */
+  /** When the newest packet from this side arrives. */
   arrivesAtMs = 0
   /** Like `arrivesAtMs`, for urgent packets that have their own lane. */
   urgentAtMs = 0
@@ -52,7 +50,7 @@ export class Side {
   state: 'unknown' | 'up' | 'lost' | 'down' | 'gone' = 'unknown'
   /** Undefined unless both ends are nodes. */
   use: LinkUse | undefined
-  /** The other end is silent, but this one is not waiting for anything. */
+  /** Whether the other end is silent while this end is not waiting for anything. */
   isUnwatched = false
   lostNumber = 0
   peerBootId = 0
@@ -64,7 +62,7 @@ export class Side {
     this.process = process
   }
 
-  /** Resets the state after a start of the process. */
+  /** Resets the state after the process starts. */
   forget(): void {
     this.open = false
     this.held = []

@@ -200,7 +200,7 @@ export class SimNetwork {
     this.send(process, other.process, undefined, undefined, packet('LINK_PING', {}, probeHeader))
   }
 
-  /** As `RoleEnv.send`. */
+  /** Simulates `RoleEnv.send`. */
   send(
     from: SimProcess,
     to: SimProcess,
@@ -236,7 +236,7 @@ export class SimNetwork {
     return true
   }
 
-  /** Leaves the frame in the writer, and returns its size. */
+  /** Encodes a frame into the writer, and returns its size. */
   #encode({ packet: sent, epoch, table }: Envelope): number {
     this.#writer.reset()
     return encodeFrame(this.#writer, sent, 0, 0, 0, epoch, table)
@@ -481,7 +481,7 @@ export class SimNetwork {
   }
 
   /**
-   * The timeout has passed. This side closes the connection, and the other is notified if possible.
+   * Closes this side of the connection after a timeout, and notifies the other side if possible.
    */
   #giveUp(side: Side): void {
     const { process, use } = side

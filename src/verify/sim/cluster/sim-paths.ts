@@ -47,7 +47,7 @@ export class SimPaths {
     return runs(via) && hops.every(hop => !hop.isDirectCut)
   }
 
-  /** The direct path of a link was cut. */
+  /** Starts watching a link whose direct path was cut. */
   watch(link: Link): void {
     if (!this.#world.swarm.detours || this.#watched.has(link)) return
     this.#watched.add(link)

@@ -93,9 +93,9 @@ export class SimProcess<C extends ProcessContext = ProcessContext> {
    * gone.
    */
   powered = true
-  /** The process is never started again. */
+  /** If true, the process is never started again. */
   retired = false
-  /** The process is shutting down. */
+  /** Whether the process is shutting down. */
   leaving = false
   bootId = 0
   life = 0
@@ -111,7 +111,7 @@ export class SimProcess<C extends ProcessContext = ProcessContext> {
   turnFactor = 1
   wallSkewMs = 0
   readonly #rate: number
-  /** Whether it runs a different version from the other processes in a mixed cluster. */
+  /** Whether this process runs a different version from the other processes in a mixed cluster. */
   readonly later: boolean
   #dirty = new Set<Role>()
   #turnDue = false
@@ -147,7 +147,9 @@ export class SimProcess<C extends ProcessContext = ProcessContext> {
     return this.later ? 'always' : this.world.swarm.carry
   }
 
-  /** The highest feature level that it knows. In a mixed cluster, a restart upgrades a process. */
+  /**
+   * The highest feature level that it supports. In a mixed cluster, a restart upgrades a process.
+   */
   get knownLevel(): number {
     const upgraded = this.later || (this.world.swarm.mixed && this.life > 1)
     return highestLevel + (upgraded ? 1 : 0)
@@ -355,7 +357,7 @@ export class SimProcess<C extends ProcessContext = ProcessContext> {
     }
     const error: Log['error'] = (event, facts) => {
       tell(event, facts)
-      // A node survives a faulty peer, but here all peers run this code, so it is a bug.
+      // A real node tolerates a faulty peer. Here all peers run this code, so this is a bug.
       assert(event !== 'raft_rule_violated', `${facts?.rule}`)
     }
     return { debug: () => {}, info: tell, warn: tell, error }

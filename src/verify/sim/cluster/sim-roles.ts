@@ -45,7 +45,7 @@ interface RoleContext extends ProcessContext {
 
 type NodeProcess = SimProcess<RoleContext>
 
-/** Defaults of the configuration, for any tick length. */
+/** The default Raft timings in milliseconds, so that they apply to any tick length. */
 const raftTimesMs = {
   electionTicks: 250,
   heartbeatTicks: 80,
@@ -62,7 +62,7 @@ const raftBounds = {
   checkQuorum: true
 } as const
 const downAfterMs = 3_000
-/** Short, so that leaders also move between the faults of a run. */
+/** The leader balancing delay. It is short, so that leaders also move between faults. */
 export const balanceAfterMs = 1_000
 const trailingBytes = 64 * 1024 * 1024
 /** A tenant for users who exist in every world. */
@@ -82,7 +82,9 @@ const tinyLimits = {
   channelWindow: 1
 }
 
-/** Clocks may jump in the simulation. New conversations are counted, but never refused. */
+/**
+ * There is no edit window, since clocks may jump. New conversations are counted but never refused.
+ */
 const amendmentLimits = { editWindowMs: 0, newConversationsPerHour: 1_000 }
 
 function raftConfig(tickMs: number): Omit<RaftConfig, 'id'> {

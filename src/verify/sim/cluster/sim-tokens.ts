@@ -2,14 +2,14 @@ import type { VerifyToken } from '@ringset/core/roles/transfer'
 import type { SimContext } from '../context.ts'
 import type { SimProcess } from './sim-process.ts'
 
-/** A token contains its user and its expiry in virtual time. */
+/** Issues a token that contains the uid and an expiry in virtual time. */
 export function issueToken({ kernel, swarm }: SimContext, uid: string): string {
   return `${uid} ${swarm.tokenMs === 0 ? Number.POSITIVE_INFINITY : kernel.nowMs() + swarm.tokenMs}`
 }
 
 export const tokenExpiryMs = (token: string): number => Number(token.split(' ')[1])
 
-/** Uses virtual time, because clocks of nodes may differ by more than the lifetime of a token. */
+/** Verifies tokens in virtual time, as node clocks may differ by more than a token's lifetime. */
 export function verifierOf(process: SimProcess): VerifyToken {
   return token => {
     const leftMs = tokenExpiryMs(token) - process.world.kernel.nowMs()

@@ -18,7 +18,7 @@ const limitMs = 8_000
 
 /**
  * Simulates SIGTERM: the roles leave, then the process exits.
- * @param done called when it is down.
+ * @param done called once the process has exited.
  */
 function shutDown(process: SimProcess, done: () => void): void {
   if (!process.alive || process.leaving) return
@@ -46,14 +46,11 @@ function shutDown(process: SimProcess, done: () => void): void {
 /** How long a process stays down after it found its disk full. */
 const restartMs = 200
 
-/**
- * One fault with its own random numbers, so that it does not change the random numbers of other
- * faults.
- */
+/** One fault. It has its own random generator, so that it does not affect other faults. */
 export class Fault {
   readonly #world: World
   readonly #random: Prng
-  /** Some faults consist of several steps. No step runs after the fault phase has ended. */
+  /** Schedules a later step of a fault. No step runs after the fault phase has ended. */
   readonly #after: (delayMs: number, event: () => void) => void
 
   constructor(world: World, random: Prng, after: (delayMs: number, event: () => void) => void) {
@@ -250,8 +247,8 @@ export class Fault {
   }
 
   /**
-   * Only if the other replicas can continue and restore the data, for any result of a membership
-   * change in progress.
+   * Destroys a node's data, but only if the other replicas can continue and restore the data, for
+   * any result of a membership change in progress.
    */
   #loseData(kind: FaultKind, node: SimProcess, forMs: number, copy?: MemoryDisk): void {
     const { memberWatch } = this.#world
@@ -275,7 +272,7 @@ export class Fault {
     this.#startLater(node, forMs)
   }
 
-  /** Sometimes the leader crashes before the change is complete. */
+  /** Changes a group's membership, and sometimes crashes the leader before the change completes. */
   #changeMembers(forMs: number): void {
     const random = this.#random
     const leader = changeMembers(this.#world, random)
@@ -283,7 +280,7 @@ export class Fault {
     this.#after(exponential(random, 20), () => this.#crash(leader, 'killed', forMs))
   }
 
-  /** A process, usually this one, crashes while receiving a snapshot. */
+  /** Crashes a process, usually `node`, while it is receiving a snapshot. */
   #crashInstall(node: SimProcess): void {
     const random = this.#random
     const { replicaWatch } = this.#world
@@ -330,7 +327,7 @@ export class Fault {
     this.#startLater(node, forMs)
   }
 
-  /** Runs even after the fault phase, because a process may still be shutting down. */
+  /** Schedules a restart. It runs even after the fault phase, since shutdown may outlast that. */
   #startLater(node: SimProcess, delayMs: number): void {
     this.#world.kernel.schedule(delayMs, () => {
       if (!node.alive) node.start()
@@ -359,7 +356,7 @@ export class Fault {
     })
   }
 
-  /** All processes lose power at the same time, preferably during a disk write. */
+  /** Cuts the power to all processes at the same time, preferably during a disk write. */
   #loseAll(nodes: readonly SimProcess[], forMs: number, patience = 50): void {
     const writing = nodes.filter(({ disk }) => disk.pending > 0).length
     if (writing < 2 && patience > 0) {

@@ -3,7 +3,9 @@ import type { Faults } from '../../check/liveness/reachability.ts'
 import { pick, shuffled } from '../swarm.ts'
 import type { World } from '../world.ts'
 
-/** One to three random crashes, pauses and cuts. They may leave any group without a majority. */
+/**
+ * Draws one to three random crashes, pauses and cuts. They may leave any group without a majority.
+ */
 export function drawFrozenFaults({ seed, nodes, topology }: World): Faults {
   const random = new Prng(seed, 'frozen faults')
   const all = nodes.map(({ nodeId }) => nodeId)

@@ -9,7 +9,7 @@ import { expendable } from './survivors.ts'
  * the cluster.
  */
 export interface DueFault {
-  /** Counts from 1 in order of time. */
+  /** The fault's sequence number, starting at 1. */
   readonly number: number
   readonly kind: FaultKind
   readonly atMs: number

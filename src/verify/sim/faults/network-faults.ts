@@ -13,7 +13,7 @@ type Way = readonly [from: SimProcess, to: SimProcess]
 
 /**
  * Injects faults into links between processes.
- * @param node an affected process, if the fault needs one.
+ * @param node the process to target, for faults that have a single target.
  */
 export function disturbNetwork(
   context: FaultContext,

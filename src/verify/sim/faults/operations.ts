@@ -34,7 +34,7 @@ export function changeMembers(world: World, random: Random): SimProcess | undefi
 }
 
 /**
- * @param draw returns the requested members or undefined, or throws the refusal.
+ * @param draw returns the membership to request, or undefined. It throws if the change is refused.
  * @returns whether the leader has accepted the change.
  */
 export function askFor(
@@ -77,7 +77,7 @@ function leaderOfSome(world: World, random: Random): Leader | undefined {
   return leaderOf(world, pick(random, large), random)
 }
 
-/** If several replicas believe that they lead, a random one of them. */
+/** Returns a group's leader, chosen at random if several replicas believe that they lead. */
 export function leaderOf(world: World, group: string, random: Random): Leader | undefined {
   const leaders = world.nodes.flatMap(process =>
     process.replicas.flatMap(replica =>
@@ -89,7 +89,7 @@ export function leaderOf(world: World, group: string, random: Random): Leader | 
   return leaders.length === 0 ? undefined : pick(random, leaders)
 }
 
-/** The result of `rule`; undefined if it refuses. */
+/** Runs `rule` and returns its result, or undefined if it refuses the change. */
 function allowed<T>(world: World, rule: () => T): T | undefined {
   try {
     return rule()

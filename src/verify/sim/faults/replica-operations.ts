@@ -61,7 +61,7 @@ function admit(world: World, { group, leader, status, next, listed }: Admission)
   }
 }
 
-/** The group is larger than at the beginning, so one replica may leave. */
+/** Removes a replica from a group that has grown beyond its initial size. */
 function replace(world: World, leader: Leader, replicaId: number): void {
   const { api, group } = leader.replica
   const status = api.status()

@@ -16,7 +16,7 @@ const stepMs = 120_000
 const lostMs = 2_000
 /** How long the replicas stay down, so that their last packets can arrive. */
 const downMs = 1_000
-/** Users write to the outdated set for this time. It is longer than the wait for witnesses. */
+/** How long users write to the outdated set. It is longer than the set's wait for witnesses. */
 const outdatedMs = 6_000
 
 /**
@@ -125,7 +125,7 @@ export class SetRollback {
     for (const node of this.#nodes) node.crash('killed', 0)
     // An acknowledgement that arrives later would be mistaken for one from the outdated set.
     kernel.runUntil(Math.max(kernel.nowMs(), world.gates.lastArrivalMs) + downMs)
-    // The restart after an earlier fault may have been due in the meantime.
+    // Crash again, because a restart scheduled by an earlier fault may have run meanwhile.
     for (const node of this.#nodes) node.crash('killed', 0)
     for (const setId of world.topology.setIds) if (setId !== this.setId) this.#noteCopies(setId)
     for (const session of world.sessions) {

@@ -17,7 +17,7 @@ export function moveSlots(world: World, random: Prng): void {
   const { setIds } = world.topology
   const slots = Array.from({ length: 1 + random.below(4) }, () => slotOf(world, random))
   const targets = slots.map(() => pick(random, setIds))
-  // A range also has slots without users.
+  // Sometimes add a range of slots, to include slots without users.
   const rangeSlots = random.below(4) === 0 ? random.below(12) : 0
   for (let i = 1; i <= rangeSlots; i++) {
     slots.push((slots[0]! + i) % slotCount)

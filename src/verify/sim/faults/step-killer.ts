@@ -8,7 +8,7 @@ import type { MoveStep, StepKill } from './move-steps.ts'
 interface Way {
   readonly source: string
   readonly destination: string
-  /** According to the routing table, the move is complete. */
+  /** Whether the routing table shows the move as complete. */
   done: boolean
 }
 
@@ -38,7 +38,7 @@ export class StepKiller {
     this.#stopped = true
   }
 
-  /** A process has a newer table than any before. */
+  /** Called when a process adopts a routing table. Only the newest table matters. */
   table(view: TableView): void {
     if (view.epoch <= this.#epoch) return
     this.#epoch = view.epoch

@@ -6,8 +6,8 @@ import { arbiterGroup } from '../topology.ts'
 import type { World } from '../world.ts'
 
 /**
- * A random minority of each group that may fail permanently. For any result of a membership change
- * in progress, a majority with complete data remains, and every set keeps a gateway.
+ * Picks a random minority of each group that may fail permanently. For any result of a membership
+ * change in progress, a majority with complete data remains, and every set keeps a gateway.
  */
 export function expendable(world: World, random: Random): SimProcess[] {
   const { memberWatch, topology } = world

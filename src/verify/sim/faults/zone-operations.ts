@@ -7,8 +7,8 @@ import { arbiterGroup, zones } from '../topology.ts'
 import type { World } from '../world.ts'
 
 /**
- * An operator drains a zone, or cancels its drain. No plan is checked, as with `--force`, so even
- * all zones may be drained.
+ * Simulates an operator who drains a zone or cancels its drain. As with `--force`, no plan is
+ * checked, so even all zones may be drained.
  */
 export function changeZone(world: World, random: Prng): void {
   const zone = pick(random, zones)

@@ -52,11 +52,14 @@ export interface GroupPlan {
    * The uid of the guest, who is not among `uids`, and has a device only in a world with `guests`.
    */
   readonly guest: string
-  /** User and session → the highest read cursor that was requested, and that was acknowledged. */
+  /** The highest requested and the highest acknowledged read cursor, by user and session. */
   readonly cursors: Map<string, { asked: number; stored: number }>
   /** Session and msgid of each message whose recall was acknowledged. */
   readonly recalled: Cursor[]
-  /** Keyed by idempotency key. An edited or recalled message no longer shows its mentions. */
+  /**
+   * Each message's mentions, by idempotency key. An edited or recalled message no longer shows its
+   * mentions.
+   */
   readonly mentions: Map<number, readonly string[]>
   /** Users whose set was lost. Their read cursors may have moved back. */
   readonly ofLostSet: Set<string>
@@ -80,7 +83,7 @@ export class GroupDevice implements ClientEnd {
   readonly uid: string
   muted = false
   readsEveryMs = 0
-  /** Requests without a result. */
+  /** The number of pending requests. */
   unfinished = 0
   readonly #deviceId: string
   readonly #world: GroupContext
@@ -96,13 +99,11 @@ export class GroupDevice implements ClientEnd {
   readonly #cursors = new Map<string, number>()
   #position: LogPosition | undefined
   #connSeq = 0
-  /**
-   * Keyed by group: a few recent messages to which it replies. All devices prefer the same ones.
-   */
+  /** For each group, a few recent messages to reply to. All devices prefer the same messages. */
   readonly #roots = new Map<string, number[]>()
-  /** Its newest message, for an edit or a recall. */
+  /** The device's newest message, for an edit or a recall. */
   #own: Cursor | undefined
-  /** The groups that it displays. Undefined unless it is passive. */
+  /** The groups that the device displays. Defined only for passive devices. */
   #shown: string[] | undefined
 
   constructor(
@@ -407,7 +408,7 @@ export class GroupDevice implements ClientEnd {
       keyId,
       { header }
     )
-    // The outbox itself defers messages only after faults.
+    // Defer every fourth message, because the outbox itself does so only after faults.
     item.isDeferred = this.#sends++ % 4 === 3
     this.#outbox!.add(item)
     this.#core!.pump()
@@ -425,7 +426,10 @@ export class GroupDevice implements ClientEnd {
     })
   }
 
-  /** @param onDone called with undefined on error. It is not called after a restart. */
+  /**
+   * @param onDone called with the response, or with undefined on error. It is not called after a
+   *   restart.
+   */
   #request<K extends CallKind>(
     kind: K,
     payload: Packet<K>['payload'],
@@ -477,7 +481,7 @@ export class GroupDevice implements ClientEnd {
     }
   }
 
-  /** False for other messages. */
+  /** Records a summary. Returns false if the message is not a summary. */
   #recordSummary(session: string, message: Message, delivered: boolean): boolean {
     const summary = summaryIn(message)
     if (summary === undefined) return false

@@ -14,7 +14,7 @@ const attemptMs = 1_000
 /**
  * Makes a user a guest of the first group, as the server API does. Each step is retried at random
  * nodes while the workload runs.
- * @param onGuest is called at most once, when the user has become a guest.
+ * @param onGuest called at most once, when the user has become a guest.
  */
 export function inviteGuest(
   world: GroupContext & ClusterContext,

@@ -27,7 +27,7 @@ const users = 6
 const groupCount = 3
 const retryMs = 300
 
-/** The founder's device is active, so that the history has every message. */
+/** Selects the passive devices. The founder's is active, so that the history has every message. */
 const isPassive = (user: number, device: string): boolean => device === 'b' || user % 3 === 2
 
 /** The users in group conversations, who are distinct from the users in other conversations. */
@@ -52,7 +52,7 @@ export class SimGroups implements GroupPlan {
   constructor(world: GroupContext & ClusterContext, addresses: readonly string[]) {
     this.#world = world
     this.addresses = addresses
-    // The name determines the home, which should differ between seeds.
+    // Include the seed in the name, so that the home set differs between seeds.
     this.sessions = Array.from({ length: groupCount }, (_, i) => groupSession(`${world.seed}-${i}`))
     this.#devices = this.uids.flatMap((uid, i) =>
       (i % 3 === 1 ? ['a', 'b'] : ['a']).map(
@@ -182,7 +182,7 @@ export class SimGroups implements GroupPlan {
     }
   }
 
-  /** A message that was recalled, or an edit of it, whose body is still stored. */
+  /** Finds a recalled message, or an edit of one, whose body is still stored. */
   #unerased(session: string, { rows, slot, latest }: Copy): number | undefined {
     // The recall itself may have been lost with a set.
     if (latest >= eraMessages) return undefined
@@ -198,7 +198,7 @@ export class SimGroups implements GroupPlan {
     return this.#copy(session, this.#setOf(parseSession(session).routingKey))
   }
 
-  /** Undefined while the set has no leader. */
+  /** Returns a set's copy of a group, or undefined while the set has no leader. */
   #copy(session: string, setId: string): Copy | undefined {
     const [leader] = this.#world.leadersOf(setId)
     if (leader === undefined) return undefined
@@ -210,7 +210,7 @@ export class SimGroups implements GroupPlan {
       rows,
       slot,
       latest: row.latest,
-      // A large group has 1,024 rows to read.
+      // Read lazily, because a large group's roster has 1,024 rows.
       get members() {
         return [...groups.members(rows, row)]
       }

@@ -38,8 +38,8 @@ export class AccessWatch {
   }
 
   /**
-   * The latest time at which connections of a banned user may exist, counted from the ban or the
-   * end of all faults.
+   * How long a banned user's connections may survive, counted from the ban or the end of all
+   * faults.
    */
   get boundMs(): number {
     return this.#world.swarm.heartbeatMaxMs + answerMs
@@ -57,9 +57,9 @@ export class AccessWatch {
   }
 
   /**
-   * A change of a user is requested.
-   * @returns a function to call at its end; undefined while another change of the user is in
-   * progress.
+   * Records the start of a kick, ban or unban.
+   * @returns a function to call when it ends, or undefined if another change to the user is in
+   *   progress.
    */
   begin(uid: string, change: UserChange): ((ok: boolean) => void) | undefined {
     const access = this.#of(uid)
@@ -81,7 +81,10 @@ export class AccessWatch {
     }
   }
 
-  /** A device is connected. @param sinceMs when the attempt began. */
+  /**
+   * Checks that a device was allowed to connect.
+   * @param sinceMs when the attempt began.
+   */
   connected(uid: string, device: string, sinceMs: number): void {
     const { bannedMs } = this.#of(uid)
     if (bannedMs === undefined || sinceMs <= bannedMs) return
@@ -89,7 +92,10 @@ export class AccessWatch {
     throw new SimFailure('bans', text)
   }
 
-  /** A device is refused with BANNED. @param sinceMs when the attempt began. */
+  /**
+   * Checks that a BANNED refusal was justified.
+   * @param sinceMs when the attempt began.
+   */
   refused(uid: string, device: string, sinceMs: number): void {
     this.#world.marks.hit('banned user refused')
     const { allowedMs } = this.#of(uid)
@@ -100,7 +106,7 @@ export class AccessWatch {
     throw new SimFailure('bans', text)
   }
 
-  /** A device has received a message, or the acknowledgement of one. */
+  /** Checks that a device was allowed to receive a message or an acknowledgement. */
   served(uid: string, device: string): void {
     const { bannedMs } = this.#of(uid)
     if (bannedMs === undefined) return
@@ -109,7 +115,7 @@ export class AccessWatch {
     throw new SimFailure('bans', `${device} is served although it was banned at ${bannedMs}`)
   }
 
-  /** An operator's kick has ended a connection. */
+  /** Checks that a kicked device's user was really kicked by an operator. */
   kicked(uid: string, device: string): void {
     if (!this.#of(uid).kicked)
       throw new SimFailure('kicks', `${device} is kicked without a request`)

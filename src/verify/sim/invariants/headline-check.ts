@@ -10,7 +10,7 @@ import { newestView } from '../lineage/history-check.ts'
 import { reportsOf } from '../lineage/sim-resume.ts'
 import type { World } from '../world.ts'
 
-/** The simulation has no certificates or disk space, and only impacts change the headline. */
+/** The health checks that affect the headline. Certificates and disk space are not simulated. */
 const checks = [...availabilityChecks, ...dataChecks].filter(({ impact }) => impact)
 const slowMs = 2_000
 

@@ -11,8 +11,8 @@ import {
 } from '@ringset/core/raft'
 
 /**
- * A membership change may leave a leader without a majority until its next tick. The process and
- * the replica have different ticks.
+ * How many ticks a leader may lack a majority. A membership change may leave a leader without a
+ * majority until its next tick. The process and the replica have different ticks.
  */
 const isolatedTicksMax = 8
 
@@ -55,13 +55,13 @@ export class ProcessObservations {
   }
 }
 
-/** The first application of an entry. */
+/** A log entry as it was first applied by any replica. */
 interface AppliedEntry {
   readonly index: number
   readonly data: number
   readonly effect: number
   readonly by: string
-  /** Term of that replica at that time. The entry was committed in this term or earlier. */
+  /** The applying replica's term. The entry was committed in this term or earlier. */
   readonly term: number
 }
 
@@ -75,7 +75,7 @@ export class Invariants {
   readonly #tables = new Map<number, { hash: number; by: string }>()
   /** Number of comparisons so far. */
   judged = 0
-  /** Any group may reuse its terms, indexes and epochs: see `allowForks`. */
+  /** Whether any group may reuse its terms, indexes and epochs: see `allowForks`. */
   mayFork = false
 
   /** Disables the checks that assume a single history. `TimeTravel` has checks of its own. */
@@ -125,7 +125,7 @@ export class Invariants {
     return this.#leaders.size
   }
 
-  /** Term, commit index and applied index of a running process never decrease. */
+  /** Checks that a running process's term, commit index and applied index never decrease. */
   status(group: string, replica: string, life: ProcessObservations, status: RaftStatus): void {
     const marks = life.of(group)
     const { term, commit, applied, lastIndex } = status

@@ -21,7 +21,7 @@ import { SimFailure } from './invariants.ts'
 
 const pollMs = 100
 const roundMs = 2_000
-/** The headline may lag by this time. A delivery counts as delayed after 30 s. */
+/** How far the status headline may lag. A delivery counts as delayed after 30 s. */
 const headlineLagMs = 60_000
 const retryAfterMs = 500
 const heartbeatAnswerMs = 10_000

@@ -56,8 +56,8 @@ export class MemberWatch {
   }
 
   /**
-   * A leader has accepted a change.
-   * @param lastIndex last index of its log including the change.
+   * Records a change that a leader has accepted.
+   * @param lastIndex the leader's last log index, including the change.
    */
   asked(group: string, target: MembershipTarget, status: RaftStatus, lastIndex: number): void {
     const { voters } = status.membership
@@ -66,8 +66,8 @@ export class MemberWatch {
   }
 
   /**
-   * Entries are about to be written, before other replicas get them. A change is checked at the
-   * replica that proposed it, because it is visible there first.
+   * Called just before entries are written, and before other replicas get them. A change is checked
+   * at the replica that proposed it, because it is visible there first.
    */
   written(entries: readonly LogEntry[], store: ReplicaStore, api: ReplicaApi, site: Site): void {
     for (const entry of entries) {
@@ -119,7 +119,7 @@ export class MemberWatch {
     if (!isStep(from, to)) broken('in one step')
   }
 
-  /** A replica requests votes. */
+  /** Called when a replica requests votes. */
   campaigns({ group, replicaId }: Site): void {
     const { newest } = this.#of(group)
     if (newest !== undefined && !isMember(newest, replicaId)) {

@@ -5,7 +5,7 @@ import type { RowReader } from '@ringset/core/roles/router/state/rows/row-table.
 import { getMessage } from '@ringset/core/roles/router/state/sessions/timelines.ts'
 import { SimFailure } from './invariants.ts'
 
-/** Checks that the ordinal of a stored message follows from that of the message before it. */
+/** Checks that a stored message's ordinal is consistent with the previous message's. */
 export function checkOrdinal(rows: RowReader, slot: number, session: string, msgid: number): void {
   const messageAt = (at: number) => {
     const row = getMessage(rows, slot, session, at)

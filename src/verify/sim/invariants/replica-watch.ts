@@ -243,7 +243,7 @@ export class ReplicaWatch {
     )
   }
 
-  /** A replica has applied an entry. */
+  /** Called when a replica applies an entry. */
   applied(api: ReplicaApi, site: Site, index: number, data: Buffer, effect: number): void {
     const { group, replicaId } = site
     const by = `${group}/${replicaId}`

@@ -9,7 +9,7 @@ import { SimFailure } from './invariants.ts'
 
 const ignore = (): void => {}
 
-/** Tables with empty caches, so that a check sees the stored rows. */
+/** Creates tables with empty caches, so that a check sees the stored rows. */
 export function freshState(): RouterState {
   const state = new RouterState({
     appended: ignore,

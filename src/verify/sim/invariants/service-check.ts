@@ -3,13 +3,14 @@ import type { SimDevice } from '../users/sim-device.ts'
 import type { World } from '../world.ts'
 import { SimFailure } from './invariants.ts'
 
-/** Shorter than most heartbeat intervals, because a heartbeat would mask a missing push. */
+/** The usual timeout. It is below most heartbeat intervals, as heartbeats mask missing pushes. */
 const usualMs = 3_500
-/** A simulated device tries one address at a time, and retries the address of a stopped machine. */
+/** The limit if machines are dead. Devices try one address at a time, including dead addresses. */
 const withDeadMs = 20_000
 const perDeadMs = 10_000
 /**
- * A client pauses up to 12 s between two joins, and a dead gateway counts until its lease expires.
+ * The timeout for rejoining a room. A client pauses up to 12 s between two joins, and a dead
+ * gateway counts until its lease expires.
  */
 const rejoinMs = 30_000
 /** Gateways subscribe to the rooms of a new leader within this time. */
@@ -24,7 +25,7 @@ const messagesEach = 2
  */
 export function checkService(world: World): void {
   const { devices, gates, nodes, swarm } = world
-  // Successive stalls of disks would exceed any limit. One of them may still be in progress.
+  // Disable disk stalls, since several in a row would exceed any limit. One may be in progress.
   for (const { drive } of nodes) drive.mayStall = false
   const promptMs = usualMs + (swarm.diskSpikes > 0 ? swarm.diskSpikeMs : 0)
   const dead = nodes.filter(({ powered }) => !powered).length
@@ -66,8 +67,8 @@ function checkRooms(world: World, promptMs: number): void {
 }
 
 /**
- * Listeners may miss a message while the leader changes, which a stalled disk can cause even after
- * the faults. Only then is another message sent.
+ * Checks that a room message reaches all listeners. Listeners may miss a message while the leader
+ * changes, which a stalled disk can cause even after the faults. Only then is another message sent.
  */
 function checkBroadcast(world: World, room: string, audience: SimDevice[], promptMs: number): void {
   const { kernel, nodes } = world
@@ -132,7 +133,7 @@ export function unserved(world: World, device: SimDevice): string | undefined {
 
 /**
  * Finds users whose presence a backend gets wrong.
- * @param each number of connections of each device.
+ * @param each the expected number of connections per device.
  */
 function wrongPresence(world: World, each: 0 | 1): () => string | undefined {
   const { backends, devices } = world

@@ -37,15 +37,15 @@ export class SlotWatch {
     ownership.onChange = (slot, state, slotEpoch) => changes.push({ slot, state, slotEpoch })
   }
 
-  /** The group no longer serves, regardless of its log. */
+  /** Records that a group was abandoned, and so no longer serves, regardless of its log. */
   abandoned(group: string): void {
     this.#abandoned.add(group)
     for (const states of this.#states.values()) states.delete(group)
   }
 
   /**
-   * The replica has applied an entry.
-   * @param first whether it is the first of its group to apply it.
+   * Called when a replica applies an entry.
+   * @param first whether this replica is the first in its group to apply the entry.
    */
   applied({ group, replicaId }: Site, first: boolean): void {
     const changes = this.#changes.get(`${group}/${replicaId}`)?.splice(0)

@@ -157,7 +157,7 @@ export class TrafficWatch {
   }
 
   /**
-   * A process has adopted a newer routing table.
+   * Called when a process adopts a newer routing table.
    * @param from the sender of the table.
    */
   adopted(from: SimProcess): void {

@@ -8,7 +8,9 @@ import { SimFailure } from './invariants.ts'
 
 type Transfer = 'snapshots' | 'logs' | 'channels' | 'copies'
 
-/** Elections repeat some work, even in a correct cluster. */
+/**
+ * The tolerated fraction of retransmitted bytes. Elections repeat work even in a correct cluster.
+ */
 const repeatedShareMax = 0.3
 const repeatedBytesFree = 4_096
 

@@ -8,7 +8,10 @@ import { messagesOf } from '@ringset/core/roles/router/state/sessions/timelines.
 import { freshState, rowsOf } from '../invariants/router-rows.ts'
 import type { World } from '../world.ts'
 
-/** Decodes the rows of any replica. Its construction costs far more than a read. */
+/**
+ * Decodes the rows of any replica. It is shared, because constructing it costs far more than a
+ * read.
+ */
 const reader = freshState()
 
 /** The newest table of any running node. */
@@ -40,7 +43,7 @@ export function sessionAt(api: ReplicaApi, view: TableView, session: string) {
 export const sendingKey = ({ from, deviceId, clientMsgId }: Message): string =>
   `${from}/${deviceId}/${clientMsgId}`
 
-/** Describes a session whose copy in the set of a member differs from its home (I-2). */
+/** Describes a session whose copy in a member's set differs from the home set's (I-2). */
 export function unequalCopy(world: World): string | undefined {
   const view = newestView(world)
   for (const session of allSessions(world)) {

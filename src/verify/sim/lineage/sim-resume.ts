@@ -47,7 +47,7 @@ export function reportsOf({ nodes }: World): NodeHistories[] {
     })
 }
 
-/** The plan of `ringset recover`. Each decision that it needs is made at random. */
+/** Returns the plan of `ringset recover`, making each required decision at random. */
 export function decidedPlan(world: World, random: Prng): ResumePlan[] {
   const reports = reportsOf(world)
   const table = newestView(world).table!
@@ -61,7 +61,7 @@ export function decidedPlan(world: World, random: Prng): ResumePlan[] {
   return planResume(reports, table, from)
 }
 
-/** Re-creates the arbiter group. `promoteArbiters` completes that. */
+/** Recreates the arbiter group. Call `promoteArbiters` afterwards to finish. */
 export function resumeArbiters(world: World, plan: ResumePlan): void {
   const node = world.node(plan.chosen!.node.nodeId)
   const { endpoint } = node.replicas.find(({ group }) => group === arbiterGroup)!

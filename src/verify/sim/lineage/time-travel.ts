@@ -104,7 +104,7 @@ export class TimeTravel implements Rollback {
     this.#received.delete(device)
   }
 
-  /** Call it after the end of the faults. */
+  /** Runs the rollback scenario. Call it after the faults have ended. */
   run(): void {
     const world = this.#world
     const random = this.#random
@@ -200,7 +200,7 @@ export class TimeTravel implements Rollback {
   #restore(writeDisks: () => void): void {
     const world = this.#world
     this.#restart(world.nodes, writeDisks)
-    // Nodes of two clusters refuse each other.
+    // Drop the old snapshots, because nodes from different clusters refuse each other.
     this.#snapshots = []
     // Devices recognise a restore by the cluster's id.
     this.#received.clear()
@@ -381,7 +381,10 @@ export class TimeTravel implements Rollback {
     if (stopped !== undefined) throw new SimFailure('fence', `${when}, ${stoppedText(stopped)}`)
   }
 
-  /** Waits until each group has a leader or has stopped. @returns the stopped ones. */
+  /**
+   * Waits until each group has a leader or has stopped.
+   * @returns the stopped groups.
+   */
   #settle(): StoppedRaftGroup[] {
     const world = this.#world
     const undecided = (): string | undefined => {
@@ -450,7 +453,7 @@ export class TimeTravel implements Rollback {
     const { kernel } = this.#world
     for (const node of nodes) node.crash('killed', 0)
     kernel.runUntil(kernel.nowMs() + 1_000)
-    // The restart after an earlier fault may have been due in the meantime.
+    // Crash again, because a restart scheduled by an earlier fault may have run meanwhile.
     for (const node of nodes) node.crash('killed', 0)
     change()
     for (const node of nodes) node.start()

@@ -25,7 +25,7 @@ export class DeviceReads {
     this.#random = new Prng(world.seed, `reads ${name}`)
   }
 
-  /** A message of the device was acknowledged. Sometimes reads its session or another one. */
+  /** Called on each acknowledgement. Sometimes reads that session or another session. */
   acknowledged(core: ClientCore, session: string): void {
     const choice = this.#random.below(8)
     if (choice === 0) this.#read(core, session)
@@ -33,7 +33,7 @@ export class DeviceReads {
     else if (choice === 2) this.#readForeign(core)
   }
 
-  /** Tries to read a session of other users. */
+  /** Tries to read a session that belongs to other users. */
   #readForeign(core: ClientCore): void {
     const others = this.#world.sessions.filter(session => !this.#sessions.includes(session))
     if (others.length === 0) return

@@ -11,8 +11,8 @@ export interface SetProgress {
 }
 
 /**
- * One heartbeat finds every lost push: after a PONG, a device knows of all messages that its set
- * had when the PING was sent, or is comparing all of its sessions.
+ * Checks that one heartbeat finds every lost push: after a PONG, a device knows of all messages
+ * that its set had when the PING was sent, or is comparing all of its sessions.
  */
 export class HeartbeatCheck {
   readonly #name: string

@@ -15,7 +15,9 @@ interface Acknowledged {
   readonly msgid: number
 }
 
-/** Higher than all sequence numbers that a client uses for its requests. */
+/**
+ * The first sequence number for retries. It is above any that a client uses for its own requests.
+ */
 const firstSequence = 2 ** 40
 
 /**
@@ -36,7 +38,7 @@ export class LateRetries {
     this.#acknowledged.push({ session, clientMsgId, type, body, msgid })
   }
 
-  /** Sends some of them again, preferably the oldest. */
+  /** Resends a few acknowledged messages, preferring the oldest. */
   send(link: ClientLink, random: Random): void {
     if (this.#acknowledged.length === 0) return
     for (let i = 0; i < 3; i++) {

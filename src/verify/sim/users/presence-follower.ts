@@ -16,12 +16,12 @@ export interface PresenceContext extends SimContext {
 }
 
 const requestMs = 5_000
-/** A user changes the visibility with this probability at each tick. */
+/** The probability per tick that a user toggles their visibility. */
 const changeShare = 0.005
 
 /** Who has written to whom, and who hides their presence. */
 export class ContactWatch {
-  /** `FROM SESSION`: a message may have been stored, or certainly was. */
+  /** The `FROM SESSION` pairs with a message that may have been stored, or definitely was. */
   readonly #tried = new Set<string>()
   readonly #stored = new Set<string>()
   /** Users who are hidden. */
@@ -48,7 +48,7 @@ export class PresenceFollower {
   readonly #name: string
   readonly #uid: string
   readonly #random: Prng
-  /** Only one device of a user changes the visibility, so that its last change is known. */
+  /** Whether this device changes the visibility. Only one per user does, so the order is known. */
   readonly #changes: boolean
   #presence: Presence
   readonly #online = new Set<string>()
@@ -56,7 +56,7 @@ export class PresenceFollower {
   /** The visibility that the last request should have set. */
   #wanted = true
   #asking = false
-  /** The last request had no response, but may have had an effect. */
+  /** Whether the last request went unanswered, and so may have taken effect. */
   #inDoubt = false
 
   constructor(world: PresenceContext, name: string, uid: string, first: boolean) {
@@ -68,7 +68,7 @@ export class PresenceFollower {
     this.#presence = this.#create()
   }
 
-  /** The application starts. */
+  /** Called when the application starts. */
   start(): void {
     this.#inDoubt ||= this.#asking
     this.#asking = false

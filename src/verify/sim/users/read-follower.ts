@@ -14,7 +14,7 @@ export interface ReaderContext extends UserContext {
   readonly devices: readonly { readonly uid: string; readonly held: ReadonlyMap<string, number> }[]
 }
 
-/** Higher than all sequence numbers of clients and of late retries. */
+/** The first sequence number used here. It is above those of clients and late retries. */
 const firstSequence = 2 ** 41
 const deadlineMs = 10_000
 const retryMs = 500
@@ -46,12 +46,15 @@ export class ReadFollower {
   readonly #uid: string
   readonly #random: Prng
   readonly #asked = new Map<number, { readonly operation: Operation; readonly list?: List }>()
-  /** What the device knows since its start. */
+  /** The read states that the device has learned since it started. */
   readonly #states = new Map<string, ReadState>()
   /** Sessions with messages since the device has started. */
   readonly #active = new Set<string>()
   #link: ClientLink | undefined
-  /** The whole list was read since the last `changesUnknown`. Heartbeats report later changes. */
+  /**
+   * Whether the whole list was read since the last `changesUnknown`. Heartbeats report later
+   * changes.
+   */
   #listed = false
   /** Identifies the list that is being read. */
   #listing = 0
@@ -82,7 +85,7 @@ export class ReadFollower {
     this.#follow(++this.#listing)
   }
 
-  /** No responses arrive on a connection that has ended. */
+  /** Ends the pending requests, since no responses arrive on a closed connection. */
   disconnected(): void {
     this.#link = undefined
     this.#listing++
@@ -129,7 +132,7 @@ export class ReadFollower {
     return true
   }
 
-  /** Describes a state that differs from the one that the user's set has. */
+  /** Describes a read state on which the device and the user's set disagree. */
   problem(): string | undefined {
     if (!this.#listed) return `${this.#name} has no conversation list`
     if (this.#asked.size > 0) return `${this.#name} is waiting for a read state response`
@@ -163,7 +166,7 @@ export class ReadFollower {
     return Math.max(0, ...devices.map(({ held }) => held.get(session) ?? 0))
   }
 
-  /** A notice can overtake an older response. */
+  /** Merges a read state, allowing for a notice that overtakes an older response. */
   #learn(state: ReadState): void {
     const { session, peerDeliveredTo } = state
     const held = this.#heldByPeer(session)

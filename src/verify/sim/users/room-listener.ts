@@ -8,7 +8,7 @@ import { Membership } from '@ringset/sdk/client/rooms/membership.ts'
 import type { SimContext } from '../context.ts'
 import { SimFailure } from '../invariants/invariants.ts'
 
-/** Back ends configure the second room to retain messages. */
+/** The simulated rooms. Back ends configure the second room to retain messages. */
 export const simRooms = ['lobby', 'stage'] as const
 const sendDeadlineMs = 20_000
 /** Probabilities per device tick. */
@@ -22,12 +22,14 @@ export class RoomWatch {
   /** Room and id → number. */
   readonly #numbers = new Map<string, number>()
 
-  /** The number of a new message. */
+  /** Registers a new message, and returns its number. */
   add(room: string, from: string): number {
     return this.#sent.push({ room, from }) - 1
   }
 
-  /** A message was acknowledged or received. Messages and ids must correspond one to one. */
+  /**
+   * Records an acknowledged or received message, and checks that ids map to messages one to one.
+   */
   seen(room: string, from: string, number: number, id: number): void {
     const sent = this.#sent[number]
     const other = this.#numbers.get(`${room} ${id}`) ?? number
@@ -73,7 +75,7 @@ export class RoomListener {
     return this.#membership?.state === 'joined' ? this.#membership.listeners : undefined
   }
 
-  /** The application has started. */
+  /** Called when the application starts. */
   start(core: ClientCore): void {
     const { kernel, swarm } = this.#world
     if (!swarm.rooms) return
@@ -100,7 +102,7 @@ export class RoomListener {
     this.#membership?.received(received)
   }
 
-  /** @param isActive false: the device only stays in the room. */
+  /** @param isActive if false, the device stays in the room without sending or leaving. */
   tick(isActive: boolean): void {
     const membership = this.#membership
     if (membership === undefined) return

@@ -2,7 +2,7 @@ import { eraMessages } from '@ringset/core/protocol/eras.ts'
 import { type Invariants, SimFailure } from '../invariants/invariants.ts'
 
 interface Stored {
-  /** Ascending in the order of the calls. */
+  /** The message number, which increases in call order. */
   readonly number: number
   readonly msgid: number
 }
@@ -12,7 +12,7 @@ interface Stored {
  * calls. This includes messages that were abandoned, and those of earlier runs of a device.
  */
 export class SendingOrder {
-  /** By sender, session and era; ascending. */
+  /** The stored messages in ascending order, by sender, session and era. */
   readonly #stored = new Map<string, Stored[]>()
 
   readonly #invariants: Invariants | undefined
@@ -21,7 +21,7 @@ export class SendingOrder {
     this.#invariants = invariants
   }
 
-  /** A message was acknowledged or received. */
+  /** Records an acknowledged or received message, and checks its order. */
   stored(sender: string, session: string, number: number, msgid: number): void {
     if (this.#invariants?.mayFork) return
     // A message that was lost with its set may be stored again in the next era.

@@ -23,7 +23,9 @@ import { pick } from '../swarm.ts'
 const attemptMs = 2_000
 const pauseMs = 30
 const users = ['a0', 'a1', 'a2', 'a3', 'a4']
-/** Most operations concern the newest messages, which are still in flight to other sets. */
+/**
+ * How many of the newest messages most operations target. These are still in flight between sets.
+ */
 const recentMessages = 4
 const editsMax = 5
 /** Users who join and leave the group, so that sets create new copies of it. */
@@ -42,11 +44,11 @@ interface Shown {
 interface Sent {
   readonly msgid: number
   readonly from: string
-  /** Keyed by member. A member who had blocked the sender has no entry. */
+  /** What each member must see. A member who had blocked the sender has no entry. */
   readonly shown: Map<string, Shown>
   readonly edits: number[]
   recalled: boolean
-  /** The policy of the conversation when it was sent. */
+  /** The conversation's retention policy when the message was sent. */
   readonly timer: RetentionPolicy | undefined
 }
 
@@ -58,7 +60,7 @@ interface Conversation {
   blocker: string | undefined
   /** The policy of the conversation, once it has one. */
   policy?: RetentionPolicy
-  /** The cluster keeps this many messages; 0: all. */
+  /** The number of messages that the cluster keeps, or 0 for all. */
   keptCount?: number
 }
 
@@ -84,7 +86,9 @@ export class SimAmender implements Role {
   readonly #expires: boolean
   #logic: EndpointId
   #sequence = 0
-  /** Blocks wait for the group: a user who has blocked its owner could not be added. */
+  /**
+   * Whether the group exists. Blocks wait for it, since blocking its owner prevents being added.
+   */
   #hasGroup = false
   #clientMsgId = 0
   /** Why a copy does not match the model yet. */

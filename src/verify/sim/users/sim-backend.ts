@@ -39,7 +39,7 @@ export class SimBackend extends RouteRole {
   #hasConfiguredRoom = false
   working = true
 
-  /** @param sessions sessions of the user `bot`, whom this backend represents. */
+  /** @param sessions the sessions of the user `bot`, whom this backend represents. */
   constructor(world: UserContext, env: RoleEnv, sessions: readonly string[]) {
     super(env)
     this.#world = world
@@ -54,7 +54,7 @@ export class SimBackend extends RouteRole {
     return this.#openCalls > 0
   }
 
-  /** Without a routing table, its requests throw NO_TABLE. */
+  /** Whether a routing table has arrived. Until then, requests throw NO_TABLE. */
   get hasTable(): boolean {
     return this.#env.table().epoch > 0
   }
@@ -174,7 +174,7 @@ export class SimBackend extends RouteRole {
     start: (options: RequestOptions<K>) => void
   ): void {
     const { history } = this.#world
-    // A process of a history has one operation at a time.
+    // Use a separate process name, since a history process runs one operation at a time.
     const process = this.#openCalls === 0 ? this.#name : `${this.#name}#${this.#openCalls}`
     this.#openCalls++
     history.add(process, 'invoke', f, key, request)

@@ -51,7 +51,7 @@ const sendDeadlineMs = 3_600_000
 const shortDeadlineMs = 700
 /** Maximum clock error of nodes, with some margin. */
 const clockErrorMs = 250
-/** Limit for unfinished sends of a device. */
+/** The maximum number of pending sends per device. */
 const unfinishedMax = 200
 
 const wallOf = (virtualMs: number): number => 1_700_000_000_000 + virtualMs
@@ -93,7 +93,7 @@ export class SimDevice implements ClientEnd {
   #inbox = new Inbox(() => 'done')
   #outbox: Outbox | undefined
   #life = 0
-  // Cursors on its disk.
+  // The cursors that the device has persisted.
   #cursors = new Map<string, number>()
   #position: LogPosition | undefined
   #idCeiling = 1
@@ -101,14 +101,14 @@ export class SimDevice implements ClientEnd {
   readonly #sessions: readonly string[]
   /** Session → newest msgid received. */
   readonly held = new Map<string, number>()
-  /** When it last received a message. */
+  /** When the device last received a message. */
   receivedMs = 0
   /** When the current connection attempt began. */
   #attemptMs = 0
   /** Unfinished sends since the last start. */
   #unfinished = 0
   sending = true
-  /** No history, read cursors, signals or presence. */
+  /** If true, the device does not use history, read cursors, signals or presence. */
   onlyMessages = false
 
   constructor(
@@ -278,14 +278,14 @@ export class SimDevice implements ClientEnd {
     this.restart(0)
   }
 
-  /** A device must not receive messages of other users' sessions. */
+  /** Checks that the device receives no messages from other users' sessions. */
   #judgePush(received: Packet<'PUSH'>): void {
     const foreign = received.payload.pages.find(({ session }) => !this.#sessions.includes(session))
     if (foreign === undefined) return
     throw new SimFailure('foreign', `${this.name} received messages of ${foreign.session}`)
   }
 
-  /** A device gets each message, or a report that it has missed it. */
+  /** Checks that the device gets each message, or a report that it missed the message. */
   #judgeSequence(session: string, message: Message): void {
     if (this.#world.invariants.mayFork) return
     const cursor = this.#cursors.get(session) ?? 0

@@ -22,14 +22,14 @@ const pollMs = 60
 /** The duration of the receiver's occasional outages, so that slots move with a backlog. */
 const outageMs = 6_000
 const outageChance = 0.01
-/** A batch was delivered, but its confirmation is lost with the exporter. */
+/** The probability that the exporter loses a delivered batch's acknowledgement. */
 const repeatChance = 0.1
 
 interface Stream {
   readonly setId: string
   readonly sink: string
   delivered: SinkProgress[]
-  /** Infinite while a request is open. */
+  /** When the next request is due. Infinite while a request is in flight. */
   nextAtMs: number
 }
 
@@ -55,7 +55,7 @@ export class SimExporter extends RouteRole {
    */
   readonly #ids = new Map<string, string>()
   working = true
-  /** An outdated set has served, so positions repeat. */
+  /** Whether an outdated set has served requests, in which case positions repeat. */
   hasForked = false
 
   constructor(env: RoleEnv, swarm: Swarm) {

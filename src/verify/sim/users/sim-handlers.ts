@@ -12,7 +12,7 @@ import { exponential, pick } from '../swarm.ts'
 import type { SimDevice } from './sim-device.ts'
 
 const name = 'sim.echo'
-/** The last instance is a canary release. It starts later, and has the lower version. */
+/** Each instance's version. The last is a canary, which starts later with a lower version. */
 const versions = ['2', '2', '2', '1']
 const timeoutMs = 10_000
 const requestEveryMs = 100
@@ -88,7 +88,7 @@ export class SimHandlers {
   /** Whether a request that began after the faults has been answered. */
   #isServed = false
 
-  /** @param firstIndex the index of the first of its processes. */
+  /** @param firstIndex the process index of the first instance. */
   constructor(world: Context, firstIndex: number) {
     this.#world = world
     this.#random = new Prng(world.seed, 'handlers')

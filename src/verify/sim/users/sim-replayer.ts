@@ -10,7 +10,7 @@ const deadlineMs = 2_000
 const pauseMs = 500
 const uid = 'q0'
 const sessions = ['q1', 'q2', 'q3'].map(peer => p2pSession(uid, peer))
-/** More than the 255 keys that routers remember regardless of their age. */
+/** The backlog size. It exceeds the 255 keys that routers remember regardless of age. */
 const backlogMessages = 270
 
 /**

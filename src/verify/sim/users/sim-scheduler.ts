@@ -85,7 +85,7 @@ export class SimScheduler extends RouteRole {
     })
   }
 
-  /** @param mayWait the attempt may begin later, so that other requests overtake it. */
+  /** @param mayWait if true, the attempt may be delayed, so that other requests overtake it. */
   #attempt(round: Round, done: () => void, mayWait = false): void {
     if (mayWait && this.#env.random.below(4) > 0) {
       this.#retries.push(() => this.#attempt(round, done))
@@ -146,7 +146,7 @@ export class SimScheduler extends RouteRole {
       if (from === 0) return done(emptyHead)
       const range = { uid, session, from, limit: 1, copy: false }
       this.#insist(owner, 'HISTORY_READ', range, ({ messages: [newest] }) => {
-        // A copy that lags may answer, or the message may have expired meanwhile.
+        // Retry if a lagging copy answered, or if the message has expired in the meantime.
         if (newest === undefined) this.#retries.push(() => this.#readHead(round, done))
         else done({ msgid: newest.msgid, messages: ordinalOf(newest)! })
       })

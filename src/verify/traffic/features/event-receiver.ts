@@ -16,7 +16,7 @@ interface Batch {
 
 /** The receiver of a webhook sink, on loopback. Records when each message was first reported. */
 export class EventReceiver {
-  /** Session → times by msgid. */
+  /** The arrival times, by session and msgid. */
   readonly #arrivals = new Map<string, number[]>()
   readonly #server = createServer((request, response) => {
     json(request)
@@ -39,7 +39,7 @@ export class EventReceiver {
     return { id: 'drill', url: `http://127.0.0.1:${port}/`, secretFile }
   }
 
-  /** A `performance.now` timestamp; 0: the event has not arrived. */
+  /** Returns when a message's event arrived, on the `performance.now` clock, or 0 if it has not. */
   arrivalMs({ session, msgid }: MessageSample): number {
     return this.#arrivals.get(session)?.[msgid] ?? 0
   }

@@ -37,9 +37,9 @@ interface Feature {
 /** A user gives up after this time. */
 const timeoutMs = 10_000
 const fileBytes = 16 * 1_024
-/** Verifying a password takes a third of a second of CPU time. */
+/** The rate factor for password sign-ins, each of which takes a third of a second of CPU time. */
 const passwordRateShare = 0.25
-/** Results that are read again at the end. A longer drill keeps the newest ones. */
+/** The maximum number of results to reread at the end. Longer drills keep the newest. */
 const keptMax = 300
 const readsAtOnce = 10
 
@@ -102,7 +102,7 @@ export class Features {
     return this.#driver.end()
   }
 
-  /** Call it after the recovery. Each feature must work in each set, and have kept its results. */
+  /** Checks that each feature works in each set and has kept its data. Call it after recovery. */
   async verify(): Promise<void> {
     for (const team of this.#teams) {
       const set = this.#options.setOf(team.writer.uid)

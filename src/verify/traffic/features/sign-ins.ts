@@ -13,8 +13,8 @@ export interface SignInOptions {
 }
 
 /**
- * Test users have no second factor, and no account at another system. If either is required, they
- * use a token instead.
+ * Selects the sign-in method. Test users have no second factor, and no account at another system.
+ * If either is required, they use a token instead.
  */
 export function proofOf({ entry }: ClusterConfig): 'name' | 'password' | 'token' {
   if (entry.signIn === 'demo') return 'name'
@@ -22,7 +22,7 @@ export function proofOf({ entry }: ClusterConfig): 'name' | 'password' | 'token'
   return entry.signIn === 'accounts' && !needsFactor ? 'password' : 'token'
 }
 
-/** What the user presents at each sign-in. Creates an account if the cluster needs one. */
+/** Returns a user's sign-in credentials. Creates an account if the cluster needs one. */
 export async function credentialsFor(uid: string, options: SignInOptions): Promise<Credentials> {
   const { config, entries, token, invite } = options
   const proof = proofOf(config)

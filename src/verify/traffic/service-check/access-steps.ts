@@ -39,7 +39,7 @@ export async function tryInvalidTokens(
   ])
 }
 
-/** @param members the members of a conversation that does not include the user of `client`. */
+/** @param members the members of a conversation that `client`'s user does not belong to. */
 export async function tryOtherConversation(
   users: CheckUsers,
   { client }: CheckUser,
@@ -106,8 +106,8 @@ export async function ban(
 }
 
 /**
- * A second device of the user.
- * @param gateway its address; undefined: any.
+ * Connects a second device for the user.
+ * @param gateway the gateway address to use. If undefined, any gateway is used.
  */
 async function openSecond(users: CheckUsers, uid: string, gateway?: string): Promise<BasicClient> {
   const addresses = gateway === undefined ? {} : { addresses: [gateway] }
@@ -116,7 +116,7 @@ async function openSecond(users: CheckUsers, uid: string, gateway?: string): Pro
   return client
 }
 
-/** With a different error code, the application would show the wrong reason. */
+/** Checks that the client closes with BANNED, so that the application shows the right reason. */
 async function seesBan(users: CheckUsers, what: string, client: BasicClient): Promise<void> {
   await users.soon(
     what,

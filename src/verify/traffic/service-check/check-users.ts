@@ -27,7 +27,7 @@ export interface CheckUser {
   readonly got: Message[]
   /** Messages for which the application would show a notification. */
   readonly notified: Message[]
-  /** Why its connections ended. */
+  /** The reasons why the device's connections closed. */
   readonly lost: string[]
 }
 
@@ -43,7 +43,7 @@ interface CheckUsersOptions {
   readonly addresses: readonly string[]
   /** Addresses of gateways for WebSocket; may be empty. */
   readonly webAddresses: readonly string[]
-  /** Origin of a web page that may use the gateways. Default: that of the gateway itself. */
+  /** The origin of a web page that may use the gateways. Defaults to the gateway's own origin. */
   readonly origin: string | undefined
   readonly secret: Buffer
   readonly onUser?: (uid: string) => void
@@ -51,8 +51,8 @@ interface CheckUsersOptions {
 }
 
 /**
- * Shorter than the retry timeout of clients and the heartbeat interval, so that a lost response or
- * push is detected.
+ * The timeout for a step. It is shorter than the retry timeout of clients and the heartbeat
+ * interval, so that a lost response or push is detected.
  */
 export const promptMs = 6_000
 const pollMs = 20
@@ -87,7 +87,7 @@ export class CheckUsers {
     return uid
   }
 
-  /** Devices of the class `web` connect over WebSocket, if the gateways accept it. */
+  /** Adds a device. `web` devices connect over WebSocket if the gateways accept it. */
   add(
     uid: string,
     deviceClass: 'mobile' | 'desktop' | 'web',
@@ -119,7 +119,7 @@ export class CheckUsers {
     return user
   }
 
-  /** A client with a token for the whole drill. Its connections are not checked. */
+  /** Creates a client whose token lasts the whole drill. Its connections are not checked. */
   lasting(uid: string, settings: ClientSettings & { token?: string } = {}): BasicClient {
     const client = createClient({ ...this.#lastingOptions(uid), ...settings })
     this.#lasting.push(client)
@@ -143,7 +143,7 @@ export class CheckUsers {
     return metered
   }
 
-  /** Adds a text through a back end. */
+  /** Sends a text message through a back end. */
   async append(
     backend: LogicClient,
     message: { readonly uid: string; readonly to: string; readonly body: string }
@@ -159,15 +159,15 @@ export class CheckUsers {
   }
 
   /**
-   * Waits until `holds` returns true. After `promptMs` the result is late, or wrong if `instead`
-   * describes a different one.
+   * Waits until `holds` returns true. After `promptMs`, records the result as late, or as wrong if
+   * `instead` describes what happened instead.
    */
   async soon(
     what: string,
     holds: () => boolean | Promise<boolean>,
     instead: () => string | undefined = () => undefined
   ): Promise<void> {
-    // Too many steps wait concurrently for each to add a listener to the signal.
+    // Poll the signal, because too many steps wait concurrently for each to add a listener.
     const look = async (): Promise<boolean> => {
       if (await holds()) return true
       this.#options.signal.throwIfAborted()
@@ -196,7 +196,7 @@ export class CheckUsers {
     await this.result(`a device of ${client.uid} is connected`, connected)
   }
 
-  /** A new folder, which exists until `close`. */
+  /** Creates a temporary folder, which `close` deletes. */
   async folder(): Promise<string> {
     const folder = await mkdtemp(join(tmpdir(), 'ringset-check-'))
     this.#folders.push(folder)
@@ -221,7 +221,7 @@ export class CheckUsers {
   #lastingOptions(uid: string): ClientOptions {
     const { addresses, secret } = this.#options
     const token = longLivedToken(secret, uid)
-    // Steps close these clients on purpose, which must not appear as a warning of the drill.
+    // Silence the log, because steps close these clients on purpose.
     return { uid: this.noted(uid), token, addresses, class: 'mobile', log: silentLog }
   }
 }
@@ -240,7 +240,7 @@ export function onMessage(client: BasicClient, listener: (message: Message) => u
   client.on('message', message => (isWritten(message) ? listener(message) : undefined))
 }
 
-/** The msgid of the message with this number in the conversation of the pair. */
+/** Converts a message number in the pair's conversation to its msgid. */
 export function msgidOf(pair: Pair, number: number): number {
   const seen = pair.friend.got.find(({ session }) => session === sessionOf(pair))?.msgid ?? 0
   return seen - numberOf(seen) + number
@@ -253,7 +253,7 @@ export const endOf = ({ status }: BasicClient): string | undefined =>
 export const sessionOf = ({ phone, friend }: Pair): string =>
   p2pSession(phone.client.uid, friend.client.uid)
 
-/** @param what a user must not be able to do. */
+/** @param what a description of the action that must be refused. */
 export async function refused(
   users: CheckUsers,
   what: string,
@@ -267,7 +267,7 @@ export async function refused(
       code === 'CANCELLED' && facts.reason === expected ? expected : code
   )
   if (code === undefined) users.violations.push(`a user could ${what}`)
-  // CANCELLED: the check did not wait for it any longer.
+  // CANCELLED means that the check stopped waiting for the response.
   else if (code === 'TIMEOUT' || code === 'CANCELLED') {
     users.late.push(`no response to an attempt to ${what}`)
   } else if (code !== expected) {

@@ -5,7 +5,7 @@ import { type CheckUsers, onMessage, promptMs } from './check-users.ts'
 
 interface Contact {
   readonly client: BasicClient
-  /** The other users that it shows as online. */
+  /** The other users that this client shows as online. */
   readonly online: Set<string>
 }
 
@@ -15,13 +15,13 @@ export class Contacts {
   readonly #uids: readonly string[]
   #contacts: readonly Contact[] = []
 
-  /** @param uids at least three: with two, each would watch only one. */
+  /** @param uids at least three users, so that each watches more than one other user. */
   constructor(users: CheckUsers, uids: readonly string[]) {
     this.#users = users
     this.#uids = uids
   }
 
-  /** Rejects if a cluster request fails. */
+  /** Makes the users contacts of each other. Rejects if a cluster request fails. */
   async meet(backend: LogicClient): Promise<void> {
     const othersOf = (uid: string): string[] => this.#uids.filter(other => other !== uid)
     // Users see the presence only of those who have sent a message to them.
@@ -36,8 +36,8 @@ export class Contacts {
         if (online) shown.add(other)
         else shown.delete(other)
       })
-      // A gateway also learns contacts from the messages that it pushes. They must come first, so
-      // that only the response of the set counts.
+      // A gateway also learns contacts from the messages that it pushes. Wait for those messages
+      // before watching, so that only the set's response is tested.
       const awaited = new Set(othersOf(uid))
       onMessage(client, ({ from }) => {
         if (awaited.delete(from) && awaited.size === 0) client.watchPresence(othersOf(uid))
@@ -48,8 +48,8 @@ export class Contacts {
   }
 
   /**
-   * Each must see that the others are online, then that they hide it, and then that they are online
-   * again. A gateway that has stopped polling could show a single change by chance.
+   * Checks that each user sees the others online, then hidden, and then online again. A gateway
+   * that has stopped polling could show a single change by chance.
    */
   async judge(): Promise<void> {
     for (const { client } of this.#contacts) client.reconnect()

@@ -14,7 +14,7 @@ const heartbeatBytes = 50
 const spareHeartbeats = 4
 const messages = 10
 const wantedBytes = 2_000
-/** Allows for headers, but not a second copy of a message of the requested size. */
+/** The overhead allowed per message: enough for headers, but not for a second copy of the body. */
 const overheadBytes = 1_000
 
 /** Checks how much data a phone receives while it is idle, and for messages. */

@@ -14,12 +14,12 @@ import {
 } from './check-users.ts'
 import { messages } from './sending.ts'
 
-/** Allows for the duration of a check, plus clock skew between the drill and the nodes. */
+/** The maximum age of a recent connection. It covers a check's duration plus clock skew. */
 const recentMs = 120_000
 /** Maximum users per lookup. */
 const lookupMax = 500
 
-/** Presence must have exactly these devices of the user, each as its class and id. */
+/** Checks that presence lists exactly these devices for the user, each given as class and id. */
 export async function countDevices(
   users: CheckUsers,
   backend: LogicClient,
@@ -46,8 +46,8 @@ function textOf({ class: deviceClass, deviceId, sinceMs }: Route): string {
 }
 
 /**
- * Each of these users must be shown with all connected devices.
- * @param devices user → number of connected devices.
+ * Checks that presence lists all of these users' connected devices.
+ * @param devices the number of connected devices, by user.
  */
 export async function findEveryone(
   users: CheckUsers,
@@ -70,8 +70,8 @@ export async function findEveryone(
 }
 
 /**
- * A new browser of the user with two devices, after all messages are read. It must have the state
- * of the conversation, and receive only what is written from now on.
+ * Opens a new browser for the two-device user, after all messages are read. The browser must have
+ * the conversation's state, and must receive only new messages.
  */
 export async function openBrowser(users: CheckUsers, pair: Pair): Promise<void> {
   const { phone, friend } = pair
@@ -104,7 +104,7 @@ export async function openBrowser(users: CheckUsers, pair: Pair): Promise<void> 
   await browser.client.close()
 }
 
-/** Both users have received and read everything. */
+/** Checks that the conversation shows everything as received and read by both users. */
 function judgeState(users: CheckUsers, shown: Conversation | undefined): void {
   const { unread, readTo, peerReadTo, peerDeliveredTo, latest } = shown ?? {}
   const msgids = [readTo, peerReadTo, peerDeliveredTo, latest?.msgid]
@@ -142,7 +142,7 @@ export async function changeNetwork(
   await users.soon('a phone at another gateway loses its earlier connection', () => {
     return client.status.state === 'closed'
   })
-  // If the end of the earlier connection is processed late, only the second message is late.
+  // Send two messages: if the old connection's close is handled late, only the second is delayed.
   for (const body of ['1', '2']) await backend.append({ uid: `${uid}'s friend`, to: uid, body })
   await users.soon('a phone gets messages after a change of its gateway', () => received === 2)
 }
@@ -191,7 +191,7 @@ export async function followRedirects(
 /**
  * The user connects with new phones until the first one is replaced.
  * @param limit the maximum number of connected phones.
- * @returns the new ones.
+ * @returns the new phones.
  */
 export async function replacePhone(
   users: CheckUsers,

@@ -9,9 +9,9 @@ import { MemoryStore } from '@ringset/sdk/client/store/store.ts'
 import { isConnected } from '../driver.ts'
 import { type CheckUsers, promptMs, refused } from './check-users.ts'
 
-/** Enough that the users of a set do not all choose the same gateway by chance. */
+/** Enough users per set that they will not all choose the same gateway by chance. */
 const sameSetCount = 32
-/** Enough that they probably belong to several sets. */
+/** Enough users that they probably span several sets. */
 const ownTokenCount = 8
 
 /** What the configuration and the routing table say about the choice of gateways. */
@@ -22,10 +22,7 @@ export interface ExpectedGateways {
   readonly areEqual: boolean
 }
 
-/**
- * Users sign in. One renews the sign-in, and connects with the new token to the gateways in the
- * response.
- */
+/** Signs users in. One user then renews the token, and connects to the returned gateways. */
 export async function signIn(
   users: CheckUsers,
   entry: string,
@@ -75,7 +72,7 @@ export async function signIn(
   }
 }
 
-/** The users of one set must not all be sent to the same one of several equal gateways. */
+/** Checks that a set's users are spread over its equivalent gateways. */
 async function spreadUsers(
   users: CheckUsers,
   api: EntryApi,
@@ -109,7 +106,7 @@ async function signOut(users: CheckUsers, entry: string, user: string): Promise<
 
 const proofOf = (user: string) => ({ user, password: undefined, credential: undefined })
 
-/** The chat page must load, and its policy must permit connections to the gateways. */
+/** Checks that the chat page loads, and that its policy permits connections to the gateways. */
 export async function openPage(users: CheckUsers, entry: string, user: string): Promise<void> {
   const response = await fetch(entry)
   // The page is not part of every build.

@@ -3,7 +3,7 @@ import { ConnectionLog, type Outage } from '../connection-log.ts'
 import { connectPatiently, isConnected } from '../driver.ts'
 import type { CheckUsers } from './check-users.ts'
 
-/** The gateway or the client has ended a connection because it received nothing. */
+/** A connection that the gateway or the client closed because it was silent. */
 export interface IdleCut {
   readonly gateway: string
   readonly atMs: number
@@ -26,7 +26,7 @@ export class IdleUsers {
 
   /**
    * @param prefix the prefix for user names.
-   * @param gateways address → gateway.
+   * @param gateways maps each address to its gateway id.
    */
   constructor(users: CheckUsers, prefix: string, gateways: ReadonlyMap<string, string>) {
     this.#users = users
@@ -49,7 +49,7 @@ export class IdleUsers {
     })
   }
 
-  /** Call when the cluster has recovered. */
+  /** Checks that the idle users are connected. Call it once the cluster has recovered. */
   async judge(): Promise<void> {
     await this.#users.soon('idle users are connected', () =>
       this.#clients.every(client => isConnected({ client }))

@@ -3,7 +3,7 @@ import type { AppendOptions } from '@ringset/sdk/backend/append.ts'
 import { allAnswered } from '@ringset/sdk/backend/calls/batches.ts'
 import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 
-/** Enough that some are in slots that move, if the scenario moves a tenth of all slots. */
+/** Enough users that some are in moving slots if the scenario moves a tenth of all slots. */
 const count = 40
 const keyStart = 'an order in the shop at the railway station, number '
 
@@ -21,7 +21,7 @@ export class KeptData {
     this.#uids = Array.from({ length: count }, (_, i) => `${prefix}banned-${i + 1}`)
   }
 
-  /** Rejects if a cluster request fails. */
+  /** Stores the bans and keyed messages. Rejects if a cluster request fails. */
   async store(backend: LogicClient): Promise<void> {
     const stored = this.#uids.map(async (uid, i) => {
       const to = this.#uids[(i + 1) % count]!

@@ -3,7 +3,7 @@ import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import type { BasicClient } from '@ringset/sdk/client/api.ts'
 import { type CheckUsers, numberOf } from './check-users.ts'
 
-/** Enough that some are in slots that move, if the scenario moves a tenth of all slots. */
+/** Enough users that some are in moving slots if the scenario moves a tenth of all slots. */
 const count = 40
 const received = 3
 const readTo = 1
@@ -24,7 +24,7 @@ interface Reader {
 export class KeptStates {
   readonly #users: CheckUsers
   readonly #readers: readonly Reader[]
-  /** Those with the expected read state before the faults. */
+  /** The readers who reached the expected read state before the faults. */
   readonly #ready = new Set<Reader>()
 
   constructor(users: CheckUsers, prefix: string, setOf: (uid: string) => string) {
@@ -32,13 +32,13 @@ export class KeptStates {
     const uids = Array.from({ length: count }, (_, i) => `${prefix}reader-${i + 1}`)
     this.#readers = uids.flatMap(uid => {
       const near = uids.filter(other => setOf(other) === setOf(uid))
-      // Two readers would be friends of each other, and write into the same session.
+      // Require three readers, since two would be each other's friend and share a session.
       if (near.length < 3) return []
       return [{ uid, friend: near[(near.indexOf(uid) + 1) % near.length]! }]
     })
   }
 
-  /** Rejects if a cluster request fails. */
+  /** Sets up the users' states. Rejects if a cluster request fails. */
   async store(backend: LogicClient): Promise<void> {
     await this.#each(this.#readers, async (client, reader) => {
       const { uid, friend } = reader
@@ -55,7 +55,7 @@ export class KeptStates {
     })
   }
 
-  /** Rejects if a cluster request fails. */
+  /** Checks that the states survived. Rejects if a cluster request fails. */
   async judge(): Promise<void> {
     let unread = 0
     let shown = 0

@@ -7,7 +7,7 @@ type Limits = Pick<
 
 /** The default of `limits.bodyBytes`. */
 const largestBytes = 65_536
-/** Enough for a returning user, who reads 16 such messages and then rereads half of them. */
+/** The large reads needed per second. A returning user reads 16 and then rereads half of them. */
 const readsPerSecond = 32
 
 /**

@@ -10,7 +10,7 @@ import { type CheckUser, type CheckUsers, onMessage, type Pair, sessionOf } from
 const signalEveryMs = 100
 const typingMs = 4_000
 
-/** Each device must show that the other user is typing, even after some seconds. */
+/** Checks that each device shows that the other user is typing, even after some seconds. */
 export async function showTyping(users: CheckUsers, pair: Pair): Promise<void> {
   const { phone, laptop, friend } = pair
   const session = sessionOf(pair)
@@ -42,7 +42,7 @@ export async function showTyping(users: CheckUsers, pair: Pair): Promise<void> {
   users.wrong.push(...wrong)
 }
 
-/** Both users must see the other one online, regardless of device class. */
+/** Checks that both users see each other online, regardless of device class. */
 export async function seeOnline(users: CheckUsers, a: CheckUser, b: CheckUser): Promise<void> {
   const online = new Set<string>()
   for (const [{ client }, other] of [
@@ -62,8 +62,8 @@ export async function seeOnline(users: CheckUsers, a: CheckUser, b: CheckUser): 
 }
 
 /**
- * The presence of a user with two devices must be visible from the first message of this user on.
- * Presence, receipts and signals of a user who has never written must not be visible.
+ * Checks that a two-device user's presence becomes visible with their first message. Presence,
+ * receipts and signals of a user who has never written must not be visible.
  */
 export async function watchOthers(
   users: CheckUsers,
@@ -116,8 +116,8 @@ export async function watchOthers(
 }
 
 /**
- * A device follows the presence of a contact after another device of its gateway has left, and
- * after its own connection was lost.
+ * Checks that a device still follows the presence of a contact after another device of its gateway
+ * has left, and after its own connection was lost.
  * @param addresses the gateway addresses of the user's set.
  */
 export async function keepWatching(

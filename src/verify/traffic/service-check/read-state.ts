@@ -8,7 +8,7 @@ import {
 } from './check-users.ts'
 import { fromFriend, messages } from './sending.ts'
 
-/** See `messages` for the sender of each message. */
+/** Checks receipts and read cursors. See `messages` for who sent each message. */
 export async function markRead(users: CheckUsers, pair: Pair): Promise<void> {
   const { phone, laptop, friend } = pair
   const session = sessionOf(pair)
@@ -54,7 +54,7 @@ export async function markRead(users: CheckUsers, pair: Pair): Promise<void> {
   }
 }
 
-/** A device that does not know the read state marks an earlier message. */
+/** Marks an earlier message as read, from a device that does not know the read state. */
 async function markEarlier(
   users: CheckUsers,
   uid: string,
@@ -75,9 +75,9 @@ async function markEarlier(
 }
 
 /**
- * Each step covers fewer messages than remain. Otherwise the cluster would count the remaining ones
- * instead of adding up the steps.
- * @param onOther number of unread messages that the other device of the user shows.
+ * Marks messages as read in several steps. Each step covers fewer messages than remain. Otherwise
+ * the cluster would count the remaining ones instead of adding up the steps.
+ * @param onOther returns the unread count shown on the user's other device.
  */
 async function readInSteps(users: CheckUsers, pair: Pair, onOther: () => number): Promise<void> {
   const { client } = pair.phone

@@ -14,12 +14,12 @@ import {
 import { messages, otherNames } from './sending.ts'
 
 /**
- * Several times the number of requests that a gateway handles for one user at a time, because some
- * are lost with their connection, or answered before it ends.
+ * The number of reconnects. It is several times the number of requests that a gateway handles for
+ * one user at a time, because some are lost with their connection, or answered before it ends.
  */
 const reopenCount = 16
 
-/** Both users and a back end read the conversation, each in another way. */
+/** Both users and a back end read the conversation, each in a different way. */
 export async function readHistory(
   users: CheckUsers,
   pair: Pair,
@@ -62,7 +62,9 @@ function judgePage(users: CheckUsers, { first, latest, stale, messages: shown }:
   if (stale) users.late.push('a history read came from a copy, although all sets respond')
 }
 
-/** Stops after more than `most` conversations, so that an endless list is detected. */
+/**
+ * Lists all conversations, but stops after more than `most` so that an endless list is detected.
+ */
 export async function listAll(
   client: BasicClient,
   most: number,

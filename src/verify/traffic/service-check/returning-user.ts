@@ -5,12 +5,12 @@ import { MemoryStore } from '@ringset/sdk/client/store/store.ts'
 import { type CheckUsers, isWritten, numberOf, onMessage } from './check-users.ts'
 import { listAll } from './reading.ts'
 
-/** More than one page of the conversation list or of a user's index. */
+/** Enough conversations to exceed one page of the conversation list or of a user's index. */
 const otherCount = 70
 /** Messages from one friend: more than one history page. */
 export const longConversationMessages = 300
 const pageMessages = 100
-/** Enough to exceed one page, both in the long conversation and in the list. */
+/** Enough large messages to exceed one page, both in the long conversation and in the list. */
 const largeCount = 8
 
 /**
@@ -25,7 +25,7 @@ export class ReturningUser {
   readonly #textBytes: number
 
   /**
-   * @param prefix the prefix for the names.
+   * @param prefix the prefix for user names.
    * @param largeBytes the size of the user's large messages.
    */
   constructor(users: CheckUsers, prefix: string, largeBytes: number) {
@@ -36,7 +36,7 @@ export class ReturningUser {
     this.#others = Array.from({ length: otherCount }, (_, i) => `${prefix}other-${i + 1}`)
   }
 
-  /** Rejects if a cluster request fails. */
+  /** Writes the user's conversations. Rejects if a cluster request fails. */
   async store(backend: LogicClient): Promise<void> {
     const uid = this.#uid
     const friend = this.#friend
@@ -54,12 +54,12 @@ export class ReturningUser {
     await Promise.all(others)
   }
 
-  /** The first texts are large. */
+  /** Returns the text of message `i`. The first `largeCount` texts are large. */
   #text(i: number): string {
     return `${i + 1}`.padEnd(i < largeCount ? this.#textBytes : 0)
   }
 
-  /** The user connects with the first device. Rejects if a cluster request fails. */
+  /** Connects and checks the user's first device. Rejects if a cluster request fails. */
   async judge(): Promise<void> {
     const users = this.#users
     const friend = users.lasting(this.#friend)
@@ -92,7 +92,7 @@ export class ReturningUser {
     this.#judgeList(await listAll(client, 2 * otherCount))
     await client.close()
     const { msgid } = await friend.send({ to: this.#uid }, 'until later')
-    // With several pages, the receipt for a later one would mask a missing one.
+    // With several pages, the receipt for a later page would mask a missing receipt.
     const again = users.lasting(this.#uid, { store })
     const missed: number[] = []
     onMessage(again, message => missed.push(message.msgid))

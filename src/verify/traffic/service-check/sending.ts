@@ -19,11 +19,11 @@ import {
  */
 export const messages = 12
 export const fromFriend = 7
-/** Other users who have written to the user with two devices, or got a message. */
+/** The other users who exchange a message with the two-device user. */
 export const otherNames = ['cid', 'dan', 'eve', 'fay']
-/** More than a client sends before the first acknowledgement. */
+/** More notes than a client sends before it needs the first acknowledgement. */
 const noteCount = 40
-/** Enough to exceed the page size for a device. */
+/** Enough large messages to exceed the page size for a device. */
 const largeCount = 5
 /** Allowed clock skew between the drill and the nodes. */
 const clockErrorMs = 10_000
@@ -91,7 +91,7 @@ export async function beginOthers(
   await Promise.all([repeatKey(users, pair, backend, first!), ...written])
 }
 
-/** Two devices and a back end send a message with the same key. */
+/** Sends a message with the same idempotency key from two devices and a back end. */
 async function repeatKey(
   users: CheckUsers,
   { phone, laptop }: Pair,
@@ -127,7 +127,7 @@ async function repeatKey(
   ])
 }
 
-/** The receipt for a message must arrive even if its receiver answers at once. */
+/** Checks that a message's receipt arrives even if its receiver answers at once. */
 export async function answerAtOnce(users: CheckUsers, uid: string): Promise<void> {
   const customer = users.lasting(uid)
   const bot = users.lasting(`${uid}'s bot`, { class: 'bot' })
@@ -156,18 +156,18 @@ export async function answerAtOnce(users: CheckUsers, uid: string): Promise<void
   }
 }
 
-/** A user gets large messages, first when connecting, and then one from a browser. */
+/** Checks that a user receives large messages, first on connecting and then live from a browser. */
 export async function sendLarge(
   users: CheckUsers,
   backend: LogicClient,
   to: string,
   bodyBytes: number
 ): Promise<void> {
-  // The gateway throttles the sender afterwards. A short token could expire in that time.
+  // Use a long-lived token, which cannot expire while the gateway throttles the sender.
   const client = users.lastingBrowser(`${to}'s friend`)
   const text = 'ä'.repeat(Math.floor(bodyBytes / 2))
   const what = `messages of ${bodyBytes} bytes`
-  // The gateway would throttle a user who sends them all.
+  // Send through the back end, because the gateway would throttle a user who sent them all.
   const write = () => backend.append({ uid: client.uid, to, body: text })
   await Promise.all(Array.from({ length: largeCount }, write))
   const receiver = users.lasting(to)

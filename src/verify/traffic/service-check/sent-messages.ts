@@ -1,7 +1,7 @@
 import type { BasicClient, Message, Sent } from '@ringset/sdk/client/api.ts'
 
 const fields = ['from', 'deviceId', 'clientMsgId', 'type', 'text', 'atMs'] as const
-/** Characters of a value in a description. */
+/** The maximum number of characters of a value to quote in a description. */
 const textMax = 80
 
 type Content = Partial<Pick<Message, (typeof fields)[number]>>
@@ -20,7 +20,7 @@ export class SentMessages {
     })
   }
 
-  /** @param content the known parts of the content. */
+  /** @param content the message fields that are known. */
   add(sent: Sent, content: Content): void {
     const key = keyOf(sent)
     // A duplicate may repeat the key of another device, whose acknowledgement is late.

@@ -47,7 +47,7 @@ import { VanishedUsers } from './vanished-users.ts'
 
 export interface ServiceCheckOptions {
   readonly config: ClusterConfig
-  /** Users of the load → the number of their connected devices. */
+  /** Returns the number of connected devices for each of the workload's users. */
   readonly connected: () => ReadonlyMap<string, number>
   readonly secret: Buffer
   readonly credential: string
@@ -64,13 +64,13 @@ export interface ServiceCheckOptions {
   readonly signal: AbortSignal
 }
 
-/** By this time the second token has expired, and the third is in use. */
+/** The check's duration. By then, the second token has expired and the third is in use. */
 const checkMs = 1.5 * tokenMs + 500
 const namesMax = 50
 /** After this number of problems, including earlier ones, the check skips its remaining steps. */
 const problemsMax = 5
 const prepareMs = 60_000
-/** Several times the duration of a step in which everything times out. */
+/** The step timeout, which is several times as long as a step in which everything times out. */
 const stepMs = 40_000
 
 /**
@@ -144,7 +144,7 @@ export class ServiceCheck {
     return this.#vanished.uids
   }
 
-  /** Call before the faults. */
+  /** Sets up the users and data that must survive the faults. Call it before they begin. */
   async prepare(): Promise<void> {
     if (this.#cutShort()) return
     this.#idle.connect()
@@ -161,7 +161,7 @@ export class ServiceCheck {
 
   /**
    * Call when the cluster has recovered from all faults, and `setOf` knows the last move.
-   * @param config the current one: faults may have added sets.
+   * @param config the current configuration, since faults may have added sets.
    * @param electedMs time of the last election in any set, on the `performance.now` clock.
    */
   async run(config: ClusterConfig, electedMs: number): Promise<void> {
@@ -176,7 +176,7 @@ export class ServiceCheck {
     await Promise.all([this.#users.close(), this.#backend?.close()])
   }
 
-  /** Errors are recorded as check results. */
+  /** Runs `work` with a back end, and records any error as a check result. */
   async #withBackend(
     deadlineMs: number,
     work: (backend: LogicClient) => Promise<void>
@@ -278,9 +278,9 @@ export class ServiceCheck {
     const config = this.#config
     const users = this.#users
     const named = (name: string): string => `${prefix}check-${name}`
-    /** A user, and the gateways of the user's set. */
+    /** Returns a uid, and the gateways of that user's set. */
     const placed = (name: string) => [named(name), this.#gatewaysOf(named(name))] as const
-    // Conversations have long names, too: a slash takes three bytes there.
+    // Pad with slashes, which take three bytes each in a session id, to make that long too.
     const longName = named('ned').padEnd(hardLimits.uidBytes, '/')
     const foreign = (web: boolean): string[] => {
       const own = gatewayAddresses(config, web, setOf(named('ray')))
@@ -317,7 +317,7 @@ export class ServiceCheck {
     return this.isCut
   }
 
-  /** The other steps continue if one fails or hangs. */
+  /** Runs one step, so that the other steps continue even if it fails or hangs. */
   async #try(name: string, step: Promise<void>): Promise<void> {
     try {
       const hasEnded = await within(
@@ -360,7 +360,7 @@ export class ServiceCheck {
     return [...gatewayAddresses(this.#config, false, this.#options.setOf(uid)).keys()]
   }
 
-  /** The name of a user of each set; at least three names. */
+  /** Returns user names that cover every set, and at least three of them. */
   #ofAllSets(name: string): string[] {
     const names = Array.from({ length: namesMax }, (_, i) => `${name}-${i + 1}`)
     const sets = names.map(this.#options.setOf)
@@ -368,7 +368,7 @@ export class ServiceCheck {
     return [...new Set([...chosen, ...names])].slice(0, Math.max(3, chosen.length))
   }
 
-  /** The name of a user in another set than `uid`, if the cluster has several. */
+  /** Returns a user name in a different set from `uid`, if the cluster has several sets. */
   #inOtherSet(uid: string, name: string): string {
     const { setOf } = this.#options
     const names = Array.from({ length: namesMax }, (_, i) => `${name}-${i + 1}`)

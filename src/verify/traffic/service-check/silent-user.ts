@@ -13,7 +13,7 @@ export class SilentUser {
   readonly #patienceMs: number
   #silentMs = Number.POSITIVE_INFINITY
 
-  /** @param heartbeatMinMs shortest interval that the cluster accepts. */
+  /** @param heartbeatMinMs the shortest heartbeat interval that the cluster accepts. */
   constructor(users: CheckUsers, uid: string, heartbeatMinMs: number) {
     // Gateways wait for two heartbeats.
     this.#patienceMs = 2 * Math.max(firstHeartbeatMs, heartbeatMinMs) + marginMs
@@ -36,7 +36,7 @@ export class SilentUser {
     return performance.now() - this.#silentMs > this.#patienceMs
   }
 
-  /** Rejects if a cluster request fails. */
+  /** Checks that the user is shown as offline. Rejects if a cluster request fails. */
   async judge(backend: LogicClient): Promise<void> {
     await this.#users.soon('a user whose device has lost its power is offline', async () => {
       const [user] = allAnswered(await backend.lookup([this.#uid]))

@@ -3,7 +3,7 @@ import { allAnswered } from '@ringset/sdk/backend/calls/batches.ts'
 import type { LogicClient } from '@ringset/sdk/backend/logic-client.ts'
 import type { CheckUsers } from './check-users.ts'
 
-/** Enough that some are connected to whichever gateway fails. */
+/** Enough users that some are connected to whichever gateway fails. */
 const count = 16
 /** The maximum time that the check waits for a lease to expire. */
 const waitMaxMs = 30_000
@@ -17,8 +17,8 @@ export class VanishedUsers {
   readonly #leaseMs: number
 
   /**
-   * @param prefix the prefix for the names.
-   * @param leaseMs time after which the cluster ignores a failed gateway.
+   * @param prefix the prefix for user names.
+   * @param leaseMs the time after which the cluster ignores a failed gateway.
    */
   constructor(users: CheckUsers, prefix: string, leaseMs: number) {
     this.#users = users

@@ -10,7 +10,7 @@ export interface TestedClaim extends Claim {
 
 const notTested = 'not tested'
 
-/** An undecided check for each claim without data, so that the drill cannot pass. */
+/** Returns an undecided check for each claim without data, so that the drill cannot pass. */
 export function missingChecks(facts: RunFacts, ran: readonly ReportCheck[]): ReportCheck[] {
   const detail = `${notTested}: the drill recorded no data for it`
   return plannedClaims(facts)
@@ -18,7 +18,7 @@ export function missingChecks(facts: RunFacts, ran: readonly ReportCheck[]): Rep
     .filter(({ name }) => ran.every(check => check.name !== name))
 }
 
-/** The checks of the history that had no data, and on which no claim of this drill depends. */
+/** Names the history checks that had no data and that none of this drill's claims depend on. */
 export function idleChecks({ judgement }: RunFacts, ran: readonly ReportCheck[]): string[] {
   const idle = judgement.checks.filter(({ name }) => ran.every(check => check.name !== name))
   return idle.length === 0 ? [] : [`${idle.map(({ name }) => name).join(', ')} (no data)`]
@@ -55,7 +55,7 @@ export function testedClaims(
   return claims.map(claim => ({ ...claim, result: resultOf(claim) }))
 }
 
-/** A cluster that the drill has not planned may have no home sites. */
+/** Returns the scenario's claims, omitting those about sites if the cluster has no home sites. */
 function plannedClaims({ scenario, homes }: RunFacts): Claim[] {
   return claimsOf(homes?.size ? scenario : { ...scenario, roundTripMs: undefined })
 }

@@ -27,7 +27,7 @@ import { examplesMax, type ReportCheck, type RunFacts } from '../report-checks.t
 const fixedMs = { link: 1_500, backoff: 5_000, firstHeartbeat: 30_000, heartbeatAnswer: 10_000 }
 /** Between sites, a failover, a reconnect and the request need up to this many round trips. */
 const roundTrips = 20
-/** This many late requests are compared with the other requests of their time. */
+/** The maximum number of late requests that are compared with concurrent requests. */
 const comparedMax = 500
 
 /** Where the roles of a configuration run. */
@@ -117,7 +117,7 @@ function causeOf(overdue: readonly Overdue[], facts: RunFacts): ReportCheck['mac
   return causes.size === 1 ? [...causes][0] : undefined
 }
 
-/** Neither an administrative operation nor clock skew justifies a delay. */
+/** Maps a fault to its effect on liveness. Operations and clock skew justify no delay. */
 function effectOf({ action, nodes, sets, peers = [] }: FaultRecord): Faults {
   if (isOperation(action)) return {}
   const ways = nodes.flatMap(a => peers.filter(b => b !== a).map(b => [a, b] as const))

@@ -34,7 +34,7 @@ describe('the logs of nodes', () => {
 })
 
 describe('the memory of nodes', () => {
-  /** Grows steadily during the drill. */
+  /** Simulates a process whose memory grows steadily during the drill. */
   const sights = (node: string, grownMib: number) => {
     const memory = Array.from({ length: 12 }, (_, second) => {
       return { atMs: 1_000 + second * 1_000, rssBytes: (100 + (grownMib * second) / 11) * mib }

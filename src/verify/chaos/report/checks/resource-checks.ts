@@ -4,8 +4,8 @@ import { type MemoryGrowth, memoryGrowth } from '../../observe/memory-growth.ts'
 import { examplesMax, type ReportCheck, type RunFacts } from '../report-checks.ts'
 
 /**
- * Nodes log faults, elections and moved slots, but no messages. Healthy ones stay below a fifth of
- * these limits.
+ * The log growth limits. Nodes log faults, elections and slot moves, but not messages. Healthy
+ * nodes stay below a fifth of these limits.
  */
 const logBytesPerMinute = 64 * 1_024
 const logBytesPerSlot = 4 * 1_024
@@ -27,7 +27,7 @@ export function resourceChecks(facts: RunFacts): ReportCheck[] {
     ...(logs === undefined ? [] : [logged(facts, logs)]),
     ...(wanted || memory.ok !== 'unknown' ? [memory] : [])
   ]
-  // On a busy machine, elections fill the logs and queues fill the memory.
+  // Count these as timing checks: on a busy machine, elections fill logs and queues fill memory.
   return checks.map(check => ({ ...check, timeLimit: true }))
 }
 

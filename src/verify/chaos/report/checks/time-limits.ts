@@ -14,7 +14,7 @@ import { examplesMax, type ReportCheck, type RunFacts, withoutMoveLogs } from '.
 import { type Delay, withCause } from './delay-cause.ts'
 
 const noiseMs = 50
-/** Users of a failed gateway must have moved after this time. */
+/** The time within which a failed gateway's users must have moved to another gateway. */
 const moveMaxMs = 3_000
 
 /** Checks that fail only because something took too long. */
@@ -52,8 +52,8 @@ export function timeLimits(facts: RunFacts, found: readonly Recovery[]): ReportC
 }
 
 /**
- * A p99 also varies without a fault: with the network and the other users of a running cluster, and
- * at a lowered rate, where it is the wait of one or two messages.
+ * Returns the slack for p99 comparisons. A p99 varies even without faults: with the network and the
+ * other users of a running cluster, and at a lowered rate, where one or two messages determine it.
  */
 function slackOf({ isAttached, rate, scenario }: RunFacts): number {
   const isLowered = rate !== undefined && rate < scenario.workload.messagesPerSecond
@@ -120,7 +120,7 @@ function untilAcknowledged({ endMs }: RunFacts, messages: readonly MessageSample
   }))
 }
 
-/** At a low rate, the wait for the next message is longer than the recovery, and does not count. */
+/** Returns the wait for the next message, which is excluded as it dominates at a low rate. */
 function idleMs({ rate, scenario, samples, faults }: RunFacts, fault: number, set: string): number {
   if (rate === undefined || rate >= firstRate(scenario, scenario.sets)) return 0
   const fromMs = Math.max(faults[fault]!.atMs, faults[fault]!.inForceMs)
@@ -129,8 +129,9 @@ function idleMs({ rate, scenario, samples, faults }: RunFacts, fault: number, se
 }
 
 /**
- * Users do not return to a repaired machine. So after some faults of a deployment, nearly all are
- * on one machine, and a fault there leaves a set without senders until they have moved.
+ * Returns how long a set had no senders. Users do not return to a repaired machine. So after some
+ * faults of a deployment, nearly all are on one machine, and a fault there leaves a set without
+ * senders until they have moved.
  */
 function withoutSendersMs({ isAttached, usersBack, scenario }: RunFacts, fault: number): number {
   const { count, p50Ms } = percentiles(
@@ -274,7 +275,7 @@ function restText({ during, after }: AroundFaults): string {
 }
 
 function converged({ epochChanges, sights }: RunFacts, mostMs: number): ReportCheck {
-  // The first table existed before the drill.
+  // Skip the first table, which existed before the drill.
   const spreads = tableSpreads(epochChanges.slice(1), sights, mostMs)
   const times = spreads.flatMap(({ ms }) => (ms === null ? [] : [ms]))
   const late = spreads.filter(({ ms }) => ms === null || ms > mostMs)

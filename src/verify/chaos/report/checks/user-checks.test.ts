@@ -78,7 +78,7 @@ describe('fairness', () => {
 })
 
 describe('the order of sending', () => {
-  /** All messages of `a` are acknowledged together; of `count` pairs, the msgids are swapped. */
+  /** All of `a`'s messages are acknowledged together, and `count` pairs have swapped msgids. */
   const swapped = (count: number): MessageSample[] => {
     const samples = traffic(6_000, 6_200, 12_000).map(message => ({ ...message, ackedMs: 12_000 }))
     for (let i = 0; i < 2 * count; i += 2) {

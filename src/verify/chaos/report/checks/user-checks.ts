@@ -7,30 +7,36 @@ import { electionTimeouts } from '../stalls.ts'
 
 /** How long users waited for acknowledgements without a fault. */
 export interface UsualWaits {
-  /** Users with enough messages for a median. */
+  /** The number of users with enough messages for a median. */
   readonly users: number
-  /** Median of their medians. */
+  /** The median of the per-user medians. */
   readonly usualMs: number
   /** 99th percentile of all waits. */
   readonly p99Ms: number
-  /** Users who waited much longer than the others → their median. */
+  /** The median wait of each user who waited much longer than the others. */
   readonly slowMs: ReadonlyMap<string, number>
 }
 
-/** With fewer messages, the median is unreliable. */
+/** The minimum number of messages for a reliable median. */
 const messagesLeast = 5
-/** A slow machine delays all users, so a user is only compared with the others. */
+/**
+ * A user is slow if they wait this many times as long as the others. The threshold is relative
+ * because a slow machine delays everyone.
+ */
 const slowTimes = 5
-/** Shorter waits are not noticed, or are due to a garbage collection. */
+/** The minimum wait that counts as slow. Shorter waits go unnoticed, or come from GC pauses. */
 const slowLeastMs = 500
 /** Messages that are due this long before a fault may still be unacknowledged when it happens. */
 const beforeFaultMs = 1_000
-/** A client notices after 12 s that its gateway does not respond, and then reconnects. */
+/**
+ * How long a fault's effects last. A client needs 12 s to notice a silent gateway, then reconnects.
+ */
 const afterFaultMs = 15_000
 
 /**
- * Omits a check without data, as in a drill whose faults began too early.
- * @param ackMs see `expect` of a scenario.
+ * Returns the per-user checks. Checks without data are omitted, for example if faults began too
+ * early.
+ * @param ackMs the scenario's `expect.ackMs` limit.
  */
 export function userChecks(usual: UsualWaits, sending: SendingOrder, ackMs: number): ReportCheck[] {
   return [
@@ -97,8 +103,8 @@ function fairness({ users, usualMs, slowMs }: UsualWaits): ReportCheck {
 }
 
 /**
- * The time that users waited for a history page. A copy in their own set must respond when the home
- * set of a conversation does not.
+ * Checks how long users waited for a history page. A copy in their own set must respond when the
+ * home set of a conversation does not.
  */
 export function readChecks({
   reads = [],
@@ -126,7 +132,7 @@ export function readChecks({
 
 /** How often a user's messages in one session were stored out of sending order. */
 export interface SendingOrder {
-  /** Messages that were sent while the one before was not acknowledged. */
+  /** The number of messages sent while the previous message was still unacknowledged. */
   readonly pending: number
   /** How many of those were stored ahead of the previous message. */
   readonly reversed: number

@@ -8,12 +8,9 @@ export type Verdict = 'pass' | 'fail' | 'inconclusive'
  * is not reported as a loss.
  */
 export interface Verdicts {
-  /** The worse verdict of `safety` and `time`. `interrupted`: no check had failed until then. */
+  /** The worse of `safety` and `time`, or `interrupted` if the drill stopped before any failure. */
   readonly verdict: Verdict | 'interrupted'
-  /**
-   * The safety verdict. `fail`: a wrong result was observed. The speed of the machine cannot cause
-   * that.
-   */
+  /** The safety verdict. `fail` means a wrong result, which a slow machine cannot cause. */
   readonly safety: Verdict
   /** The timing verdict. It is also `inconclusive` if limits were missed on a saturated machine. */
   readonly time: Verdict

@@ -40,13 +40,13 @@ export function timeline(report: ChaosReport): Markup {
     1,
     ...seconds.map(({ sent, acked, delivered }) => Math.max(sent, acked, delivered))
   )
-  // The lower count of an incomplete second would look like an outage.
+  // Drop the final partial second, whose lower count would look like an outage.
   const whole = seconds.filter(({ second }) => second + 1 <= durationSeconds)
   const rate = plot('messages per second', rates, whole, x, value => value / most, [
     [0, '0'],
     [most, grouped(most)]
   ])
-  // Logarithmic from 1 ms to 100 s: an outage takes 1,000 times as long as usual.
+  // Use a log scale from 1 ms to 100 s, since latency rises a thousandfold in an outage.
   const latency = plot(
     'latency, by due time',
     latencies,
@@ -94,7 +94,7 @@ ${bands}<g transform="translate(0 ${topPx})">${rate}</g>
 ${lanes}${marks}${axis}</svg>`
 }
 
-/** @param share the height of a value, from 0 to 1. */
+/** @param share maps a value to its relative height, from 0 to 1. */
 function plot(
   title: string,
   lines: readonly Line[],

@@ -34,7 +34,10 @@ export function table(columns: readonly string[], rows: readonly (readonly Conte
   return html`<table><thead><tr>${head}</tr></thead><tbody>${body}</tbody></table>`
 }
 
-/** A time in a suitable unit. A no-break space keeps the number and its unit on one line. */
+/**
+ * Formats a duration in a suitable unit. A no-break space keeps the number and its unit on one
+ * line.
+ */
 export function duration(ms: number): string {
   if (ms >= 10_000) return `${(ms / 1_000).toFixed(0)}\u00a0s`
   if (ms >= 1_000) return `${(ms / 1_000).toFixed(1)}\u00a0s`

@@ -7,7 +7,7 @@ import { reportPage } from './report-page.ts'
 
 const pageOf = (change: Partial<RunFacts> = {}): string => reportPage(buildReport(facts(change)))
 
-/** The report with markup in each text and key, except the texts that the program defines. */
+/** Injects markup into every string and key of a report, except those that the program defines. */
 function hostile(report: ChaosReport): ChaosReport {
   const evil = (text: string): string => `${text}"><img src=x onerror=alert(1)>&'`
   const changed = (value: unknown): unknown => {

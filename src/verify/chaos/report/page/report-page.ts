@@ -13,7 +13,7 @@ import { sequenceDiagram } from './sequence-diagram.ts'
 
 const known = (ms: number | null): string => (ms === null ? 'never' : duration(ms))
 
-/** A single HTML file that loads nothing: the verdict first, then the details. */
+/** Renders a self-contained HTML report, with the verdict first and then the details. */
 export function reportPage(report: ChaosReport): string {
   const { scenario, about, claims, verdict, program } = report
   return html`<!doctype html>

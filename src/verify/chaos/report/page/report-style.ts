@@ -1,6 +1,6 @@
 import { html } from './report-html.ts'
 
-/** Supports dark mode and narrow screens. */
+/** The report's style sheet, which supports dark mode and narrow screens. */
 export const pageStyle = html`
 :root { color-scheme: light dark; --soft: light-dark(#5a6270, #a2abb9); --line: light-dark(#d8dce3, #363c47) }
 body { font: 15px/1.5 system-ui, sans-serif; max-width: 1072px; margin: 2rem auto; padding: 0 1rem; overflow-wrap: anywhere }

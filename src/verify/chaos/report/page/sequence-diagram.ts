@@ -9,7 +9,9 @@ const rowHeight = 26
 /** The average width of a character, to keep texts inside the diagram. */
 const characterWidth = 6.4
 
-/** A lane for each client and role, and a row for each step. Faults and logs span all lanes. */
+/**
+ * Draws a lane for each client and role, and a row for each step. Faults and logs span all lanes.
+ */
 export function sequenceDiagram({ summary, steps }: Journey): Markup {
   const own = steps.filter(({ kind }) => kind !== 'fault' && kind !== 'log')
   const lanes = [
