@@ -63,16 +63,16 @@ const phone = z.strictObject({
     tradeOff: 'All users share it.'
   }),
   passwordFile: file({
-    about: 'File on each node with the password of that account, if it has one.',
+    about: 'File on each node with the password of the SIP trunk account, if it has one.',
     tradeOff: keepPrivate
   }),
   allowedPrefixes: listOf(numberPrefix, 256, {
     about: 'A prefix of the phone numbers that may be called, such as `"+49"`.',
-    tradeOff: '`"+"` allows all, including expensive ones.'
+    tradeOff: '`"+"` allows all numbers, including premium-rate numbers.'
   }),
   deniedPrefixes: listOf(numberPrefix, 256, {
     about: 'An exception to `allowedPrefixes`, such as `"+49900"` for premium numbers.',
-    tradeOff: 'A denied prefix takes precedence over every allowed one.'
+    tradeOff: 'A denied prefix takes precedence over every allowed prefix.'
   }),
   users: listOf(uid, 1_000, {
     about: 'The uid of a user who may make phone calls, and on whose behalf back ends may dial.',

@@ -20,7 +20,8 @@ export const sms = z.strictObject({
     tradeOff: "Only the node's system user should be able to read it."
   }),
   format: word(['kannel', 'json'], 'kannel', {
-    about: '`kannel`: its `sendsms` interface. `json`: a POST with `to`, `from` and `text`.',
+    about:
+      '`kannel`: the `sendsms` interface of Kannel. `json`: a POST with `to`, `from` and `text`.',
     tradeOff: 'Providers with a different interface need Kannel or an adapter.'
   }),
   from: line(20, {
@@ -30,11 +31,11 @@ export const sms = z.strictObject({
   allowedPrefixes: listOf(numberPrefix, 256, {
     about:
       'A prefix of the phone numbers that may receive messages, such as `"+49"`. At least one is required.',
-    tradeOff: '`"+"` allows all, including expensive ones.'
+    tradeOff: '`"+"` allows all numbers, including premium-rate numbers.'
   }),
   deniedPrefixes: listOf(numberPrefix, 256, {
     about: 'An exception to `allowedPrefixes`, such as `"+49900"` for premium numbers.',
-    tradeOff: 'A denied prefix takes precedence over every allowed one.'
+    tradeOff: 'A denied prefix takes precedence over every allowed prefix.'
   }),
   partsPerDay: count({
     range: { initial: 100, min: 0, max: 1_000_000 },

@@ -60,7 +60,7 @@ const webhook = z.strictObject({
   }),
   timeoutMs: milliseconds({
     range: { initial: 5_000, min: 100, max: 30_000 },
-    about: 'Timeout for requests to the service.',
+    about: 'Timeout for requests to the sign-in service.',
     tradeOff: 'A longer timeout tolerates a slow service, but users wait longer for an error.'
   })
 })
@@ -91,11 +91,11 @@ const country = z.strictObject({
     }
   ),
   zone: text('default', 64, {
-    about: 'Clients in these countries prefer gateways in this zone.',
+    about: 'Clients in the listed countries prefer gateways in this zone.',
     tradeOff: 'Other clients prefer the zone of their set.'
   }),
   relays: relayIds(
-    'Id of a [relay](../operate/relays.md) for the clients in these countries, in order of ' +
+    'Id of a [relay](../operate/relays.md) for clients in the listed countries, in order of ' +
       'preference.',
     'Clients try the first two relays, and then connect directly.'
   )

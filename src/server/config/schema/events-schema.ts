@@ -112,7 +112,7 @@ const journal = z.strictObject({
   }),
   paused: listOf(z.string().max(63), 16, {
     about: 'A paused sink. `ringset app events pause` and `resume` set it.',
-    tradeOff: 'Its events wait in the journal for `backlogMs`.',
+    tradeOff: 'Events for a paused sink wait in the journal for `backlogMs`.',
     isSettable: true
   })
 })

@@ -52,7 +52,7 @@ export const files = z.strictObject({
   folder: file({
     about:
       'Directory for uploaded files, which all entry points must share. Default: `files` in the data directory, if all entry points are on one machine.',
-    tradeOff: 'It is not replicated.'
+    tradeOff: 'The directory is not replicated.'
   }),
   s3: s3.prefault({}),
   maxBytes: bytes({
@@ -77,9 +77,10 @@ export const files = z.strictObject({
   }),
   downloadBytesPerMinute: bytes({
     range: { initial: 512 * mib, min: kib, max: 1024 * gib },
-    about: 'Average number of bytes per minute that these requests may download.',
+    about:
+      'Average number of bytes per minute that may be downloaded through the signed URLs of one user.',
     tradeOff:
-      'Downloads in progress are completed. New ones are rejected until the average falls ' +
+      'Downloads in progress are completed. New downloads are rejected until the average falls ' +
       'below the limit.',
     isSettable: true
   }),

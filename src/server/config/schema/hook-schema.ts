@@ -29,7 +29,7 @@ export const hook = z.strictObject({
   }),
   exemptBots: listOf(z.string().max(64).endsWith(':bot'), 1_000, {
     about: 'The uid of a bot or a webhook whose messages bypass the hook.',
-    tradeOff: 'Only these bots can display a streamed message before it is complete.',
+    tradeOff: 'Only exempt bots can display a streamed message before it is complete.',
     isSettable: true
   }),
   timeoutMs: milliseconds({

@@ -21,7 +21,7 @@ export const relay = z.strictObject({
   tcpPort: optionalPort({
     about: 'Port for TCP connections from non-browser clients.',
     tradeOff:
-      'Without it, these clients use `wsPort`, which takes one more round trip to the relay.'
+      'Without it, non-browser clients use `wsPort`, which takes one more round trip to the relay.'
   }),
   wsPort: optionalPort({
     about: 'Port for client connections over WebSocket.',
@@ -42,10 +42,10 @@ export const relay = z.strictObject({
   }),
   linkPort: optionalPort({
     about: 'Port for links from other relays that list this one in `via`.',
-    tradeOff: 'This relay can read and change the traffic of their clients.'
+    tradeOff: 'This relay can read and change the client traffic of those relays.'
   }),
   via: relayIds(
-    'Id of a relay through which this one reaches the gateways. The first one that works is used.',
+    'Id of a relay through which this relay reaches the gateways. The first working relay is used.',
     'Without it, the relay connects directly to all gateways.'
   ),
   monitorPort: optionalPort({

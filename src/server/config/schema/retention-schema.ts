@@ -15,7 +15,7 @@ const policy = {
   maxCount: count({
     range: { initial: 0, min: 0, max: 1_000_000_000 },
     about:
-      'The routers keep this many of the newest messages of each conversation, and up to a quarter more. 0 keeps all.',
+      'The routers keep this many of the newest messages of each conversation, and up to a quarter more. 0 keeps all messages.',
     tradeOff: 'A lower value uses less disk space, but keeps little history in busy conversations.'
   })
 }
@@ -48,7 +48,7 @@ export const retention = z.strictObject({
   quotas: z.array(quota).max(256).default([]),
   archiveRemoved: yesOrNo(false, {
     about:
-      'Confirms that the archive sink was removed on purpose. Until then nothing expires under these policies, and reads of archived messages fail.',
+      'Confirms that the archive sink was removed on purpose. Until then nothing expires under the retention policies, and reads of archived messages fail.',
     tradeOff:
       'Users lose the archived messages, and the policies delete messages instead of moving them.'
   }),
@@ -56,7 +56,7 @@ export const retention = z.strictObject({
     about:
       'Whether members of direct conversations and group admins can enable disappearing messages. Back ends always can.',
     tradeOff:
-      'Such messages are deleted from the archive too. Turn this setting off if you must keep ' +
+      'Disappearing messages are deleted from the archive too. Turn this setting off if you must keep ' +
       'records.'
   }),
   graceMs: milliseconds({

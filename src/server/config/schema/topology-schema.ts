@@ -23,7 +23,7 @@ import { relay } from './relay-schema.ts'
 export const tls = z.strictObject({
   certificate: absolutePath({
     about:
-      'PEM file on each node with the certificate for the client ports, followed by any intermediate certificates. With it, gateways accept `tls://` and `wss://`, and entry points `https://`, instead of the unencrypted forms.',
+      'PEM file on each node with the certificate for the client ports, followed by any intermediate certificates. With it, gateways accept `tls://` and `wss://`, and entry points accept `https://`, instead of the unencrypted forms.',
     tradeOff: 'A changed file is reloaded within two seconds. Existing connections stay open.'
   }),
   key: absolutePath({
@@ -37,7 +37,7 @@ export const tls = z.strictObject({
   }),
   allowPlaintext: yesOrNo(false, {
     about:
-      'Allows unencrypted client ports at addresses other than loopback. Without it, they need a certificate.',
+      'Allows unencrypted client ports at addresses other than loopback. Without it, such ports need a certificate.',
     tradeOff:
       'Anyone on the network path can read messages and tokens. Use it if a proxy in the same private network encrypts the connections.'
   })
@@ -57,7 +57,7 @@ const tenant = z.strictObject({
   }),
   slots: z.int().min(1).max(1_024).meta({
     description:
-      'Number of slots that only these users use. At least one slot must remain for all other users.',
+      'Number of slots dedicated to the tenant. At least one slot must remain for all other users.',
     unit: 'count',
     tradeOff:
       'More slots spread an unpinned tenant over more sets, but leave fewer slots for all other users.'
@@ -87,7 +87,7 @@ export const cluster = z.strictObject({
     about:
       'Number of slots that the uids are divided into. A power of two, fixed at the first start.',
     tradeOff:
-      'More slots balance better and move in smaller steps. Fewer slots make the routing table smaller.'
+      'More slots balance the load better, and make each move smaller. Fewer slots make the routing table smaller.'
   }),
   tenants: z.array(tenant).max(64).default([]),
   isolateTenants: yesOrNo(false, {
@@ -98,7 +98,7 @@ export const cluster = z.strictObject({
   }),
   carry: word(['stamp', 'always'], 'stamp', {
     about:
-      'Whether each packet carries only the stamp of the routing table (`stamp`) or the whole table (`always`). With `stamp`, a process sends the table only to peers that have an older one.',
+      'Whether each packet carries only the stamp of the routing table (`stamp`) or the whole table (`always`). With `stamp`, a process sends the table only to peers that have an older table.',
     tradeOff:
       '`always` adds the size of the table to every packet. It is meant for experiments and small clusters.'
   }),
@@ -128,7 +128,7 @@ export const cluster = z.strictObject({
 export const set = z.strictObject({
   id: id({
     about: 'Name of the set, unique in the cluster.',
-    tradeOff: 'A renamed set is a new set. The users of the old one are not moved.'
+    tradeOff: 'A renamed set is a new set. The users of the old set are not moved.'
   }),
   zone: text('default', 64, {
     about:
@@ -155,7 +155,7 @@ const routerRole = z
       about:
         "Number of this replica in its set's router group, 1 to 255. Do not reuse it for a replica with a new disk.",
       tradeOff:
-        'Three replicas tolerate the loss of one, five the loss of two. Each replica stores and receives a full copy.'
+        'Three replicas tolerate one failure, and five replicas tolerate two. Each replica stores and receives a full copy.'
     }),
     join: yesOrNo(false, {
       about:
@@ -219,7 +219,8 @@ const transferRole = z
     pool: text('default', 64, {
       about:
         "Name of the gateway's pool, for `entry.rules`. Users who match no rule prefer the `default` pool.",
-      tradeOff: "A preference only: when the pool's gateways are down, a client uses the others."
+      tradeOff:
+        "A preference only: when the pool's gateways are down, a client uses other gateways."
     }),
     weight: count({
       range: { initial: 1, min: 1, max: 100 },
@@ -335,7 +336,7 @@ export const node = z.strictObject({
   }),
   zone: text('default', 64, {
     about: 'Failure domain of the machine that the node runs on.',
-    tradeOff: 'With several zones, place the replicas of a group in different ones.'
+    tradeOff: 'With several zones, place the replicas of a group in different zones.'
   }),
   version: label(32, {
     about:

@@ -11,7 +11,7 @@ export const raft = z.strictObject({
     range: { initial: 250, min: 20, max: 60_000 },
     about:
       'Minimum election timeout. Each follower waits a random time between this and twice this value.',
-    tradeOff: 'A lower value fails over faster, but replaces a slow leader more often.'
+    tradeOff: 'A lower value speeds up failover, but replaces a slow leader more often.'
   }),
   balanceAfterMs: milliseconds({
     range: { initial: 10_000, min: 0, max: 3_600_000 },
@@ -98,14 +98,15 @@ export const limits = z.strictObject({
     about:
       'Number of direct conversations that a user may start per hour. Back ends have no limit. 0 disables the limit.',
     tradeOff:
-      'A lower value slows down spam, but also a bot that writes to many users as a client.',
+      'A lower value slows down spam, but also throttles a bot that writes to many users as a client.',
     isSettable: true
   }),
   newGroupsPerHour: count({
     range: { initial: 20, min: 0, max: 100_000 },
     about:
       'Number of groups that a user may create per hour. Back ends have no limit. 0 disables the limit.',
-    tradeOff: 'A lower value slows down spam, but also a user who sets up many groups at once.',
+    tradeOff:
+      'A lower value slows down spam, but also throttles a user who sets up many groups at once.',
     isSettable: true
   }),
   joinsPerHour: count({
