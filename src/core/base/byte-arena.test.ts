@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { ByteArena } from './byte-arena.ts'
 
-/** Memory that the buffers keep alive. */
+/** Returns the number of bytes that the buffers keep alive. */
 function heldBytes(buffers: readonly Buffer[]): number {
   const memories = new Set(buffers.map(({ buffer }) => buffer))
   return [...memories].reduce((sum, { byteLength }) => sum + byteLength, 0)

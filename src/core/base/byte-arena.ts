@@ -8,7 +8,8 @@ const slabBytes = 64 * 1024
 /**
  * Copies small, long-lived buffers into separate slabs. Node slices small buffers from a shared
  * pool, and each of them keeps its whole pool in memory: a thousand of them can cost eight
- * kilobytes each. Here consecutive buffers share a slab, which is freed with the last of them.
+ * kilobytes each. Here consecutive buffers share a slab, which is freed when none of its buffers is
+ * referenced.
  */
 export class ByteArena {
   #slab = Buffer.alloc(0)

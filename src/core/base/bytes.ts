@@ -164,7 +164,7 @@ export class ByteWriter {
 
   /** Writes the byte length as a varint, followed by the UTF-8 bytes. */
   string(text: string): void {
-    // For short texts a loop is faster than a call into native code.
+    // Encode short strings in a loop, which is faster than calling native code.
     if (text.length <= shortText) {
       if (this.#length + text.length >= this.#target.length) this.#grow(text.length + 1)
       const target = this.#target
@@ -236,7 +236,7 @@ export class ByteReader {
     return this.#end - this.#position
   }
 
-  /** Skips bytes, and returns the offset of the first. */
+  /** Skips `length` bytes, and returns the offset at which they start. */
   skip(length: number): number {
     const at = this.#position
     if (length > this.#end - at) throw pastEnd()

@@ -1,6 +1,6 @@
 /** Formats a number with thousands separators: 12,345. */
 export function grouped(value: number): string {
-  // The first call of `toLocaleString` loads locale data, which delays a command by 20 ms.
+  // Avoid `toLocaleString`: its first call loads locale data, which delays a command by 20 ms.
   return `${Math.round(value)}`.replace(/\B(?=(\d{3})+$)/g, ',')
 }
 

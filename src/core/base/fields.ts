@@ -253,7 +253,7 @@ export function struct<const S extends Record<string, Field<never> | Field<unkno
     minBytes += field.minBytes
     openEnded = isAdded
   }
-  // Most fields are numbers, which need no indirect call.
+  // Special-case numeric fields, the most common kind, to avoid an indirect call.
   const derived: Codec<StructOf<S>> = {
     write: (w, value) => {
       const source = value as Record<string, unknown>

@@ -28,7 +28,10 @@ export function isWebSocket(address: string): boolean {
   return hasScheme(address, 'ws') || hasScheme(address, 'wss')
 }
 
-/** Filters out WebSocket addresses, unless there are no others. TCP costs a gateway less. */
+/**
+ * Filters out WebSocket addresses, unless there are no others. TCP is cheaper for a gateway to
+ * serve.
+ */
 export function preferringTcp(addresses: readonly string[]): readonly string[] {
   return addresses.every(isWebSocket)
     ? addresses

@@ -1,11 +1,12 @@
 /**
- * The part of a client address that counts for limits: an IPv6 client has a /64 network, and can
- * use any address in it. The result is short for any text: a proxy may forward what a client
- * claims.
+ * Returns the part of a client address by which limits are keyed. For IPv6 this is the /64 network,
+ * because a client can use any address in it. The result is short for any input, because a proxy
+ * may forward an arbitrary value from the client.
  */
 export function networkOf(address: string): string {
   const plain = address.replace(/^::ffff:(?=\d+\.)/i, '').replace(/%.*$/, '')
-  // Copy it: a substring keeps the whole string, such as a large header, in memory.
+  // Build a new string, because a substring keeps the whole string, such as a large header, in
+  // memory.
   if (/^[\d.]{7,15}$/.test(plain)) return plain.split('.').map(Number).join('.')
   if (!/^[\da-f:.]{2,45}$/i.test(plain)) return 'unknown'
   const [head = '', tail] = plain.split('::')

@@ -41,8 +41,8 @@ function digitsOf(number: string): string {
 
 /**
  * Whether a JSON number keeps its value as a double. A fraction may also have more digits than its
- * double needs, as C's `%.17g` produces. A long integer would come back with an exponent, which
- * other languages read as a fraction.
+ * double needs, as C's `%.17g` produces. A long integer may not, because it would be serialized
+ * with an exponent, and other languages would parse it as a float.
  */
 function isExact(literal: string): boolean {
   const value = Number(literal)

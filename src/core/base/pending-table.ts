@@ -17,7 +17,7 @@ export class PendingTable<T extends PendingEntry> {
   readonly #firstMs: number
   /** A ring buffer of the entries still on their first timeout. They expire in sequence order. */
   readonly #young = new Array<T | undefined>(ringSize).fill(undefined)
-  /** The ring has only sequences from `#oldest` to `#newest`. */
+  /** The ring buffer holds only sequence numbers from `#oldest` to `#newest`. */
   #oldest = 0
   #newest = 0
   readonly #old = new Map<number, T>()
@@ -70,7 +70,8 @@ export class PendingTable<T extends PendingEntry> {
   /** Wakes the entry after the common timeout. */
   wakeFirst(entry: T, nowMs: number): void {
     const atMs = nowMs + this.#firstMs
-    // Reusing the first timeout would break the order that `advance` relies on.
+    // Use the ring buffer only for an entry's first timeout, because `advance` relies on its
+    // wake-up times being in order.
     const first = entry.wakeAtMs === Number.POSITIVE_INFINITY
     if (first && this.#young[entry.sequence % ringSize] === entry) entry.wakeAtMs = atMs
     else this.wake(entry, atMs)

@@ -80,7 +80,7 @@ function nodeBytes({ Buffer: native, isUtf8 }: BufferModule): PlatformBytes {
 }
 
 const encoder = new TextEncoder()
-// By default, a decoder removes a byte order mark at the start.
+// Set `ignoreBOM`, because by default a decoder strips a leading byte order mark.
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true })
 const strictDecoder = new TextDecoder('utf-8', { fatal: true })
 

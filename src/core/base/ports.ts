@@ -1,6 +1,6 @@
 /**
- * Services of the environment that code without I/O may use. The host provides real ones, the
- * simulator virtual ones.
+ * The interfaces through which I/O-free code uses its environment. The host provides real
+ * implementations, and the simulator provides virtual ones.
  */
 
 export interface Clock {
@@ -32,7 +32,7 @@ export interface Log {
   error(event: string, facts?: LogFacts): void
 }
 
-/** Adds the same facts to all lines. */
+/** Returns a logger that adds the `common` facts to every line. */
 export function logWith(log: Log, common: LogFacts): Log {
   return {
     debug: (event, facts) => log.debug(event, { ...common, ...facts }),

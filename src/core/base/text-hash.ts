@@ -1,7 +1,7 @@
 /**
  * FNV-1a (Fowler, Noll and Vo) with the finalizer of MurmurHash3 (Appleby), for choices that must
- * be independent of the slots. The CRC of the slots is not suitable: a salt changes the CRC of all
- * texts of one length by the same constant.
+ * be independent of the slots. The CRC that assigns slots is not suitable: a salt changes the CRC
+ * of all texts of one length by the same constant.
  */
 
 /** The initial hash state. */

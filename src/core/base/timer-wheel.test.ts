@@ -50,7 +50,7 @@ describe('TimerWheel', () => {
         for (const { op, id, inMs } of steps) {
           if (op === 'set') {
             wheel.schedule(entries[id]!, now + inMs)
-            // It must fire no earlier than its due time, and no later than the next tick.
+            // The timer must fire no earlier than its due time, and no later than the next tick.
             const tick = Math.max(Math.ceil((now + inMs) / 10), Math.floor(now / 10) + 1)
             naive.set(id, { atMs: now + inMs, latestMs: tick * 10 })
           } else if (op === 'cancel') {

@@ -88,8 +88,8 @@ export class Patience {
   }
 
   /**
-   * Only a new best value for one of the counts is progress, so a count that goes up and down
-   * cannot extend the wait forever.
+   * Records the current counts. Only a new best value is considered progress, so a count that goes
+   * up and down cannot extend the wait forever.
    */
   note(left: number, done = 0): void {
     if (left < this.#leastLeft || done > this.#mostDone) this.renew()

@@ -46,8 +46,8 @@ export class Baseline {
 /**
  * A limit that finds an unknown capacity by probing. As in TCP (RFC 5681), its size doubles in each
  * round until the first congestion (slow start). After that it grows slowly, and shrinks by a
- * factor on congestion. The owner defines a round and detects congestion. It must leave out the
- * latency of external systems, which a smaller window would not reduce.
+ * factor on congestion. The owner defines a round and detects congestion. The owner must exclude
+ * the latency of external systems, which a smaller window would not reduce.
  */
 export class AdaptiveWindow {
   readonly #rule: WindowRule
@@ -65,7 +65,7 @@ export class AdaptiveWindow {
     return this.#size
   }
 
-  /** Forgets what the window has learned about the capacity. */
+  /** Discards the capacity estimate, and returns to slow start. */
   restart(): void {
     this.#size = this.#rule.first
     this.#isSlowStart = true

@@ -14,8 +14,8 @@
  *
  * Invariants:
  * - Work is refused only before it starts (`take`, `enter`, `admit`). `charge` never fails.
- * - Queued work starts only while the bucket and the turn have room. It starts in order of rank,
- *   except that a waiter which is not ready may be overtaken.
+ * - Queued work starts only while both the rate limit and the per-turn limit allow it. It starts in
+ *   order of rank, except that a waiter which is not ready may be overtaken.
  */
 
 import type { RingsetError } from '#base/errors.ts'
@@ -118,7 +118,8 @@ export class Budget {
     const allowed = amount || Infinity
     this.#amount = amount
     this.#rate.perSecond = (allowed * 1_000) / periodMs
-    // A bucket that cannot hold one token would refuse forever.
+    // Keep the capacity at 1 or more. A bucket that cannot hold one token would refuse every
+    // request.
     this.#rate.capacity = Math.max(1, (allowed * burstMs) / periodMs)
     this.#bucket.add(amount === 0 ? Infinity : 0)
   }
@@ -134,7 +135,7 @@ export class Budget {
     this.#turnEndMs = nowMs + (Number.isFinite(this.#rate.perSecond) ? (pacing.turnMs ?? 0) : 0)
   }
 
-  /** Whether the rate and the current turn allow more work. */
+  /** Whether both the rate limit and the per-turn limit allow more work. */
   get hasRoom(): boolean {
     return this.#bucket.tokens > 0 && this.#turnCost < (this.#owner.pacing.turnCost ?? Infinity)
   }
@@ -206,7 +207,10 @@ export class Budget {
     if (retryAfterMs > 0) throw this.#owner.refusal(retryAfterMs)
   }
 
-  /** Takes a token and a seat, which `leave` frees. Throws RATE_LIMITED. */
+  /**
+   * Takes a token and a seat (a concurrency permit). Call `leave` to release the seat. Throws
+   * RATE_LIMITED.
+   */
   enter(): void {
     if (!this.hasSeat) throw this.refuse(seatRetryMs)
     this.take()
@@ -288,7 +292,9 @@ export class Budget {
     return this.#waiting.some(waiter => waiter.rank < rank && (waiter.isReady?.() ?? this.hasSeat))
   }
 
-  /** Queues work by its rank. `serve` starts it when the bucket and the turn have room. */
+  /**
+   * Queues work by its rank. `serve` starts it when the rate limit and the per-turn limit allow.
+   */
   enqueue(waiter: Waiter): void {
     const at = this.#waiting.findLastIndex(other => other.rank <= waiter.rank) + 1
     this.#waiting.splice(at, 0, waiter)

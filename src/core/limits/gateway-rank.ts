@@ -15,7 +15,7 @@ export const gatewayRanks = {
   down: 6
 } as const
 
-/** What is known about a gateway in addition to the table. */
+/** Information about a gateway that is not in the routing table. */
 export interface GatewayFacts {
   /** Whether the gateway gets clients only when the regular gateways have failed. */
   readonly isStandby: boolean

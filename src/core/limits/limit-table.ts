@@ -76,7 +76,8 @@ export const limitTable = {
   userRequests: perMinute('entry point requests per user', 'entry.requestsPerMinutePerUser'),
   recoveryRequests: perMinute('account recovery requests per device'),
   addressGuesses: perMinute('failed sign-ins per address', 'entry.failuresPerMinutePerAddress'),
-  // People sometimes type a password into the user name field.
+  // Keep the names out of reports, because people sometimes type a password into the user name
+  // field.
   nameGuesses: {
     ...perMinute('failed sign-ins per user name', 'entry.failuresPerMinutePerUser'),
     hidesCallers: true

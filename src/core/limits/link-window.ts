@@ -52,7 +52,7 @@ interface Episode {
 export class LinkWindow {
   readonly #window = new AdaptiveWindow(linkRule)
   /**
-   * The shortest round trip. It never expires, because a long transfer would then make its own
+   * The shortest round trip. It never expires, because a long transfer would otherwise make its own
    * queueing delay the baseline.
    */
   readonly #baseline = new Baseline(Infinity)

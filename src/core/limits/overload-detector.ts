@@ -1,8 +1,8 @@
 /*
  * Distinguishes an overloaded set from a busy one. A long queue alone proves nothing: callers who
- * wait for their responses form a *standing* queue, whose length is their number. Refusing them
- * only adds retries. Arrivals above the capacity form a *growing* queue, which only refusals can
- * stop.
+ * wait for their responses form a *standing* queue, whose length equals the number of callers.
+ * Refusing them only adds retries. Arrivals above the capacity form a *growing* queue, which only
+ * refusals can stop.
  *
  * So the detector watches the high-water mark of the queue. A standing queue sets it once, and a
  * growing queue raises it repeatedly, however slowly. Once messages are refused, the queue no
@@ -96,8 +96,8 @@ export class OverloadDetector {
     period.userMs += passedMs * this.#queue.users
     if (period.lengthMs < demandPeriodMs) return
     this.#period = emptyPeriod()
-    // Users who wait for their responses have one request in flight. If the admitted users have
-    // more, they are working off a backlog, which their clients' slow start partly hides.
+    // A user who waits for each response has one request in flight. If the admitted users have more
+    // than one, they are working off a backlog, which their clients' slow start partly hides.
     const requestsPerUser = period.userMs > 0 ? period.requestMs / period.userMs : 1
     const heldPerUser = requestsPerUser ** 2
     const demand = (period.requestMs + period.pausedMs * heldPerUser) / period.lengthMs

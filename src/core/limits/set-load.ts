@@ -34,7 +34,8 @@ const averageMs = 1_000
  */
 const silentTicksMax = 10
 /**
- * An overloaded set may stall this long. Mistaking that for an outage would admit the whole flood.
+ * The longest stall of an overloaded set that is not treated as an outage. Mistaking a stall for an
+ * outage would turn off load shedding.
  */
 const stallMaxMs = 2_000
 /** A refused connection waits this long, and twice as long if it is then refused again. */
@@ -212,7 +213,7 @@ export class SetLoad implements ObservedQueue {
    */
   #measureCapacity(passedMs: number): void {
     if (this.#measuredMs >= averageMs) {
-      // One stall must not replace the whole average.
+      // Cap the weight, so that a single stall cannot dominate the average.
       const weight = Math.min(passedMs / averageMs, 1 / 4)
       this.#capacity += weight * (this.#answers / passedMs - this.#capacity)
       return

@@ -1,6 +1,6 @@
 import { AdaptiveWindow, Baseline, type WindowRule } from './adaptive-window.ts'
 
-/** A set that stays slow still admits `min` sign-ins at a time. */
+/** The parameters of the window. Even a persistently slow set admits `min` concurrent sign-ins. */
 export const signInRule = {
   first: 16,
   min: 2,
@@ -13,7 +13,7 @@ export const signInRule = {
 const lateFactor = 1.5
 export const lateMarginMs = 15
 const baselinePeriodMs = 60_000
-/** After a late message, sign-ins proceed one at a time for at most this long. */
+/** After a message is acknowledged late, sign-ins proceed one at a time for at most this long. */
 const pauseMs = 250
 
 /**
@@ -27,7 +27,7 @@ const isLate = (tookMs: number, { latencyMs }: Baseline, margins = 1): boolean =
  * An adaptive limit on the sign-ins that a gateway has in progress. It keeps a reconnection storm
  * from delaying the messages of connected users, which share the same queues and CPUs.
  *
- * The window follows the latency, as in TCP Vegas (Brakmo and Peterson, 1995): it grows while
+ * The window adapts to the latency, as in TCP Vegas (Brakmo and Peterson, 1995): it grows while
  * sign-ins take their usual time, and shrinks when they take longer. The set then works at its
  * capacity, with short queues. A distant set or a slow disk has a high baseline latency, and gets a
  * large window.
@@ -36,7 +36,9 @@ export class SignInWindow {
   readonly #window = new AdaptiveWindow(signInRule)
   readonly #signIns = new Baseline(baselinePeriodMs)
   readonly #messages = new Baseline(baselinePeriodMs)
-  /** A round ends when a whole window of sign-ins is answered. */
+  /**
+   * Statistics for the current round, which ends when a full window of sign-ins has been answered.
+   */
   #round = { answers: 0, sumMs: 0 }
   #pausedUntilMs = 0
 

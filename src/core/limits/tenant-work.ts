@@ -16,7 +16,8 @@
  * - The rate is never below `limits.workBytesPerSecondPerTenant`.
  * - A tenant's budget only delays work, and never refuses it.
  *
- * `ClientPacer` holds back the connections of a gateway, and `CallWork` the steps of HTTP calls.
+ * `ClientPacer` throttles a gateway's connections, and `CallWork` throttles the steps of HTTP
+ * calls.
  */
 import { getOrInsert } from '#base/collections/lookup.ts'
 import { AdaptiveWindow, type WindowRule } from './adaptive-window.ts'
@@ -46,7 +47,7 @@ const turnCostBytes = 32 * 1024
 const activeMs = 5_000
 /** The interval between rate adjustments. */
 const roundMs = 100
-/** The interval of the timer whose lateness shows how long the event loop was blocked. */
+/** The interval of the probe timer. Its lateness measures how long the event loop was blocked. */
 const probeMs = 4
 /** The timer lateness that is ignored, because it occurs even on an idle event loop. */
 const timerSlackMs = 1.5

@@ -18,7 +18,10 @@ const leastWaitMs = 50
  */
 const hintsFollowed = 3
 
-/** The arbiters of the table, or the configured ones while there is no table. */
+/**
+ * Returns the arbiters listed in the routing table, or the configured arbiters if there is no table
+ * yet.
+ */
 export function arbitersOf(
   { table }: TableView,
   configured: readonly EndpointId[]
@@ -64,7 +67,8 @@ export class Announcer {
   }
 
   tick(): void {
-    // A newer table may list the set. Retrying now batches its announcements into few epochs.
+    // Retry as soon as a newer table arrives, because it may list the set. This also batches the
+    // set's announcements into a few epochs.
     const mayBeListed =
       this.#refusedEpoch !== undefined && this.#env.table().epoch > this.#refusedEpoch
     if (this.#env.nowMs() < this.#dueMs && !mayBeListed) return

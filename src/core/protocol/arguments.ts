@@ -38,7 +38,7 @@ export function fields<R extends Rules>(rules: R): Rule<Checked<R>> {
   }
 }
 
-/** `undefined` selects the default; `null` does not. */
+/** Makes a rule optional. `undefined` selects the default; `null` does not. */
 export function optional<T>(rule: Rule<T>): Rule<T | undefined>
 export function optional<T>(rule: Rule<T>, fallback: T): Rule<T>
 export function optional<T>(rule: Rule<T>, fallback?: T): Rule<T | undefined> {
@@ -49,7 +49,7 @@ export function optional<T>(rule: Rule<T>, fallback?: T): Rule<T | undefined> {
 export function text(limitBytes: number): Rule<string> {
   return (value, name) => {
     if (typeof value !== 'string' || value === '') throw invalid(name, 'a non-empty string', value)
-    // A lone surrogate has no UTF-8 form. Encoding would replace it silently.
+    // Reject lone surrogates, which have no UTF-8 form and would be replaced silently.
     if (!value.isWellFormed()) throw invalid(name, 'well-formed Unicode', value)
     if (platformBytes.encodedLength(value) > limitBytes) {
       throw invalid(name, `at most ${limitBytes} bytes of UTF-8`, value)

@@ -1,8 +1,8 @@
 /*
  * Spreads the routing table by piggybacking it on ordinary traffic. Each frame carries the *epoch*
  * (version) of its sender's table. A process that sees an older epoch attaches its table, or the
- * difference, to its next packet on that link. One that sees a newer epoch but gets no table asks
- * with TABLE_PULL. `TableKeeper` holds the tables; see docs/internals/routing-table.md.
+ * difference, to its next packet on that link. A process that sees a newer epoch but gets no table
+ * requests it with TABLE_PULL. `TableKeeper` holds the tables; see docs/internals/routing-table.md.
  *
  * Invariant: in the mode `stamp`, a link carries each epoch at most once unless the peer asks.
  */

@@ -23,7 +23,7 @@ export interface ClientLinks {
   charge(caller: string, workBytes: number): void
   /**
    * Sends ERROR if a code is given, flushes the queue within a timeout, and closes the connection.
-   * `onClientClosed` follows.
+   * The driver then calls `onClientClosed`.
    */
   close(connId: number, code?: ErrorCode, text?: string, retryAfterMs?: number): void
 }

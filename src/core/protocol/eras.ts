@@ -6,8 +6,8 @@ import { isSummary, messageKinds, plainHeader } from './packets/message-header.t
  * After the loss of a set, its slots are recovered from one replica (docs/internals/slot-moves.md).
  * As after restoring a backup, it is then unknown which later messages were acknowledged. So the
  * session continues in a new *era*: at a later multiple of this number, with a message that says
- * where the old era ended. Within an era msgids have no gap. No session can reach this number of
- * messages.
+ * where the old era ended. Within an era msgids have no gap. An era is large enough that no session
+ * can exhaust it.
  */
 export const eraMessages = 2 ** 32
 
@@ -86,7 +86,10 @@ export function isMissedRange(message: Message): boolean {
   return message.header?.kind === messageKinds.hidden && isBreak(message)
 }
 
-/** The number of content messages up to this one; undefined for a break, which has no ordinal. */
+/**
+ * The number of content messages up to and including `message`; undefined for a break, which has no
+ * ordinal.
+ */
 export function ordinalOf(message: Message): number | undefined {
   return isBreak(message) ? undefined : message.msgid - (message.header?.ordinalOffset ?? 0)
 }

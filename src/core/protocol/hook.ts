@@ -74,7 +74,10 @@ export interface Hook {
 const userShare = 0.25
 const retryAfterMs = 100
 
-/** Limits concurrent hook calls. Ignores the failure policy, or a flood could bypass the hook. */
+/**
+ * Limits concurrent hook calls. The failure policy does not apply to calls over the limit, because
+ * a flood of messages could otherwise bypass the hook.
+ */
 export class HookCalls {
   readonly #byUser = new Map<string, number>()
   #count = 0

@@ -43,7 +43,8 @@ function writeOrder(w: ByteWriter, value: Record<keyof typeof fields, number>): 
  * the sender has its result or gives up on it.
  *
  * - `stream`: a random id of one run of the sender.
- * - `position`: above 0, and above that of all earlier messages of the stream to the session.
+ * - `position`: a positive number that increases with each message that the stream sends to the
+ *   session.
  * - `after`: position of the nearest earlier open message; 0 if there is none.
  * - `window`: number of positions from the oldest open message to this one, both included. The
  *   router remembers that many message ids.

@@ -6,7 +6,10 @@ import type { Role, RoleEnv } from './role.ts'
 import { highestLevel } from './table/feature-level.ts'
 import { isDrainedService } from './table/zones.ts'
 
-/** How long a refused connection proves that a process is down. Later, it may have restarted. */
+/**
+ * How long a refused connection counts as evidence that a process is down. After that, the process
+ * may have restarted.
+ */
 const refusalCountsMs = 5_000
 /** The fraction of the caller's timeout spent on probing. The rest is left for the response. */
 const timeoutShare = 0.8
@@ -107,7 +110,7 @@ export class Observer implements Role {
     const probe = this.#probes.get(peer)
     if (up) {
       this.#refusedMs.delete(peer)
-      // Packets in transit on the old link are lost.
+      // Resend the probe, because packets in transit on the old link were lost.
       if (probe !== undefined) probe.sent = false
     } else if (refused) {
       this.#refusedMs.set(peer, this.#env.nowMs())
@@ -124,8 +127,8 @@ export class Observer implements Role {
   }
 
   /**
-   * Only the node itself reliably knows its zone, because other nodes may have older
-   * configurations.
+   * Reports this node's zone. Only the node itself knows it reliably, because other nodes may have
+   * older configurations.
    */
   #reportZone(): void {
     const view = this.#env.table()
@@ -163,7 +166,7 @@ export class Observer implements Role {
     return probe
   }
 
-  /** A probe that cannot be sent yet, because a link is being opened, is retried in each tick. */
+  /** Sends a probe. If the link is still being opened, the send is retried on each tick. */
   #send(peer: EndpointId, probe: Probe): void {
     const { bootId } = this.#env
     probe.sent = this.#env.send(peer, packet('PROBE', {}, { bootId, sequence: probe.sequence }))

@@ -30,7 +30,7 @@ export function sizeBytesOf(messages: readonly RoomMessage[]): number {
   return sizeBytes
 }
 
-/** The newest messages that are within both limits. */
+/** Returns the newest messages that fit within both the count limit and the size limit. */
 export function newestWithin(
   messages: readonly RoomMessage[],
   countMax: number,

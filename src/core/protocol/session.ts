@@ -16,7 +16,7 @@ export function checkUid(uid: string): void {
 
 export function isUid(uid: string): boolean {
   return (
-    // Applications in plain JavaScript may pass any type.
+    // Check the type, because plain JavaScript callers may pass any value.
     typeof uid === 'string' &&
     uid !== '' &&
     uid.length <= hardLimits.uidBytes &&
@@ -27,9 +27,9 @@ export function isUid(uid: string): boolean {
 }
 
 /**
- * A parsed session id. The slot of `routingKey`, a uid or group id, is the session's home. For two
- * users it is one of them, selected by a hash of the pair, so that a user with many sessions does
- * not concentrate them all in one set.
+ * A parsed session id. The slot of `routingKey`, a uid or group id, is the session's home. In a
+ * direct conversation, the routing key is one of the two uids, selected by a hash of the pair, so
+ * that a user with many sessions does not concentrate them all in one set.
  */
 export type SessionParts = { readonly routingKey: string } & (
   | { readonly type: 'p2p'; readonly members: readonly [string, string] }

@@ -103,8 +103,9 @@ export class TickPlan {
   }
 
   /**
-   * Pauses end at whole multiples of a tick. The clocks of all processes of one machine agree on
-   * these times, so that packets from several processes arrive in one turn.
+   * Returns the time until the next tick. Pauses end at whole multiples of the tick interval. All
+   * processes on a machine agree on these times, so packets from several processes arrive in one
+   * turn.
    */
   #waitMs(nowMs: number, roles: Iterable<Role>): number {
     if (this.#busyTicks > 0) return this.#tickMs
@@ -114,7 +115,8 @@ export class TickPlan {
       hasReplica ||= role.ticksToNext !== undefined
       ticks = Math.min(ticks, role.ticksToNext?.() ?? ticks)
     }
-    // Only Raft uses the ticks between full ones. A timer may fire a little early.
+    // Without a replica, sleep until the next full tick, because only Raft needs the ticks in
+    // between. Allow for a timer that fires slightly early.
     const periodMs = this.#wholeTickMs
     if (!hasReplica && periodMs > this.#tickMs) {
       return periodMs + this.#tickMs / 2 - ((nowMs + this.#tickMs / 2) % periodMs)

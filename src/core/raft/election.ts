@@ -28,10 +28,10 @@ type VoteAnswer = Extract<RaftMessage, { type: 'preVoteAnswer' | 'voteAnswer' }>
 
 const scanBytes = 1 << 20
 
-/** Starts an election, because of the election timer or an explicit call. */
+/** Starts an election. Called by the election timer, or explicitly. */
 export function campaign(state: RaftState): void {
   if (!mayCampaign(state)) {
-    // `elapsed` is not reset, because it measures how long the leader has been silent: a reset
+    // Do not reset `elapsed`, because it measures how long the leader has been silent: a reset
     // would make this replica protect a leader from which it has had no message (see
     // `hasActiveLeader`).
     state.timeoutTicks = state.elapsed + state.config.recampaignTicks
@@ -152,7 +152,7 @@ function askForVote(
 export function voteStored(state: RaftState, acknowledged: number): void {
   if (state.voteSequence === 0 || acknowledged < state.voteSequence) return
   state.voteSequence = 0
-  // The vote or vote request is only now being sent, so the timeout starts here.
+  // Restart the election timeout, because the vote or vote request is only now being sent.
   state.elapsed = 0
   if (state.role !== 'candidate') return
   state.votes.set(state.id, true)
@@ -290,7 +290,7 @@ function learnCommit(state: RaftState, { commit, commitTerm }: VoteRequest | Vot
 export function handlePreVoteAnswer(state: RaftState, answer: VoteAnswer): void {
   learnCommit(state, answer)
   if (state.role !== 'preCandidate') return
-  // A grant from an earlier round has an earlier term.
+  // Ignore a grant from an earlier round, which carries an earlier term.
   if (answer.granted && answer.term !== state.term + 1) return
   if (!state.votes.has(answer.from)) state.votes.set(answer.from, answer.granted)
   decide(state)

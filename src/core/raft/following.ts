@@ -4,8 +4,8 @@
  *
  * A follower's log may end in entries of a deposed leader. So each append names the index and term
  * of the entry before it. If the follower has that entry, both logs are equal up to it, and the
- * follower takes the new entries. Otherwise it rejects the append, with a hint where the logs may
- * match, and the leader retries from an earlier index.
+ * follower takes the new entries. Otherwise it rejects the append, with a hint about where the logs
+ * may match, and the leader retries from an earlier index.
  *
  * Invariants:
  * - An index is acknowledged only when the log is on disk up to it.
@@ -64,8 +64,8 @@ function recordAccepted(state: RaftState, to: ReplicaId, index: number): void {
 }
 
 /**
- * Queues the pending response. As an acknowledgement, it must wait for the disk. A duplicate of a
- * response that is still waiting does not cause another write.
+ * Queues the pending response. Because it is an acknowledgement, it is sent only after the disk
+ * write. A duplicate of a response that is still waiting does not cause another write.
  */
 export function flushAnswer(state: RaftState): void {
   if (state.answerTo === 0) return

@@ -3,7 +3,7 @@
  *
  * A leader that simply stops leaves its group unavailable until the followers notice. Instead, it
  * can refuse new proposals, bring a successor up to date, and send it `timeoutNow`. The successor
- * then campaigns at once (election.ts). A leader also does this on its own when its disk hangs.
+ * then campaigns at once (election.ts). A leader also hands over on its own when its disk hangs.
  *
  * The successor must win a normal vote, so safety does not depend on this file. A hand-over that
  * takes longer than `handOverTicks` is cancelled, and the leader accepts proposals again.

@@ -80,9 +80,9 @@ export class RaftLog {
   }
 
   /**
-   * The largest index ≤ `index` whose term is ≤ `term`: the last index at which a log that ends in
-   * (index, term) can match this one. Terms never decrease along a log, so this is a binary search.
-   * It stops at the compaction point.
+   * Returns the largest index ≤ `index` whose term is ≤ `term`: the last index at which a log that
+   * ends in (index, term) can match this one. Terms never decrease along a log, so this is a binary
+   * search. It stops at the compaction point.
    */
   lastIndexAtTerm(index: number, term: number): number {
     let low = Math.max(this.firstIndex() - 1, 0)
@@ -233,7 +233,7 @@ export class RaftLog {
     return Math.min(this.commit, this.stableIndex) > this.handed
   }
 
-  /** The next committed and locally durable entries, in order, each exactly once. */
+  /** Returns the next committed and locally durable entries, in order, each exactly once. */
   takeCommitted(maxBytes: number): readonly LogEntry[] {
     const to = Math.min(this.commit, this.stableIndex)
     if (to <= this.handed) return []

@@ -10,11 +10,11 @@ import { entryKinds, type Membership, type ReplicaId } from './types.ts'
 const noVoters: readonly ReplicaId[] = []
 
 /**
- * A membership takes effect when its entry is *applied* (as in etcd). This is safe for two reasons.
- * Only one change is in progress at a time, and a leader starts none before an entry of its own
- * term is committed (Ongaro's erratum to single-server changes). A replica that has the entry of
- * the next change knows that the previous one is committed: the append with the entry carries that
- * commit index, and both are stored in one write.
+ * Proposes a membership change. A membership takes effect when its entry is *applied* (as in etcd).
+ * This is safe for two reasons. Only one change is in progress at a time, and a leader starts none
+ * before an entry of its own term is committed (Ongaro's erratum to single-server changes). A
+ * replica that has the entry of the next change knows that the previous one is committed: the
+ * append with the entry carries that commit index, and both are stored in one write.
  */
 export function proposeMembership(state: RaftState, target: MembershipTarget): Refusal | undefined {
   if (state.role !== 'leader') return 'notLeader'

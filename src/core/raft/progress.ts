@@ -44,8 +44,8 @@ export class Inflight {
 
   /**
    * Records an append that ends at `lastIndex`. The caller must have checked `full`, because an
-   * additional append would overwrite the oldest one in the ring, and must add the appends in the
-   * order of their indexes.
+   * additional append would overwrite the oldest one in the ring, and must add appends in index
+   * order.
    */
   add(lastIndex: number, sizeBytes: number): void {
     assert(!this.full(), 'an append is sent only while the window has room')
@@ -78,8 +78,8 @@ export class Inflight {
 type ProgressState = 'probe' | 'replicate' | 'snapshot'
 
 /**
- * What the leader knows about the log of one member, and how it sends entries to it. The leader has
- * one for each voter and learner, including itself. `state` is one of three:
+ * What the leader knows about the log of one member, and how it sends entries to it. The leader
+ * keeps a `Progress` for each voter and learner, including itself. `state` is one of three:
  *
  * - `probe`: the leader does not know where the member's log stops matching its own. It sends one
  *   append, and waits. A rejection lowers `next`; an acceptance leads to `replicate`. Each term
@@ -87,7 +87,7 @@ type ProgressState = 'probe' | 'replicate' | 'snapshot'
  * - `replicate`: the logs match up to `match`. The leader sends new entries without waiting, within
  *   the window `inflight`. A rejection or a broken link leads back to `probe`.
  * - `snapshot`: the member needs entries that the leader has compacted. It gets a snapshot and no
- *   appends. The end of the transmission leads to `probe`.
+ *   appends. When the transfer ends, the state returns to `probe`.
  *
  * For example, with match = 7 and next = 12 in `replicate`, the entries up to 7 are on the member's
  * disk, 8 to 11 are in flight, and 12 is the next one to send.
@@ -122,16 +122,16 @@ export class Progress {
    */
   probeSent = false
   /**
-   * Whether the leader must send the member an append, even one without entries. The response to a
-   * heartbeat sets this if the member lacks entries that were sent. If those were lost, the member
-   * rejects the new append, and the leader sends them again.
+   * Whether the leader must send the member an append, even one without entries. The leader sets
+   * this on a heartbeat response if the member lacks entries that were sent. If those entries were
+   * lost, the member rejects the new append, and the leader sends them again.
    */
   verify = false
   /** Whether the member has been heard from in this term, within the check-quorum interval. */
   active = false
   /**
-   * The ticks since the last message from the member, or since the term began. Only a leader counts
-   * them.
+   * The number of ticks since the last message from the member, or since the term began. Only a
+   * leader counts them.
    */
   silentTicks = 0
   /**
@@ -243,8 +243,8 @@ export class Progress {
   }
 
   /**
-   * Records that the member has accepted an append that ends at `index`. Answers may arrive late or
-   * twice, so a lower index changes nothing.
+   * Records that the member has accepted an append that ends at `index`. Responses may arrive late
+   * or twice, so a lower index changes nothing.
    * @returns whether `match` has increased, so that the commit index may advance.
    */
   accepted(index: number): boolean {

@@ -23,15 +23,15 @@ import type { RaftMessage } from './types.ts'
  * everything that was committed when it restarted. It learns this index by a linearizable read
  * through the leader. The commit index of an append is not enough, because the append may have been
  * sent before the damage. If its term and vote are intact (they are stored separately from the
- * log), its responses to heartbeats are still valid and are counted. Those of an amnesiac replica
- * are not: see `readForPeer`.
+ * log), its responses to heartbeats are still valid and are counted. An amnesiac replica's
+ * responses are not: see `readForPeer`.
  */
 export function askForCommit(state: RaftState): void {
   const { quarantine } = state
   if (quarantine === undefined || quarantine.target > 0 || state.leader === 0) return
   if (quarantine.token !== 0 && quarantine.ticks < state.config.electionTicks) return
   // The token is random, so that a response to a request from before a restart is not accepted.
-  // Retries keep it, because on a slow link each response arrives after the next request.
+  // Retries reuse the token, because on a slow link each response arrives after the next request.
   quarantine.token ||= state.random.id48()
   quarantine.ticks = 0
   state.send({

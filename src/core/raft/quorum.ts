@@ -1,9 +1,9 @@
 import type { ReplicaId } from './types.ts'
 
 /**
- * The largest value that a majority of `members` has reached. For the values 9, 7 and 4 it is 7.
- * Without members it is `Infinity`, so that the empty half of a membership imposes no constraint.
- * The search is quadratic, which is cheaper than sorting for the few voters of a group.
+ * Returns the largest value that a majority of `members` has reached. For the values 9, 7 and 4 it
+ * is 7. Without members it is `Infinity`, so that the empty half of a membership imposes no
+ * constraint. The search is quadratic, which is cheaper than sorting for the few voters of a group.
  */
 export function majorityValue<T>(members: readonly T[], read: (member: T) => number): number {
   const needed = (members.length >> 1) + 1

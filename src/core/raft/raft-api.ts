@@ -19,8 +19,8 @@ export type Refusal =
   | 'unsafe'
 
 /**
- * The log as the core needs it. It includes entries that are written but not yet durable (see
- * `appended`).
+ * The core's read-only view of the log. It includes entries that are written but not yet durable
+ * (see `appended`).
  */
 export interface LogReader {
   firstIndex(): number
@@ -154,7 +154,7 @@ export interface RaftCore {
   /**
    * Advances the time by one tick.
    * @param heartbeatDue whether a leader sends heartbeats in this tick, for a host that sends them
-   * for all its groups together. Without it, they are sent every `heartbeatTicks`.
+   *   for all its groups together. If omitted, heartbeats are sent every `heartbeatTicks`.
    */
   tick(heartbeatDue?: boolean): void
   /** The number of ticks until the next action may be due, assuming that no message arrives. */
@@ -230,10 +230,11 @@ export interface RaftCore {
   /** Reports that a snapshot transfer ended. `ok` is true if `peer` installed it at `index`. */
   reportSnapshot(peer: ReplicaId, ok: boolean, index: number): void
   /**
-   * Whether the host should install this snapshot. It should not if everything in it is committed
-   * here. Nor should it if the log has the snapshot's last entry: the installation would remove
-   * acknowledged entries, so only the commit index advances. Call this directly before
-   * `finishInstall`. No message may be stepped between `finishInstall` and `restored`.
+   * Whether the host should install this snapshot. Returns false if everything in the snapshot is
+   * already committed locally. Also returns false if the log contains the snapshot's last entry:
+   * installing it would remove acknowledged entries, so only the commit index advances. Call this
+   * directly before `finishInstall`. No message may be stepped between `finishInstall` and
+   * `restored`.
    */
   needsSnapshot(meta: SnapshotMeta): boolean
   /** Reports that a snapshot is installed and durable. The log now starts after `meta.index`. */

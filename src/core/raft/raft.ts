@@ -380,7 +380,10 @@ export class Raft implements RaftCore {
     for (const { id, inflight } of this.#state.others) inflight.windowBytes = windowBytes(id)
   }
 
-  /** Stops leading, campaigning and following. The next tick or message may begin any of these. */
+  /**
+   * Stops leading, campaigning and following. The next tick or message may make the replica active
+   * again.
+   */
   withdraw(): void {
     const state = this.#state
     if (state.role !== 'follower' || state.leader !== 0) state.becomeFollower(state.term, 0)

@@ -40,7 +40,7 @@ export class Reads {
     return this.#round
   }
 
-  /** Number of reads that wait for a new round. */
+  /** The number of reads that are waiting for a new round. */
   get waiting(): number {
     return this.#arrived.length
   }
@@ -81,7 +81,7 @@ export class Reads {
   }
 
   /**
-   * Drops all reads, because this replica has lost its leadership. The number of the round is kept,
+   * Drops all reads, because this replica has lost its leadership. The round number is kept,
    * because it must never repeat.
    */
   drop(to: number[]): void {

@@ -8,8 +8,8 @@
  *
  * Invariants:
  * - While a new term or vote (the replica's *identity*) is not durable, all messages wait.
- * - A `Ready` with messages in `afterAppend` has a write, if need be an empty one. Writes complete
- *   in order, so these messages also wait for all earlier writes.
+ * - A `Ready` with messages in `afterAppend` always includes a write, which may be empty. Writes
+ *   complete in order, so these messages also wait for all earlier writes.
  */
 
 import { flushAnswer } from './following.ts'
@@ -162,8 +162,8 @@ export class ReadyBuilder {
     }
     if (write.truncateFrom > 0) append.truncateFrom = write.truncateFrom
     if (identityChanged) this.#identitySequence = append.ack.sequence
-    // The commit index is written with the entries: a replica that has a membership change must
-    // know that the previous one is committed.
+    // Write the commit index together with the entries, because a replica that has a membership
+    // change must know that the previous one is committed.
     if (identityChanged || this.#handedHardState.commit !== state.log.commit) {
       const hardState = { term: state.term, vote: state.vote, commit: state.log.commit }
       this.#handedHardState = hardState

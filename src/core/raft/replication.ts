@@ -3,7 +3,7 @@
  * following.ts.
  *
  * The leader must get its entries onto a majority of disks without waiting for slow followers. It
- * tracks each member in a `Progress`. Proposals and answers only update that state and set
+ * tracks each member in a `Progress`. Proposals and responses only update that state and set
  * `pumpDue`; `pump` then sends what is due when the host asks for the next `Ready`. The leader
  * writes its own disk in parallel, and counts it like that of a follower.
  *
@@ -352,7 +352,8 @@ export function reportSnapshot(
   const member = state.progress.get(peer)
   if (state.role !== 'leader' || member?.state !== 'snapshot') return
   if (ok && index <= state.log.lastIndex) {
-    // Only the response to an append, which waits for the member's disk, changes `match`.
+    // Probe from this index without raising `match`. Only an append response may raise it, because
+    // that response waits for the member's disk.
     member.becomeProbe(index + 1)
     state.pumpDue = true
   } else {

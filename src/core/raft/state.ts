@@ -98,7 +98,8 @@ export class RaftState {
 
   membership: Membership
   /**
-   * The progress of each voter of either half, and of each learner. Only a leader keeps it current.
+   * The progress of each voter, including outgoing voters, and of each learner. Only a leader keeps
+   * it current.
    */
   progress = new Map<ReplicaId, Progress>()
   /** The values of `progress`, excluding this replica. */
@@ -126,7 +127,10 @@ export class RaftState {
   elections = 0
   /** Votes of this term's election, while a pre-vote for the next term is in progress. */
   termVotes: Map<ReplicaId, boolean> | undefined
-  /** The last term in which this replica gave up its pre-vote for another: see `yieldPreVote`. */
+  /**
+   * The last term in which this replica gave up its pre-vote in favor of another candidate: see
+   * `yieldPreVote`.
+   */
   yieldedTerm = 0
   /** The sequence number of the pending write of this replica's vote, or 0 if there is none. */
   voteSequence = 0
@@ -185,7 +189,8 @@ export class RaftState {
     this.membership = initial.membership
     const known = Math.max(initial.hardState.commit, initial.applied)
     const lastIndex = reader.lastIndex()
-    // A damaged log may end before an index that was known to be committed.
+    // Clamp the commit index in quarantine, because a damaged log may end before an index that was
+    // known to be committed.
     const commit = initial.quarantined ? Math.min(known, lastIndex) : known
     assert(commit <= lastIndex, 'the log reaches its commit index', { commit, lastIndex })
     this.log = new RaftLog(reader, commit, initial.applied)
@@ -331,7 +336,7 @@ export class RaftState {
     const { maxInflightMessages, maxInflightBytes } = this.config
     const member = new Progress(id, maxInflightMessages, maxInflightBytes)
     member.reset(this.log.lastIndex + 1)
-    // A new member has had no time to answer yet.
+    // Treat a new member as active, because it has not had time to respond yet.
     member.markActive()
     return member
   }

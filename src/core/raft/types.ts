@@ -1,6 +1,6 @@
 /**
- * Terms as in Ongaro's dissertation. Indexes and terms are numbers below 2^53; index 0 and term 0
- * mean "none".
+ * The terminology follows Ongaro's dissertation. Indexes and terms are numbers below 2^53; index 0
+ * and term 0 mean "none".
  */
 
 import type { LogLineage } from './lineage/lineage.ts'

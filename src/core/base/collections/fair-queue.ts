@@ -28,7 +28,7 @@ class Flow<T> {
 
 /**
  * Deficit round robin (Shreedhar, Varghese 1996): each key with waiting items gets the same share
- * of cost, regardless of how much it has waiting. Items of one key keep their order.
+ * of the total cost, regardless of its backlog. Items of one key keep their order.
  */
 export class FairQueue<T> {
   #size = 0

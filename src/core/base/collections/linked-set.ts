@@ -1,4 +1,6 @@
-/** An item's node in a `LinkedSet`. An item has one for each set that it can be in. */
+/**
+ * An item's node in a `LinkedSet`. An item needs a separate link for each set that it can be in.
+ */
 export class Link<T> {
   readonly item: T
   isListed = false
@@ -12,7 +14,8 @@ export class Link<T> {
 
 /**
  * An insertion-ordered set, implemented as an intrusive doubly linked list. No operation allocates.
- * A `Set` or an array that is filled and emptied for each message allocates its table each time.
+ * In contrast, a `Set` or an array that is filled and emptied for each message allocates its table
+ * each time.
  */
 export class LinkedSet<T> {
   #first: Link<T> | undefined

@@ -1,6 +1,6 @@
 import { platformBytes } from '../platform-bytes.ts'
 
-/** User, device, session and set ids are usually shorter than this. */
+/** The maximum length of a cached string. User, device, session and set ids are usually shorter. */
 const textBytesMax = 48
 const places = 8_192
 

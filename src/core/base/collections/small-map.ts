@@ -1,8 +1,8 @@
 /**
  * A map optimized for holding a single short-lived entry. A `Map` allocates a new table whenever it
- * becomes empty, and its old tables keep deleted entries from being collected. Here the oldest
- * entry needs no table, and the table of the others is freed with the last of them. Entries are
- * kept in insertion order. Neither keys nor values may be undefined.
+ * becomes empty, and its old tables keep deleted entries from being collected. This class stores
+ * the oldest entry inline. Further entries go into a `Map`, which is freed when it becomes empty.
+ * Entries are kept in insertion order. Neither keys nor values may be undefined.
  */
 export class SmallMap<K extends {}, V extends {}> {
   #size = 0

@@ -33,7 +33,7 @@ export function parseQuantity(text: string, units: Units): number | undefined {
   const [, number, unit = ''] = /^(-?\d{1,16}(?:\.\d{1,6})?) ?([A-Za-z]+)$/.exec(text) ?? []
   if (!Object.hasOwn(units, unit)) return undefined
   const value = Number(number) * units[unit]!
-  // 0 often means "no limit", so no other value is rounded to it.
+  // Never round a non-zero value to 0, which often means "no limit".
   return Math.round(value) || value
 }
 

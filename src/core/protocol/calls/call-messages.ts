@@ -5,7 +5,10 @@ import { stringAtKey } from '../search/pack-tokens.ts'
 
 /** A call notice's `customType` is this prefix followed by the step name. */
 export const callTypePrefix = 'ringset.call.'
-/** `missed` replaces `ended` if the callee should be notified. A leg is a dialed telephone. */
+/**
+ * The steps of a call. `missed` replaces `ended` if the callee should be notified. The `leg.*`
+ * steps refer to a dialed telephone.
+ */
 const steps = ['started', 'answered', 'ended', 'missed', 'leg.answered', 'leg.ended'] as const
 export type CallStep = (typeof steps)[number]
 

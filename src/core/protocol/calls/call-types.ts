@@ -1,4 +1,4 @@
-/* What entry points and clients exchange about calls: see docs/reference/rules.md. */
+/* The data that entry points and clients exchange about calls: see docs/reference/rules.md. */
 
 export const callLimits = {
   /** A call that is not answered ends after this time. */
@@ -117,5 +117,5 @@ export interface Ingest {
 }
 
 export const roomPlacePrefix = 'room/'
-/** A room gets this message when a stream begins. */
+/** The message that is published to a room when a live stream begins. */
 export const streamAnnouncement = '● Live'

@@ -20,8 +20,9 @@ export function pack(value: unknown): Uint8Array {
  * Decodes untrusted bytes. Returns undefined unless they are a single plain value within the
  * limits. Keys must be strings, strings must be UTF-8, and integers must fit in a double.
  *
- * msgpackr decodes only the scalars. It has no option that refuses extensions, whose records
- * compile code and whose references make cycles, and it drops U+FEFF at the start of a long string.
+ * msgpackr decodes only the scalars. It cannot be configured to reject extensions, which can
+ * compile code (records) or create cycles (references). It also drops U+FEFF at the start of a long
+ * string.
  */
 export function unpack(bytes: Uint8Array, limits: PackLimits): unknown {
   let at = 0

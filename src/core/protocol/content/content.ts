@@ -12,7 +12,10 @@ import { type sentTypes, textOf, typeName, typeOf } from './message-types.ts'
 /** Limits on structured content: see docs/reference/limits.md. */
 export const contentLimits = { fieldValues: 1_000, fieldDepth: 8, customTypeBytes: 64 } as const
 
-/** Leaves headroom for the other content fields, including those added by later releases. */
+/**
+ * The decoder's limits. They leave headroom for the other content fields, including those added by
+ * later releases.
+ */
 export const packLimits = {
   depth: contentLimits.fieldDepth + 1,
   values: 2 * contentLimits.fieldValues + 1_000
@@ -134,7 +137,7 @@ export function readableText({ type, body }: Encoded): string | undefined {
   return isText ? platformBytes.decode(body) : undefined
 }
 
-/** Ignores unknown parts, which a later release may have added. */
+/** Decodes structured content. Ignores unknown fields, which a later release may have added. */
 function decodeContent(body: Uint8Array): Content | undefined {
   try {
     const parts = unpack(platformBytes.view(body), packLimits) as Content

@@ -16,7 +16,10 @@ export function typeName(number: number): MessageType {
   return typeNames.get(number) ?? 'other'
 }
 
-/** Strings default to the text type unless the application specifies another. */
+/**
+ * Returns a message's type number. Strings default to the text type unless the application
+ * specifies another.
+ */
 export function typeOf(type: keyof typeof messageTypes | undefined, body: unknown): number {
   return messageTypes[type ?? (typeof body === 'string' ? 'text' : 'bytes')]
 }

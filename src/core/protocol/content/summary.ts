@@ -13,7 +13,7 @@ import { isContent, isSummary, messageKinds, plainHeader } from '../packets/mess
  * - `counted`: the msgids that count as unread, each as its distance from the end.
  * - `replies`: the newest reply of each thread.
  * - `preview`: the newest message of the main timeline, with its amendments.
- * - `group`: present if the group may have changed. `role`: that of the reader, if `unlisted`.
+ * - `group`: present if the group may have changed. `role`: the reader's role, if `unlisted`.
  */
 export const summary = record(
   {

@@ -1,9 +1,9 @@
 /*
  * The requests that a guest may make (ADR 370). A packet kind without a rule in this file is
- * refused, so a new request is closed to guests until it gets one.
+ * refused, so guests cannot use a new request until a rule is added for it.
  *
  * Gateways and services apply the rules in two steps. `scopeQuestion` lists the conversations that
- * a request names, the guest's set answers, and `withinScope` turns that into a decision.
+ * a request names, the guest's set answers, and `withinScope` turns the response into a decision.
  */
 
 import type { ErrorCode } from '#base/error-codes/error-codes.ts'

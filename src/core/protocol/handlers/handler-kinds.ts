@@ -57,8 +57,8 @@ const modes = ['once', 'recover', 'keyed'] as const
 
 /**
  * The requests that an instance accepts. It declines the others, and does not record their user.
- * - `knownUser`: those of a user whom it has served recently.
- * - `knownRequest`: those that it is running, or whose result it has. No handler is started.
+ * - `knownUser`: requests from users that the instance has served recently.
+ * - `knownRequest`: requests that are running or have a cached result. No handler is started.
  */
 const acceptances = ['any', 'knownUser', 'knownRequest'] as const
 
@@ -85,7 +85,7 @@ const outcomes = [
 /**
  * The cause of an outcome.
  * - `user`, with `busy`: the user has as many running handlers as one user may have.
- * - `full`, with `busy`: the instance is at capacity. Another one may take the request.
+ * - `full`, with `busy`: the instance is at capacity. Another instance may take the request.
  * - `later`, with `busy`: the handler reported that it did nothing, or earlier runs are hung.
  * - `later`, with `failed`: a proxy has answered for an HTTP endpoint, so the result is not kept.
  * - `lost`, with `failed`: the same, and the endpoint has then failed its health check.

@@ -131,7 +131,8 @@ export class HandlerRuns {
     if (data === undefined) return plainResult('malformed')
     const nowMs = this.#ports.nowMs()
     this.#users.touch(uid, nowMs)
-    // An application that retries a request may encode the same value differently.
+    // Normalize keyed requests before hashing, because a retry may encode the same value
+    // differently.
     const content = isKeyed ? JSON.stringify(withSortedKeys(data)) : request.data
     const digest = this.#ports.digestOf(content)
     if (earlier !== undefined) {

@@ -3,11 +3,11 @@ import { platformBytes } from '#base/platform-bytes.ts'
 import { admitJson, type ShapeLimits } from '../work/json-shape.ts'
 import { handlerLimits } from './handler-kinds.ts'
 
-/* The data of a request and the result of a handler arrive unchanged, or are refused. */
+/* Ensures that request data and handler results are either delivered unchanged or refused. */
 
 /**
- * Request data is user-supplied, so its number of values is limited. A result comes from the
- * operator's code.
+ * Limits the number of values in request data, which is user-supplied. Results have no such limit,
+ * because they come from the operator's code.
  */
 export const dataShape: ShapeLimits = { values: handlerLimits.values, depth: handlerLimits.depth }
 export const resultShape: ShapeLimits = { ...dataShape, values: Number.POSITIVE_INFINITY }

@@ -42,8 +42,8 @@ const sizeOfUser = ({ keyed, others }: User): number =>
   entryBytes + keyed.sizeBytes + others.sizeBytes
 
 /**
- * The users whom an instance has served recently, and their results. Each user has separate
- * results, so a user can neither read nor evict another user's.
+ * Tracks the users that an instance has served recently, and caches their results. Each user has
+ * separate results, so a user can neither read nor evict another user's.
  */
 export class ServedUsers {
   /** Users by uid, in LRU order. */
@@ -70,7 +70,9 @@ export class ServedUsers {
     this.#sizeBytes += sizeOfUser(user)
   }
 
-  /** Evicts idle users, and more if the memory limit is exceeded. */
+  /**
+   * Evicts idle users, and then the least recently served users while the memory limit is exceeded.
+   */
   sweep(nowMs: number): void {
     for (const [uid, user] of this.#users) {
       if (nowMs - user.atMs < handlerLimits.keepMs && this.#sizeBytes <= memoryBytes) break

@@ -53,12 +53,12 @@ const reaction = record({
 })
 
 /**
- * The result of the amendments of a content message. The message has the type, body and mentions
- * of its last edit. After a recall it is an empty text.
+ * The state of a content message after its amendments. The message takes the type, body and
+ * mentions from its last edit. After a recall it is an empty text.
  *
- * - `asOf`: msgid of the newest amendment that is included. Apply only later ones to this message,
- *   but always apply a recall.
- * - `editedAtMs`, `recalledAtMs`: wall clock; 0 if that has not happened.
+ * - `asOf`: msgid of the newest amendment that is included. Apply only later amendments to this
+ *   message, but always apply a recall.
+ * - `editedAtMs`, `recalledAtMs`: wall-clock times; 0 if the message was not edited or recalled.
  * - `reactions`: in the order of their first use.
  */
 export const messageStatus = record(
@@ -99,7 +99,7 @@ export const notifyLevel = oneOf(notifyLevels)
 export const userLevel = record({ version: uint(), notify: notifyLevel }, 'userLevel')
 export type UserLevel = ValueOf<typeof userLevel>
 
-/** Rows store these fields as a record, so the list must not grow. */
+/** Do not add fields to this list, because it defines a record that is stored in rows. */
 export const storedSettingsFields = {
   version: uint(),
   muted: bool(),
@@ -112,15 +112,15 @@ export const storedSettingsFields = {
 }
 
 /**
- * What a user has set for one conversation. `version`: number of changes so far.
+ * A user's settings for one conversation. `version` counts the changes so far.
  *
  * - `notify`: only `all` or `nothing`; see `chosenLevel`.
  * - `muted`: the chosen level is `mentions` or `nothing`.
  * - `archived`, `markedUnread`: only applications act on them.
- * - `pinned`: the conversation list begins with these conversations.
+ * - `pinned`: the conversation appears at the top of the conversation list.
  * - `accepted`: the conversation is not a request.
  * - `blocked`: the user has blocked the other member. Not for groups.
- * - `clearedTo`: the user does not get the messages up to this msgid any more. It only increases.
+ * - `clearedTo`: messages up to this msgid are hidden from the user. It only increases.
  */
 export const conversationSettings = record(
   { ...storedSettingsFields, notify: added(optional(notifyLevel), undefined) },
@@ -144,7 +144,7 @@ export const defaultConversationSettings: ConversationSettings = {
   clearedTo: 0
 }
 
-/** Commands store these fields as a record, so the list must not grow. */
+/** Do not add fields to this list, because it defines a record that is stored in commands. */
 export const storedPatchFields = {
   muted: optional(bool()),
   pinned: optional(bool()),

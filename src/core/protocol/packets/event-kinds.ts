@@ -67,7 +67,10 @@ const plainItem = struct({ atMs: uint(), era: uint(), fact: eventFact }, 'journa
  */
 export type JournalItem = ValueOf<typeof plainItem> & { branch?: number | undefined }
 
-/** Items have no length prefix, so this number is added to `era` to show that a branch follows. */
+/**
+ * A flag that is added to `era` to indicate that the item includes a branch. The flag is needed
+ * because items have no length prefix.
+ */
 const branchFlag = 2 ** 20
 
 export const journalItem: Field<JournalItem> = {
@@ -85,12 +88,12 @@ export const journalItem: Field<JournalItem> = {
 }
 
 /**
- * An item of the journal of a slot, with the stored message that it refers to.
- * - `position`: counts the items of the slot from 1. 0 for a message that a scan has found.
- * - `message`: as it is stored now; none if it has been deleted.
+ * An item in a slot's journal, with the stored message that it refers to.
+ * - `position`: the item's 1-based position in the slot, or 0 for a message found by a scan.
+ * - `message`: the message as currently stored; absent if it has been deleted.
  * - `notification`: the current notification for a `push`; none if it is no longer wanted.
- * - `archivedFrom`: in a scan, instead of a message: the archive must have the messages from this
- *   one up to `msgid` of the fact.
+ * - `archivedFrom`: replaces `message` in a scan. The archive must contain the messages from this
+ *   msgid up to the fact's `msgid`.
  */
 const journalEvent = record(
   {
@@ -142,7 +145,7 @@ const reason = text(eventLimits.reasonBytes)
  * The outcome of an event that was not delivered normally.
  * - `refused`: the receiver rejected its content.
  * - `missed`: the receiver got it without its message, which had been deleted.
- * - `resent`: it had been dead-lettered, and the receiver has it now.
+ * - `resent`: it had been dead-lettered, and has now been delivered.
  */
 export const eventOutcome = struct(
   { slot: u16(), position: uint(), outcome: oneOf(['refused', 'missed', 'resent']), reason },

@@ -172,7 +172,10 @@ function decodeHeader(buffer: Buffer, start: number): OpenPacket {
   }
 }
 
-/** A remaining deadline below 1 ms must not become 0, which means "none". */
+/**
+ * Rounds a deadline for the wire. A remaining time below 1 ms must not become 0, which means "no
+ * deadline".
+ */
 function deadlineOf(deadlineMs: number): number {
   if (deadlineMs < 0) return 1
   return Math.min(Math.ceil(deadlineMs), maxDeadlineMs)

@@ -57,7 +57,7 @@ const description = text(groupLimits.descriptionBytes)
 export const inviteCode = text(groupLimits.inviteBytes)
 
 /**
- * The `owner` of a group whose owner has lost that role in a replay of revocations. Such a group is
+ * The `owner` of a group whose owner lost that role when revocations were replayed. Such a group is
  * archived until a back end assigns an owner. An empty owner would mean that the group is
  * dissolved. A uid of this form cannot become an owner in any other way.
  */
@@ -105,7 +105,10 @@ function namedIn(settings: SettingsPatch, defaults: SettingsPatch = {}): ValueOf
   )
 }
 
-/** Keeps the settings that this version does not know, so that they reach the leader. */
+/**
+ * Builds a settings codec that preserves the settings that this version does not know, so that they
+ * reach the leader.
+ */
 function settingsRecord<T extends SettingsPatch>(
   fields: object,
   name: string,

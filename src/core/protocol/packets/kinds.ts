@@ -306,7 +306,7 @@ export const kinds = {
     91,
     struct({ items: list(record({ uid, session, msgid: uint() }), hardLimits.listItems) })
   ),
-  /** Corrects the leader's view of these connections' interest in a large group. */
+  /** Updates the interest in a large group that the leader has recorded for these connections. */
   INTEREST: kind(
     92,
     struct({

@@ -210,7 +210,8 @@ export type ReadState = ValueOf<typeof readState>
  * - `heads`: the latest msgids of sessions that have changed or whose cursors differ. The device
  *   sends its cursors in these sessions again.
  * - `reads`: read states that have changed.
- * - `position`: up to which the changes are included; none if the request had none.
+ * - `position`: the log position up to which changes are included; absent if the request had no
+ *   position.
  * - `compare`: the changes before that position are unknown, so the device must compare all
  *   sessions.
  */
@@ -320,7 +321,10 @@ export const kickReasons = [
 ] as const
 export type KickReason = (typeof kickReasons)[number]
 
-/** `role-changed` is not final: the client reconnects, to learn of a new role or of a reset. */
+/**
+ * The reasons for evicting a connection. `role-changed` is not final: the client reconnects, to
+ * learn of a new role or of a reset.
+ */
 export const evictionReasons = [...kickReasons, 'role-changed'] as const
 export type EvictionReason = (typeof evictionReasons)[number]
 
@@ -344,7 +348,10 @@ export const signInIds = list(uint(), signInLimits.endedAtOnce)
 const userChanges = ['kick', 'ban', 'unban', 'sign-out'] as const
 export type UserChange = (typeof userChanges)[number]
 
-/** Also includes changes made on behalf of the tenant, which do not affect an operator's ban. */
+/**
+ * Extends `userChanges` with changes made on behalf of the tenant, which do not affect an
+ * operator's ban.
+ */
 export const allUserChanges = [...userChanges, 'tenant-ban', 'tenant-unban'] as const
 export type AnyUserChange = (typeof allUserChanges)[number]
 
@@ -365,7 +372,7 @@ export const slotParts = [
   'drop'
 ] as const
 
-/** The slots of a batch; missing if there is only one. */
+/** The slots in a batch. Omitted if the batch has only one slot. */
 export const batchSlots = optional(list(u16(), 0xffff))
 
 /**

@@ -4,8 +4,8 @@ import type { MessageHeader } from './message-header.ts'
 
 /*
  * Encoders and decoders of layouts that are used for every message, written out field by field.
- * Those that `struct` derives look up each property by its name, which takes up to twice as long.
- * A new field of these layouts must be added here too; message-codecs.test.ts compares both.
+ * The codecs that `struct` derives look up each property by its name, which takes up to twice as
+ * long. A new field of these layouts must be added here too; message-codecs.test.ts compares both.
  */
 
 interface Limits {

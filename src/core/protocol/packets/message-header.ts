@@ -30,7 +30,8 @@ import {
  * - `roster`: restates a part of a group after a break. Only routers read it.
  * - `expiry`: older messages have left the routers; its body is an `expiry`.
  * - `retention`: its sender has set the `retentionPolicy` in its body for the conversation.
- * - `disappearance`: some messages' timer has expired; its body is a `disappearance`.
+ * - `disappearance`: the disappearing-message timer has expired for some messages; its body is a
+ *   `disappearance`.
  * - `summary`: stands for several messages of a large group; its body is a `summary`. Never stored.
  */
 export const messageKinds = {
@@ -101,9 +102,9 @@ export interface MessageHeader {
   /** When the message was imported. Its `atMs` is the original send time. */
   readonly importedAtMs?: number | undefined
   /**
-   * Set on an edit that only adds a link preview: the version of the target that it extends. It has
-   * no effect if an edit follows the msgid `asOf`. The target keeps this `editedAtMs`. Users cannot
-   * send it.
+   * Set on an edit that only adds a link preview: the version of the target that it extends. The
+   * edit has no effect if the target was edited after the msgid `asOf`. The target keeps this
+   * `editedAtMs`. Users cannot send it.
    */
   readonly previewOf?: Pick<MessageStatus, 'asOf' | 'editedAtMs'> | undefined
   /**

@@ -69,8 +69,8 @@ export function packet<K extends KindName>(
   payload: PayloadOf<K>,
   header: Partial<PacketHeader> = plain
 ): Packet<K> {
-  // One object literal gives all packets the same shape, and is several times faster than spreading
-  // two objects.
+  // Use a single object literal, which gives all packets the same shape, and is several times
+  // faster than spreading two objects.
   return {
     hop: header.hop ?? 0,
     priority: header.priority ?? priorities.normal,
@@ -90,7 +90,7 @@ export function packet<K extends KindName>(
 const workUnitBytes = 256
 const workUnitsMax = 0xffff
 
-/** The work that the sets have done for a response, in bytes: see `prices`. */
+/** Returns the work that the sets performed to produce a response, in bytes: see `prices`. */
 export function workOf({ deadlineMs }: PacketHeader): number {
   return deadlineMs * workUnitBytes
 }

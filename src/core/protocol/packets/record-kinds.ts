@@ -74,7 +74,7 @@ const content = { value: blob(recordLimits.valueBytes), dueAtMs: uint(), isTask:
 export const recordContent = struct(content)
 export type RecordContent = ValueOf<typeof recordContent>
 
-/** `version` changes with each write. Versions are not ordered. */
+/** A stored record. `version` changes with each write, but versions are not ordered. */
 const stored = record({ owner: recordOwner, key, version: id48(), ...content })
 export type StoredRecord = ValueOf<typeof stored>
 
@@ -165,9 +165,9 @@ export const recordKinds = {
   ),
   /**
    * Stores messages with their original timestamps, and writes records of the session's routing
-   * key, atomically. Nothing happens unless the messages follow `latest` and the records match
-   * their expected versions. A `refused` message is stored as a placeholder or, if it is a reply,
-   * outside its thread.
+   * key, atomically. Nothing happens unless the messages come directly after `latest` and the
+   * records match their expected versions. A `refused` message is stored as a placeholder or, if it
+   * is a reply, outside its thread.
    */
   ...request(
     'IMPORT',

@@ -16,9 +16,9 @@ export type RetentionPolicy = ValueOf<typeof retentionPolicy>
 
 /**
  * What has happened to expired messages.
- * - `deleted`: by the policy of the cluster or the tenant, without an archive.
- * - `archived`: by the same policy. The history still has them.
- * - `disappeared`: by the policy of the conversation. The archive deletes them too.
+ * - `deleted`: removed by the cluster's or tenant's policy, and not archived.
+ * - `archived`: removed by the same policy, but still available in the history.
+ * - `disappeared`: removed by the conversation's policy. The archive deletes them too.
  */
 export const expiryOutcome = oneOf(['deleted', 'archived', 'disappeared'])
 
@@ -33,9 +33,9 @@ export function expiryIn({ header, body }: Message): Expiry | undefined {
 
 /**
  * The body of a `disappearance` message: the content messages from `first` to `last` have
- * disappeared, with their edits. All notices of one timer have the same `first`, so the newest one
- * includes the others.
- * - `stepFirst`: earlier notices cover the messages before this one.
+ * disappeared, with their edits. All notices of one timer have the same `first`, so the newest
+ * notice supersedes the others.
+ * - `stepFirst`: earlier notices cover the messages before this msgid.
  * - `emptyFrom`: from this msgid to `last` there is no event or break, so readers may skip them.
  */
 export const disappearance = record(
@@ -72,7 +72,7 @@ export const retentionKinds = {
     struct({ version: uint(), policy: retentionPolicy, inherited: retentionPolicy }),
     fromAll
   ),
-  /** A leader asks another replica of its set for the time, before it deletes by age. */
+  /** Before a leader deletes messages by age, it asks another replica in its set for the time. */
   CLOCK: kind(154, struct({})),
   CLOCK_OK: kind(155, struct({ wallMs: uint() })),
   /**

@@ -28,7 +28,7 @@ export const roomLimits = {
 
 export const roomName = text(hardLimits.uidBytes)
 
-/** `id` increases with each message of the room, but not necessarily by one. */
+/** A room message. `id` increases with each message in the room, but not necessarily by one. */
 export const roomMessage = record(
   { id: uint(), from: uid, type: u8(), atMs: uint(), body: blob(roomLimits.bodyBytes) },
   'roomMessage'
@@ -38,7 +38,7 @@ export type RoomMessage = ValueOf<typeof roomMessage>
 const users = list(uid, roomLimits.bannedUsers)
 const keep = uintTo(roomLimits.keptMessages)
 
-/** `id` identifies the last change; 0 stands for the default settings. */
+/** A room's settings. `id` identifies the last change, and is 0 for the default settings. */
 export const roomSettings = record(
   { id: uint(), keep, readOnly: bool(), banned: users },
   'roomSettings'
@@ -47,7 +47,10 @@ export type RoomSettings = ValueOf<typeof roomSettings>
 
 /** `nonce` is random, and stays the same across retries. */
 const identity = { room: roomName, nonce: id48() }
-/** Larger bodies are refused with BODY_TOO_LARGE, not as malformed packets. */
+/**
+ * Uses the general `body` field, so that a body over the room limit is refused with BODY_TOO_LARGE
+ * rather than as a malformed packet.
+ */
 const content = { ...identity, type: u8(), body }
 export const roomPublication = { ...content, uid }
 /** A partial update of room settings. Absent fields are left unchanged. */

@@ -57,7 +57,7 @@ export function detourCandidates(
   const ids = [...addresses.keys()]
   const start = ids.indexOf(peerId)
   if (start < 0) return []
-  // The detours to different peers start at different nodes, which spreads their load.
+  // Start the list at a different node for each peer, to spread the load of the detours.
   const others = [...ids.slice(start + 1), ...ids.slice(0, start)].filter(id => id !== ownId)
   const usable = ['direct', 'unused'].flatMap(state => others.filter(id => stateOf(id) === state))
   const nextRanks = new Map([ownId, peerId].map(id => [hostOf(addresses.get(id)), ids.length]))

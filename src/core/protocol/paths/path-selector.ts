@@ -7,13 +7,14 @@
  * A timeout cannot tell a broken link from a slow or dead peer, so it only starts a comparison:
  *
  * 1. Search. While the link is stalled or missing, open trial connections through other nodes.
- * 2. Race. When the peer echoes a probe on one of them, it is alive. Open a direct trial, give it a
- *    head start, and probe the detour again. The detour is adopted only if it finishes first. A
- *    slow peer delays both paths, so it causes no detour.
+ * 2. Race. When the peer echoes a probe on a trial connection, the peer is alive. Open a direct
+ *    trial, give it a head start, and probe the detour again. The detour is adopted only if it
+ *    finishes first. A slow peer delays both paths, so it causes no detour.
  * 3. Return. Keep trying the direct path, and adopt it when it has echoed every probe in time for a
  *    hold-down period. That period doubles each time the link breaks again, which damps flapping.
  *
- * Both ends of a link run a selector. Each follows the path of the link, whichever end opened it.
+ * Both ends of a link run a selector. Each selector tracks the link's current path, whichever end
+ * opened the link.
  */
 
 import { backoffMs } from '#base/retry/backoff.ts'
@@ -23,7 +24,7 @@ import { stretchedMs } from '#base/retry/recurring-lag.ts'
 export const overdueMs = 700
 /** How long an ordinary connection attempt may take before the detour search starts. */
 const missingMs = 500
-/** The interval between trials is half the age of the search, within these bounds. */
+/** The interval between trials is half the time since the search began, within these bounds. */
 const searchMinMs = 250
 const searchMaxMs = 4_000
 /**
@@ -135,7 +136,8 @@ export class PathSelector {
 
   #follow(state: PathState, nowMs: number): void {
     const isHealthy = state === 'direct' || state === 'unused'
-    // A lossy link works intermittently, so only the direct trial can win a race.
+    // Keep racing even if the link looks healthy, because a lossy link works intermittently. The
+    // direct path wins the race only if its trial succeeds.
     if (state === 'direct' && this.#racer !== undefined) return
     const phase = isHealthy ? 'idle' : state === 'detour' ? 'return' : 'search'
     if (phase === this.#phase) return
@@ -209,7 +211,8 @@ export class PathSelector {
       const holdDownMs = backoffMs(this.#detours - 1, holdDownMinMs, holdDownMaxMs)
       if (nowMs - attempt.firstEchoAtMs >= holdDownMs) this.#adopt(attempt, nowMs)
     } else if (attempt.via === '') {
-      // The direct path works. A stalled link has a backlog, or will time out and reconnect.
+      // The direct path works, so stop searching. The stalled link either has a backlog, or will
+      // time out and reconnect.
       this.stop()
       this.#nextTrialAtMs = Math.max(this.#nextTrialAtMs, nowMs + this.#stretched(overdueMs))
     } else if (this.#racer === undefined) {

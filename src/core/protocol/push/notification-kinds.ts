@@ -47,7 +47,7 @@ export const notification = record(
     isMention: bool(),
     isWithdrawn: bool(),
     content: optional(record({ type: u8(), body: blob(notificationLimits.payloadBytes) })),
-    /** The thread root, if the message appears only in its thread. */
+    /** The msgid of the thread root, if the message appears only in its thread. */
     thread: optional(uint()),
     /** Set for a call invitation. */
     call: optional(oneOf(['ringing', 'over'] as const, 'over'))

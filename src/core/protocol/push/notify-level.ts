@@ -35,12 +35,15 @@ interface ThreadCounts {
   readonly broadcastMentions: number
 }
 
-/** Counts the unread main-timeline messages that notify at the given level. */
+/** Counts the unread main-timeline messages that trigger a notification at the given level. */
 export function notifiedCount({ notify, unread, unreadMentions }: ConversationCounts): number {
   return { all: unread, mentions: unreadMentions, nothing: 0 }[notify]
 }
 
-/** Counts a followed thread's unread replies that notify, excluding those in `notifiedCount`. */
+/**
+ * Counts a followed thread's unread replies that trigger a notification, excluding those in
+ * `notifiedCount`.
+ */
 export function notifiedReplies(notify: NotifyLevel, thread: ThreadCounts): number {
   if (notify === 'nothing') return 0
   return thread.unread - (notify === 'all' ? thread.broadcasts : thread.broadcastMentions)

@@ -17,8 +17,8 @@ export type Factor = z.output<typeof factor>
 
 const factorSecrets = z.looseObject({
   /**
-   * A random value, set when the first factor is added. Tickets and sign-ins store it when they
-   * prove a factor.
+   * A random value, set when the first factor is added. Tickets and sign-ins store it once the user
+   * has verified a factor.
    */
   epoch: z.string(),
   totp: z.object({ secret: z.string(), usedStep: z.number() }).optional(),
@@ -58,7 +58,7 @@ const account = z.looseObject({
   provider: z.object({ issuer: z.string(), subject: z.string() }).optional(),
   passwordHash: z.string().optional(),
   factors: z.array(factor).optional(),
-  /** Set while the account has a factor. */
+  /** Set while the account has a second factor. */
   factorSecrets: factorSecrets.optional(),
   /**
    * True if the latest link was issued to an API key that cannot assign roles. Whoever has that key
@@ -81,7 +81,7 @@ const account = z.looseObject({
        */
       creatorUid: z.string().optional(),
       keyHash: z.string().optional(),
-      /** The team link that created this link. Revoking it also revokes this one. */
+      /** The team link that created this link. Revoking the team link also revokes this link. */
       teamLink: z.object({ owner: z.string(), id: z.string() }).optional()
     })
     .optional()
@@ -180,7 +180,7 @@ export const accountRecords = {
       }
     }
   }),
-  /** The keys are the uids that have an account. */
+  /** An index of all accounts, keyed by uid. */
   list: collection({
     name: 'account-list',
     schema: z.unknown(),
@@ -243,7 +243,7 @@ export const accountRecords = {
     erasure: 'service',
     export: 'derived'
   }),
-  /** A record for each device. Its key is the time of the sign-in. */
+  /** One record per signed-in device, keyed by the time of the sign-in. */
   signIn: collection({
     name: 'sign-in',
     schema: signIn,
@@ -254,7 +254,7 @@ export const accountRecords = {
       field: 'signIns',
       json: (records, { timeOf }) =>
         records
-          // A sign-out empties the record before it is deleted.
+          // Skip empty records: a sign-out empties the record before deleting it.
           .filter(({ value }) => value.lastUsedAtMs > 0)
           .map(({ key, value }) => ({
             name: value.name,

@@ -33,7 +33,7 @@ export interface CredentialRule {
   readonly title: string
   /**
    * What is deleted: the whole `record`, the top-level `field` of the path, or only that field's
-   * `text`. Accounts have rules of their own.
+   * `text`. Accounts follow separate rules.
    */
   readonly deletes?: 'record' | 'field' | 'text'
   /** If true, the plan lists the secrets that still work whenever revocations may be missing. */
@@ -43,10 +43,10 @@ export interface CredentialRule {
 /** All rules of a collection: see docs/internals/records.md. */
 export interface Declaration<T> extends CollectionFormat<T> {
   /**
-   * What the erasure of a user does.
+   * What happens to the records when a user is erased.
    * - `owner`: the owner is a user, and the records are deleted along with that user.
-   * - `service`: the service removes those that refer to the user, or they expire.
-   * - `kept`: nothing.
+   * - `service`: the service removes the records that refer to the user, or they expire.
+   * - `kept`: the records are retained.
    */
   readonly erasure: 'owner' | 'service' | 'kept'
   /**
@@ -72,8 +72,8 @@ export interface Declaration<T> extends CollectionFormat<T> {
     readonly fields?: readonly string[]
   }
   /**
-   * The field of `user` in the export of a user's data. It needs read access for `exporters`.
-   * Alternatively, the reason why there is none:
+   * The field under `user` in which a user data export includes the collection. This requires read
+   * access for `exporters`. For a collection that is not exported, specify the reason instead:
    * - `secret`: it would allow impersonating the user or reaching the user's devices.
    * - `derived`: the export has the same information elsewhere.
    * - `operational`: it is the state of a service.
@@ -126,8 +126,9 @@ export function decodeValue<T>({ schema }: CollectionFormat<T>, value: Buffer): 
 }
 
 /**
- * The fields of a value, without schema validation. Commands use this: schemas differ between
- * versions, but all replicas must apply a command identically. Undefined if the value is not JSON.
+ * Parses a value without schema validation. Commands use this function because schemas differ
+ * between versions, but all replicas must apply a command identically. Undefined if the value is
+ * not JSON.
  */
 export function recordFields<T>(_: CollectionFormat<T>, value: Buffer): Partial<T> | undefined {
   try {

@@ -94,7 +94,7 @@ export const directoryRecords = {
     erasure: 'owner',
     export: 'operational'
   }),
-  /** The uid that has claimed the skeleton of a handle. */
+  /** Maps a handle's skeleton (its normalized form) to the uid that has claimed it. */
   handle: collection({
     name: 'handle',
     schema: z.string(),

@@ -29,7 +29,7 @@ const ownFile = z.object({ session: z.string(), chargedBytes: z.int() })
 export const attachmentsKey = (session: string, msgid: number): string =>
   `${session}/${`${msgid}`.padStart(16, '0')}`
 
-/** Whether the store must have all bytes of the file. */
+/** Whether the file store is expected to hold the complete file. */
 export const isStored = ({ state }: Pick<FileRecord, 'state'>): boolean =>
   state === 'ready' || state === 'attached'
 
@@ -80,7 +80,7 @@ export const fileRecords = {
   /** The files that count towards the user's quota, keyed by id. */
   own: collection({
     name: 'own-file',
-    // Bounded by the byte quota, which every file counts toward.
+    // No record quota is needed, because every file counts toward the byte quota.
     quota: noQuota,
     atQuota: 'refused',
     schema: ownFile,

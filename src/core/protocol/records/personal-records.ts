@@ -21,7 +21,8 @@ export const savedMessagesMax = 500
 /** Collections of private per-user data. */
 export const personalRecords = {
   /**
-   * Keyed by session and msgid. Holds no content, so recalls and access changes need no cleanup.
+   * Saved messages, keyed by session and msgid. A record holds no content, so recalls and access
+   * changes need no cleanup.
    */
   saved: collection({
     name: 'saved-message',

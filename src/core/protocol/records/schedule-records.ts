@@ -11,7 +11,10 @@ export const scheduleLimits = {
   /** Maximum content parts per user. Each unfinished item uses at least one. */
   parts: 300,
   partBytes: 3_000,
-  /** Maximum structured content values per part. Listing the items decodes all of them. */
+  /**
+   * Maximum structured content values per part. The limit exists because listing the items decodes
+   * every value.
+   */
   partValues: 100,
   bodyBytes: 65_536,
   aheadMs: 366 * 86_400_000,

@@ -25,7 +25,7 @@ export type StoredTeamLink = z.output<typeof teamLink>
 
 /** The collections for users who join or leave. */
 export const teamRecords = {
-  /** Keyed by id. The record expires with the link. */
+  /** Team links, keyed by id. The record expires with the link. */
   link: collection({
     name: 'local-team-link',
     atQuota: 'rationed',

@@ -2,7 +2,7 @@
  * The permissions that service records hold, such as an account's password and role.
  *
  * A router calls `recordChanges` while it applies a write, so no service can forget to log a
- * revocation. Like all command code, it must accept malformed values, and a change of its results
+ * revocation. Like all command code, it must accept malformed values, and any change to its results
  * needs a feature level. Only the list of secrets may grow, because it is in the Raft log.
  */
 

@@ -2,8 +2,8 @@
  * A uid is never reused (I-10).
  *
  * Conversations, groups, scheduled messages and devices refer to a person by uid, so a second
- * holder of a uid would inherit all of that. The uid of an erased user or a deleted bot is thus
- * *retired*: it is banned, and its set refuses to lift the ban.
+ * person with the same uid would inherit all of that. The uid of an erased user or a deleted bot is
+ * thus *retired*: it is banned, and its set refuses to lift the ban.
  *
  * The uid of an account is derived from its user name. If that uid is retired, the name passes to a
  * *successor*, such as `ann~417`. Successors are computed, so no index has to survive a restore.
@@ -30,7 +30,7 @@ interface BanFacts {
 
 /**
  * Whether a ban retires its uid. Version 3.0 could unban an erased uid and give it to another
- * person. A ban of that person began after the erasure, and is an ordinary one.
+ * person. If that person is banned, the ban is newer than the erasure, and is not permanent.
  */
 export function isPermanentBan(facts: BanFacts): boolean {
   const { bannedSinceMs, isBeingErased, erasedAtMs, hasTombstone } = facts

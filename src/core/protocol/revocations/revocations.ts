@@ -1,9 +1,9 @@
 /*
  * The revocation log.
  *
- * Rolled-back data grants access that was revoked since. Comparing it with newer data cannot tell
- * "revoked" from "not created yet". So the Raft entry that revokes something also writes a record
- * of that, and a recovery replays the records that its data lacks.
+ * After a rollback, the data may grant access that has since been revoked. Comparing it with newer
+ * data cannot tell "revoked" from "not created yet". So the Raft entry that revokes something also
+ * writes a revocation record, and a recovery replays the records that its data lacks.
  *
  * A record says that one *permission* has changed from one level to another. A lower level means
  * less access, so `to < from` is a revocation. A record with `to > from` is never replayed. It only
@@ -36,9 +36,9 @@ export const revocationKeepMs = 90 * 24 * 3_600_000
 export const tableKinds = ['apiKey', 'keyScope', 'listed', 'cutoff', 'suspension'] as const
 
 /**
- * The kinds whose records are stored in the slot of their name, in the order of their replay.
- * Groups precede users, because a deactivation or an erasure would pass on or dissolve the groups
- * that the user still owns. Unless noted, the levels are 1 (granted) and 0 (revoked).
+ * The kinds whose records are stored in the slot that their name maps to, in replay order. Groups
+ * precede users, because a deactivation or an erasure would pass on or dissolve the groups that the
+ * user still owns. Unless noted, the levels are 1 (granted) and 0 (revoked).
  *
  * | kind | name | subject | levels |
  * |---|---|---|---|
@@ -92,8 +92,8 @@ export const accessChange = z.object({
   from: z.number(),
   to: z.number(),
   /**
-   * When the group, account or message was created. Another history may have given its name or its
-   * msgid to something else, which a replay must not touch.
+   * When the group, account or message was created. Another history may have reused the name or
+   * msgid for a different object, which a replay must not touch.
    */
   createdAtMs: z.number().optional(),
   /** For `credential`: where the secret is stored. */
@@ -114,7 +114,7 @@ export const revocationRecord = accessChange.extend({
   atMs: z.number(),
   /** Orders the records of one permission, even if the clock was set back. */
   sequence: z.number(),
-  /** Random for each leader, so that the records of two histories differ. */
+  /** A random id for each leader, so that records from different histories are distinct. */
   branch: z.number(),
   /** True if a recovery copied the record, but the operator chose not to replay it. */
   isDeclined: z.boolean().optional()
@@ -123,7 +123,7 @@ export const revocationRecord = accessChange.extend({
 export type RevocationRecord = z.output<typeof revocationRecord>
 
 export const revocationRecords = {
-  /** The keys are `newestKeyOf` and `ownKeyOf`. */
+  /** The revocation log, keyed by `newestKeyOf` or `ownKeyOf`. */
   log: collection({
     name: 'revocation',
     schema: revocationRecord,
@@ -158,7 +158,9 @@ export const ownKeyOf = (record: RevocationRecord): string =>
 
 export const isOfTable = ({ kind }: AccessChange): boolean => tableKinds.some(one => one === kind)
 
-/** The settings whose items are permissions. All other settings revert with the data. */
+/**
+ * The settings whose items are permissions. All other settings are rolled back along with the data.
+ */
 export const accessLists = ['entry.administrators', 'entry.viewers', 'events.webhooks'] as const
 
 /** An item of one of `accessLists`: a uid or a webhook. */

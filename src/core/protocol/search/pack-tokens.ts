@@ -48,7 +48,7 @@ export function stringsInList(
   const found: Uint8Array[] = []
   const start = valueAtKey(bytes, 0, key) ?? bytes.length
   const array = tokenAt(bytes, start)
-  // The end is looked up only to bound the work.
+  // Call `endOf` only to enforce its work limit.
   if (array?.kind !== 'array' || endOf(bytes, start) === undefined) return found
   let at = start + array.headBytes
   for (let i = 0; i < Math.min(array.length, count); i++, at = endOf(bytes, at)!) {

@@ -9,8 +9,9 @@ import { normalized } from './normal-form.ts'
 import { stringAtKey, stringsInList } from './pack-tokens.ts'
 
 /*
- * What a search matches. Archives store the results of `messageKeys`, and the directory those of
- * `nameWords`, so a change of these rules needs a migration that recomputes them.
+ * The rules for matching search queries. Archives store the results of `messageKeys`, and the
+ * directory stores the results of `nameWords`, so a change of these rules needs a migration that
+ * recomputes them.
  */
 
 /** Scripts that do not separate all words by spaces. */
@@ -33,7 +34,10 @@ const plainLetters = new Map(
 const specialLetters = new RegExp(`[${[...plainLetters.keys()].join('')}]`, 'g')
 /** The word prefix lengths that are indexed. A shorter query word matches only whole words. */
 const prefixLengths = [3, 4, 6, 8, 12, 16]
-/** A letter decomposes into at most four characters, but some symbols expand to whole phrases. */
+/**
+ * The maximum length of a text after decomposition. A letter decomposes into at most four
+ * characters, but some symbols expand to whole phrases.
+ */
 const decomposedLength = 4 * searchLimits.textLength
 
 /** Folds case, accents and character width. */
@@ -71,7 +75,7 @@ function fileNames({ type, body }: Body): string[] {
 export function searchedText({ type, body }: Body): string {
   const isText = type === messageTypes.text || type === messageTypes.url
   const bytes = isText ? body : type === messageTypes.structured && stringAtKey(body, 'text')
-  // `SalesReport2026.pdf` is also found by `report` and by `2026`.
+  // Split file names into words, so that `report` and `2026` both find `SalesReport2026.pdf`.
   const names = fileNames({ type, body }).map(
     name => `${name} ${name.replace(innerWordStart, ' ')} `
   )
@@ -96,7 +100,9 @@ const keysOf = (tokens: readonly string[]): number[] => [
   ...new Set(tokens.map(token => keyOf(token)))
 ]
 
-/** These tokens contain a space, so they cannot collide with words. */
+/**
+ * Returns the tokens for search filters. They contain a space, so they cannot collide with words.
+ */
 const filterTokens = (from: string, hasFiles: boolean): string[] => [
   ...(from === '' ? [] : [`from ${from}`]),
   ...(hasFiles ? ['has files'] : [])

@@ -49,7 +49,10 @@ export const dialScope: keyof typeof apiScopes = 'calls:dial'
 
 export const smsScope: keyof typeof apiScopes = 'sms:send'
 
-/** This scope covers all handler names. `handlers:orders` covers only `orders` and `orders.…`. */
+/**
+ * The scope that covers all handler names. In contrast, `handlers:orders` covers only `orders` and
+ * `orders.…`.
+ */
 export const handlersScope: keyof typeof apiScopes = 'handlers'
 
 /** Whether this release knows a scope. */

@@ -73,7 +73,7 @@ class CompiledTable implements TableView {
   }
 }
 
-/** The view without a table: epoch 0, no owners, nothing to send. */
+/** The view used before a table is available. It has epoch 0, no owners, and nothing to send. */
 export const emptyTableView: TableView = {
   table: undefined,
   epoch: 0,

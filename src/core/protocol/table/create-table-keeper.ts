@@ -98,8 +98,8 @@ class Keeper implements TableKeeper {
     if (label.epoch === this.#view.epoch && label.contentHash === this.#view.contentHash) {
       return 'same'
     }
-    // The content is decoded only now, because most tables are not newer. It must be valid before
-    // the table is adopted or reported as a conflict.
+    // Decoding is deferred to this point, because most received tables are not newer. The content
+    // must be valid before the table is adopted or reported as a conflict.
     const view = unlessMalformed(() => this.#work.compile(encoded, this.#view))
     if (view === undefined) return 'malformed'
     if (label.epoch === this.#view.epoch) {

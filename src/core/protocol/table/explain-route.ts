@@ -14,11 +14,11 @@ export interface RouteExplanation {
   readonly setId: string
   /** The set that the slot is pinned to, if any. */
   readonly pinnedTo: string | undefined
-  /** The uids whose pins hold the slot. */
+  /** The uids whose pins keep the slot in its set. */
   readonly pinnedBy: readonly string[]
   /** The tenant whose prefix matches the uid, if any. */
   readonly tenant: Tenant | undefined
-  /** Whether a pin of that tenant holds the slot. */
+  /** Whether a tenant pin keeps the slot in its set. */
   readonly tenantPinned: boolean
   /** The target of a move in progress; undefined if there is none. */
   readonly movingTo: string | undefined

@@ -47,8 +47,8 @@ const clusterVersions: Readonly<Record<number, string>> = {
 }
 
 /**
- * The name of a level for operators, who never see its number: the oldest version that can run in
- * such a cluster.
+ * Returns the cluster version for a feature level: the oldest version that can run at that level.
+ * Operators see this name instead of the level number.
  */
 export function clusterVersionOf(level: number): string {
   if (level > highestLevel) return `above ${clusterVersions[highestLevel]}`

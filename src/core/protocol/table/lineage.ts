@@ -2,9 +2,9 @@
  * What the routing table records about restores.
  *
  * A cluster that is restored from a backup gets a new id, and the original may still be running.
- * They must not both write to the external *stores* (the archive and the file store) or call
- * webhooks. So the table lists the cluster's *ancestors* and has a mode, and only `production` may
- * change other systems. A `trial` enters production by a *takeover*. The former cluster becomes
+ * The two clusters must not both write to the external *stores* (the archive and the file store) or
+ * call webhooks. So the table lists the cluster's *ancestors* and has a mode, and only `production`
+ * may change other systems. A `trial` enters production by a *takeover*. The former cluster becomes
  * `replaced` when it finds another owner in a store.
  *
  * A *resumption* is the related record for one set: the history that an operator has chosen after

@@ -3,7 +3,10 @@ import type { Pin, RoutingTable } from './table.ts'
 
 type Pinned = Pick<RoutingTable, 'pins' | 'slotCount' | 'tenants' | 'splits'>
 
-/** The cache of `pinnedSlots`. A new split changes the slots of uids, and invalidates an entry. */
+/**
+ * The cache of `pinnedSlots`. A new split changes the slots of uids, so it invalidates the cached
+ * entry.
+ */
 const slotsOfPins = new WeakMap<
   readonly Pin[],
   { readonly splitCount: number; readonly slots: ReadonlyMap<number, string> }

@@ -61,9 +61,9 @@ export function slotEpochsOf(runs: readonly SlotRun[]): number[] {
 }
 
 /**
- * The runs after some slots have changed their owner at table epoch `epoch`. A slot that already
- * belongs to its new owner keeps its ownership epoch: only a change of the owner may invalidate
- * requests (E-4).
+ * Returns the runs that result from assigning slots to new owners at table epoch `epoch`. A slot
+ * that already belongs to its new owner keeps its ownership epoch: only a change of the owner may
+ * invalidate requests (E-4).
  */
 export function assignRuns(
   runs: readonly SlotRun[],

@@ -22,7 +22,7 @@ export class SharedTables implements TableWork {
   compile(encoded: Buffer, earlier?: TableView): TableView {
     const { contentHash } = peekTable(encoded)
     const known = this.#views.get(contentHash)
-    // The bytes are compared, because the hash does not protect against forgery.
+    // Compare the bytes too, because the hash does not protect against forgery.
     const view = known?.encoded.equals(encoded) ? known : compileEncoded(encoded, earlier)
     this.#views.delete(contentHash)
     this.#views.set(contentHash, view)

@@ -8,7 +8,8 @@
  * - A tenant that is declared before the first start gets a range at the end of the original slots.
  *   Other keys hash to the slots before these ranges.
  * - A tenant that is added later gets a *split*: `slotCount` additional slots. With 1,024 original
- *   slots, its key in slot 7 gets slot 1,031 if the split is the first, or 2,055 if the second.
+ *   slots, a tenant's key in slot 7 moves to slot 1,031 in the first split, or to slot 2,055 in the
+ *   second.
  *
  * The original slot of a key never changes. Routers store rows under it, so a split does not have
  * to rewrite the rows of its users.
@@ -81,7 +82,7 @@ export function declaredTenants<T extends SlotRange>(space: {
  */
 export function tenantOf<T extends SlotRange>(key: string, tenants: readonly T[]): T | undefined {
   if (tenants.length === 0) return undefined
-  // Binary search for the last prefix that is not greater than the key. Only that one can match:
+  // Binary search for the last prefix that is not greater than the key. Only that prefix can match:
   // every string between a prefix and a key with this prefix also has the prefix.
   const tenant = tenants[firstWhere(tenants, ({ prefix }) => prefix > key) - 1]
   return tenant !== undefined && key.startsWith(tenant.prefix) ? tenant : undefined

@@ -282,7 +282,10 @@ export const settingsField = list(
   tableLimits.settingsBytes
 )
 
-/** The first slot of a run is not written: it follows the previous run. */
+/**
+ * The codec for slot runs. It omits each run's first slot, because a run starts where the previous
+ * run ends.
+ */
 function runsField(field: Field<Omit<SlotRun, 'first'>[]>): Field<SlotRun[]> {
   return {
     ...field,
@@ -455,8 +458,8 @@ function read(reader: ByteReader, pool: StringPool): RoutingTable {
 /**
  * A 53-bit hash of a table's canonical bytes: two multiplicative hashes (the scheme of FNV-1a by
  * Fowler, Noll and Vo, with two multipliers), finished with MurmurHash3's mixer (Appleby) and
- * combined. Detects accidental differences; it does not protect against forgery. Two CRC-32 with
- * different seeds are not sufficient: if one of them collides, both do.
+ * combined. Detects accidental differences; it does not protect against forgery. Two CRC-32
+ * checksums with different seeds are not sufficient: if one of them collides, both do.
  */
 export function contentHash(bytes: Uint8Array): number {
   let a = 0x811c9dc5

@@ -7,7 +7,10 @@ import { tableLimits } from './table-rules.ts'
  * as a malformed table and requests the whole one.
  */
 const deltaMark = 0x80
-/** An encoded table ends with the hash of all previous bytes. It identifies the base of a delta. */
+/**
+ * The size of the hash at the end of an encoded table. The hash covers all preceding bytes, and
+ * identifies the base of a delta.
+ */
 const hashBytes = 8
 const blockBytes = 8
 
@@ -90,7 +93,7 @@ function writePieces(writer: ByteWriter, base: Buffer, next: Buffer): void {
     blocks.set(wordAt(base, at), at)
   let written = 0
   let at = 0
-  // Most of a table does not move, so the offset of the last match is tried first.
+  // Try the offset of the last match first, because most of a table's bytes do not move.
   let shift = 0
   while (at + blockBytes <= next.length) {
     const from = sourceOf(base, next, at, shift, blocks)

@@ -30,11 +30,11 @@ import type {
 
 /** Limits on a table (I-7). Strings are limited by their UTF-8 bytes. */
 export const tableLimits = {
-  /** Slot numbers have 16 bits, and the highest one means "no slot". */
+  /** The maximum slot count. Slot numbers have 16 bits, and the highest value means "no slot". */
   slotCount: 32_768,
   /** Maximum total slots, including those created by splits. */
   slotTotal: 0xffff,
-  /** Epochs have 32 bits. */
+  /** The maximum epoch, which must fit in 32 bits. */
   epoch: 0xffff_ffff,
   level: 0xffff,
   sets: 1_000,

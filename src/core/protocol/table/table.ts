@@ -13,7 +13,7 @@
  *
  * Invariants:
  * - A table is immutable. New epochs are assigned where the arbiters apply their Raft log.
- * - The epoch never decreases, and one epoch has one content.
+ * - The epoch never decreases, and two tables with the same epoch have the same content.
  * - Every slot has exactly one owner, even while it is moving.
  *
  * This file has the types. table-rules.ts validates a table, table-codec.ts encodes it, and
@@ -43,7 +43,7 @@ export interface RoutingTable {
   readonly runs: readonly SlotRun[]
   /** The users and tenants whose slots must stay in one set, sorted by match and value. */
   readonly pins: readonly Pin[]
-  /** The tenants, sorted by prefix. Those in the original slots never change. */
+  /** The tenants, sorted by prefix. Tenants in the original slots never change. */
   readonly tenants: readonly Tenant[]
   /** The splits in creation order; missing if there are none. Splits are never removed. */
   readonly splits?: readonly TenantSplit[] | undefined
@@ -78,7 +78,7 @@ export interface RoutingTable {
   readonly recovery?: LastRecovery | undefined
   /** The last resumption of each resumed set, sorted by set; missing if there are none. */
   readonly resumptions?: readonly Resumption[] | undefined
-  /** See `incarnationOf`; missing if no set has one. */
+  /** The sets' incarnations (see `incarnationOf`); missing if no set has an incarnation. */
   readonly incarnations?: readonly { readonly setId: string; readonly epoch: number }[] | undefined
   /** Who is locked out after a restore or a recovery; missing while all users are admitted. */
   readonly closure?: Closure | undefined
@@ -159,7 +159,7 @@ export interface Closure {
   readonly slots?: SlotSet | undefined
   /** The wall-clock time after which changes were lost. Missing if it is unknown. */
   readonly sinceMs?: number | undefined
-  /** The epoch of the table in which the closure last grew. */
+  /** The table epoch at which the closure was last extended. */
   readonly epoch: number
 }
 
@@ -256,9 +256,9 @@ export interface Tenant extends SlotRange {
 }
 
 /**
- * Gives the keys with a prefix new slots, one for each original slot, so that a tenant can be added
- * to a running cluster (see slot-of.ts). The split with index i has the slots from (i + 1) ×
- * slotCount on. Its prefix may extend that of an earlier split.
+ * Assigns new slots to the keys with a given prefix, one for each original slot, so that a tenant
+ * can be added to a running cluster (see slot-of.ts). The split with index i has the slots from (i
+ * + 1) × slotCount on. Its prefix may extend that of an earlier split.
  */
 export interface Split {
   readonly prefix: string
@@ -308,13 +308,13 @@ export interface CanaryRule {
   /** The version as announced by the logic services. Compared exactly. */
   readonly version: string
   /**
-   * The percentage of all users, from 0 to 100 in steps of 0.01. They are selected by a hash of the
-   * uid that is independent of the slots.
+   * The percentage of users that the rule selects, from 0 to 100 in steps of 0.01. Users are
+   * selected by a hash of the uid that is independent of the slots.
    */
   readonly percent: number
-  /** Uids, ascending. */
+  /** The uids that the rule selects, in ascending order. */
   readonly uids: readonly string[]
-  /** Prefixes of uids, ascending. */
+  /** The uid prefixes that the rule selects, in ascending order. */
   readonly prefixes: readonly string[]
 }
 
@@ -353,7 +353,7 @@ export interface TransferEntry extends ProcessEntry {
 }
 
 export interface ReplicaEntry {
-  /** 1–255, unique in its group, never reused. */
+  /** The replica's id, from 1 to 255. It is unique within its group and never reused. */
   readonly replicaId: number
   readonly nodeId: string
   readonly address: string

@@ -9,8 +9,8 @@ const marksKept = 8
 /**
  * Proves that a set has committed an entry of its log (ADR 320).
  * - `branch`, `index`: the entry; see `Branches`.
- * - `messages`: the content messages that the set had accepted until then.
- * - `uncopied`: those of them that no other set gets.
+ * - `messages`: the number of content messages that the set had accepted up to that entry.
+ * - `uncopied`: how many of those messages are not copied to any other set.
  */
 export const setMark = struct(
   { branch: id48(), index: uint(), messages: uint(), uncopied: uint() },
@@ -23,7 +23,7 @@ export const senderMark = optional(setMark)
 
 /**
  * What a witness stores about one set: its newest mark in each of the last branches. A restored
- * backup has another `clusterId`, and its sets need not have the entries of the original.
+ * backup has a different `clusterId`, and its sets may lack entries that the original cluster had.
  */
 export const witnessedMarks = struct({ clusterId: text(12), marks: list(setMark, marksKept) })
 export type WitnessedMarks = ValueOf<typeof witnessedMarks>
@@ -66,7 +66,7 @@ export function withMark(
 ): WitnessedMarks {
   const marks = marksIn(stored, clusterId)
   if (covers(marks, mark)) return { clusterId, marks: [...marks] }
-  // Nearly every mark continues the newest branch.
+  // Fast path: nearly every mark is on the newest branch.
   if (marks.at(-1)?.branch === mark.branch) return { clusterId, marks: marks.with(-1, mark) }
   const others = marks.filter(({ branch }) => branch !== mark.branch)
   return { clusterId, marks: [...others, mark].slice(-marksKept) }

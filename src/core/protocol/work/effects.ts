@@ -35,7 +35,10 @@ export const readKinds = [
   'RECORDS_READ'
 ] as const
 
-/** SEQUENCE and QUOTA only prepare a message, and a retry of that message uses their result. */
+/**
+ * The requests that count as having no effect. SEQUENCE and QUOTA are included because they only
+ * prepare a message, and a retry of that message uses their result.
+ */
 const withoutEffect = new Set<KindName>([
   ...readKinds,
   'READ_BY',
@@ -75,10 +78,10 @@ function carriesChange(kind: KindName, payload: unknown): boolean {
 
 /**
  * The error that a caller gets when a step fails after earlier steps have had an effect. An error
- * with the outcome `not-done` must not follow such an effect (ADR 310):
+ * with the outcome `not-done` must not be returned after such an effect (ADR 310):
  *
  * - A transient error invites a blind retry, so it becomes TIMEOUT.
- * - A final one keeps its code, which explains it, and gets the fact `hasEffect`.
+ * - A permanent error keeps its code, which explains the failure, and gets the fact `hasEffect`.
  *
  * An operation that has written only records undoes them when it refuses its caller, so its own
  * refusals stay as they are.

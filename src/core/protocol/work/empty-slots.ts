@@ -8,7 +8,7 @@ const pauseRequests = 64
  * USER_ROOMS for one slot can also scan its next slots.
  */
 export class EmptySlots {
-  /** Slot → whether it was empty. */
+  /** For each scanned slot, whether it was empty. */
   readonly #scanned = new Map<number, boolean>()
   #pausedRequests = 0
 

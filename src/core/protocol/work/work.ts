@@ -1,6 +1,7 @@
 /*
  * The work that a request causes is counted by the layers that do it, and is charged to its user's
- * budget (ADR 310). Its unit is the byte: the work to pass one byte of a message to a reader.
+ * budget (ADR 310). Work is measured in bytes: one unit is the cost of passing one byte of a
+ * message to a reader.
  */
 
 /** The cost of each kind of work, expressed in bytes. */
@@ -18,7 +19,10 @@ export const prices = {
   cachedRow: 4,
   /** A row that a command writes. */
   writtenRow: 128,
-  /** Per byte of a row in memory: when the whole row is processed, and when it is only accessed. */
+  /**
+   * The cost per byte of an in-memory row: `convertedByte` if the whole row is processed, and
+   * `cachedByte` if it is only accessed.
+   */
   convertedByte: 1 / 8,
   cachedByte: 1 / 64,
   /** A step of a long read, in addition to its rows. */

@@ -13,8 +13,8 @@
  * Invariants:
  * - A peer whose log has diverged is a *rival*. A replica with a rival *halts*: it keeps its log
  *   and processes no Raft message, even after a restart.
- * - It continues only when each rival has shown a compatible log, or when an operator has
- *   *refounded* the group, that is, chosen one history (refounding.ts).
+ * - A halted replica resumes only when each rival has shown a compatible log, or when an operator
+ *   has *refounded* the group, that is, chosen one history (refounding.ts).
  * - An *idle* log has only elections and housekeeping since the fork. Peers with such logs are
  *   ignored instead, as long as the other voters form a quorum. A halted replica with an idle log
  *   *yields*: it discards that log when a leader of the other history contacts it.
@@ -58,7 +58,7 @@ export class LineageGuard {
   readonly #ports: GuardPorts
   /** The last branch of each peer, by replica id. */
   readonly #peerBranches: (number | undefined)[] = []
-  /** The lineages of the peers whose logs ended in another branch at their last message. */
+  /** The lineages of the peers whose logs ended in a different branch, as of their last message. */
   readonly #differing = new Map<ReplicaId, LogLineage>()
   /** The peers whose logs have diverged from this one, and whether each of those logs is idle. */
   readonly #diverged: Map<ReplicaId, boolean>
@@ -213,7 +213,7 @@ export class LineageGuard {
   }
 }
 
-/** Whether a message only helps a leader to replace its sender's log. */
+/** Whether a message serves only to let the leader replace the sender's log. */
 function isRequestForHealing(message: RaftMessage): boolean {
   if (message.type === 'appendAnswer') return message.quarantined && message.rejected
   if (message.type === 'heartbeatAnswer') return message.quarantined

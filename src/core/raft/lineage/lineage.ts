@@ -54,7 +54,8 @@ export function relationOf(own: LogLineage, other: LogLineage): Relation {
   if (other.refoundedAt > own.refoundedAt) return 'supersedes'
   const common = commonIndex(own, other)
   if (own.commit > common && other.commit > common) return 'diverged'
-  // Log matching cannot tell two branches of one term apart, even if they are not committed.
+  // Two different branches in the same term count as diverged even if they are uncommitted, because
+  // log matching cannot tell them apart.
   const idsByTerm = new Map(own.branches.map(({ term, id }) => [term, id]))
   const reusesTerm = other.branches.some(({ term, id }) => (idsByTerm.get(term) ?? id) !== id)
   return reusesTerm ? 'diverged' : 'compatible'
@@ -69,8 +70,9 @@ export function commonIndex(a: LogLineage, b: LogLineage): number {
 }
 
 /**
- * Whether `log` has only elections and housekeeping since it forked from `other`, so that `other`
- * contains every change that a user or an operator has made in it. False if that cannot be proved.
+ * Whether `log` has recorded only elections and housekeeping since it forked from `other`, so that
+ * `other` contains every change that a user or an operator has made in it. False if that cannot be
+ * proved.
  */
 export function isIdle(log: LogLineage, other: LogLineage): boolean {
   const { index, isExact } = forkOf(log, other)

@@ -46,7 +46,7 @@ const encodingTurnsMax = 16
 
 interface Reader {
   readonly read: () => void
-  /** Undefined if the reader needs all rows and the applied index. */
+  /** The rows that the reader needs. Undefined if it needs all rows and the applied index. */
   readonly range: RowRange | undefined
 }
 
@@ -71,7 +71,7 @@ export class HeldRows implements Rows {
   #prepared: Prepared | undefined
   /** The changed rows that are not encoded yet, while a write of all rows is due. */
   #encoding: { readonly keys: string[]; readonly count: number } | undefined
-  /** Readers that wait for the next write of all rows. */
+  /** The readers that are waiting for the next full write. */
   #readers: Reader[] = []
   /** The readers that have arrived since the last call of `write`. */
   #newReaders: Reader[] = []

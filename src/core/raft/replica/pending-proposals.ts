@@ -11,7 +11,10 @@ interface PendingProposal {
   readonly done: (outcome: ProposeOutcome) => void
 }
 
-/** Bounds of the time after which a leader sends an uncommitted entry to its spare followers. */
+/**
+ * The minimum and maximum time after which a leader sends an uncommitted entry to its spare
+ * followers.
+ */
 const overdueMinMs = 3
 const overdueMaxMs = 50
 

@@ -1,7 +1,7 @@
 import type { Attempt, ReadPlan } from './state-machine.ts'
 import type { ReplicaStore } from './store.ts'
 
-/** Whether the rows of a plan are in memory. */
+/** Reports whether all rows that a `ReadPlan` needs are in memory. */
 export interface Readiness {
   readonly isReady: boolean
 }
@@ -61,8 +61,8 @@ export class ReadAhead {
   }
 
   /**
-   * Reads a row from memory, or else from the store. The row must not have changed since the store
-   * received it.
+   * Reads a row from memory, or else from the store. The row must not have changed since it was
+   * written to the store.
    */
   get(key: string): Buffer | undefined {
     const row = this.#young.get(key) ?? this.#old.get(key)

@@ -2,7 +2,7 @@ type ReadCallback = (confirmed: boolean) => void
 
 /**
  * Linearizable reads in progress. All reads of a flush share one ReadIndex round, and then wait
- * until the rows have caught up.
+ * until the read index has been applied.
  */
 export class ReadQueue {
   /** Whether any reads are waiting for the next call to `ask`. */

@@ -8,10 +8,11 @@ const turnElections = 120
 
 /*
  * A replica with damaged files has to discard its copy to be healed, and does not count toward a
- * quorum until then. So the leader permits one replica at a time, and only while the others are a
- * majority. Heartbeats announce whose turn it is during the first half of the turn; in the second
- * half the replica leaves. At the next turn the leader sees whether it is down, in quarantine, or
- * healed. A new leader waits for one turn, because the previous one may have given permission.
+ * quorum until then. So the leader lets only one replica repair itself at a time, and only while
+ * the others are a majority. Heartbeats announce whose turn it is during the first half of the
+ * turn; in the second half the replica leaves. At the next turn the leader sees whether it is down,
+ * in quarantine, or healed. A new leader waits for one turn, because the previous one may have
+ * given permission.
  */
 
 const isDamaged = (member: Progress): boolean => member.damaged
@@ -21,7 +22,7 @@ export function tickRepairs(state: RaftState): void {
   state.repairTurn.ticks++
   if (state.repairTurn.ticks < turnTicks(state) || !state.others.some(isDamaged)) return
   const due = state.others.filter(member => member.damaged && isSpare(state, member))
-  // The choice is random, so that two nodes with two groups in common cannot block each other
+  // Choose at random, so that two nodes with two groups in common cannot block each other
   // permanently.
   if (due.length > 0)
     state.repairTurn = { replica: due[state.random.below(due.length)]!.id, ticks: 0 }

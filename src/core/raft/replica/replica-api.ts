@@ -9,7 +9,7 @@ import type { ReplicaStore, RowPage, RowRange, SnapshotSource } from './store.ts
 import type { TrimLimits } from './trim.ts'
 
 /**
- * The outcome of a proposal. `results` has one result of the state machine for each command of the
+ * The outcome of a proposal. `results` holds the state machine's result for each command in the
  * entry. After `lost`, the outcome is unknown, because the leadership has changed.
  */
 export type ProposeOutcome = { readonly results: readonly unknown[] } | 'lost'

@@ -27,7 +27,7 @@ class CrashRun {
   #onApplied({ id }: GroupNode, index: number, text: string): void {
     expect(this.#applied.get(index) ?? text).toBe(text)
     this.#applied.set(index, text)
-    // No-ops are not shown, so indexes increase but may have gaps.
+    // The state machine does not see no-ops, so indexes increase but may have gaps.
     expect(index).toBeGreaterThan(this.#lastApplied[id]!)
     this.#lastApplied[id] = index
   }
@@ -72,7 +72,7 @@ class CrashRun {
     const { recovered, lastIndex } = this.#found(id)
     const reported = this.#reported[id]!
     expect(recovered.hardState.term).toBeGreaterThanOrEqual(reported.term)
-    // No replica has truncated what it acknowledged in its newest term.
+    // The replica must not have truncated entries that it acknowledged in its newest term.
     if (recovered.hardState.term === reported.term)
       expect(lastIndex).toBeGreaterThanOrEqual(reported.index)
     this.replayed += this.#lastApplied[id]! - recovered.applied
@@ -199,7 +199,7 @@ describe('a disk that hangs', () => {
     const words: RaftMessage['type'][] = []
     const term = voter.replica!.term()
     group.alter = message => {
-      // A pre-vote promises nothing.
+      // Ignore pre-votes, which are not binding.
       const binds = message.from === voter.id && !message.type.startsWith('preVote')
       if (binds && message.term > term) words.push(message.type)
       return message

@@ -169,7 +169,7 @@ function gapsOfFruitless(group: ReplicaGroup, elections: number): number[] {
       candidate = from
       if (startsMs.at(-1) !== group.nowMs) startsMs.push(group.nowMs)
     }
-    // This replica stays a follower, so that it does not interfere.
+    // Keep this replica a follower, so that it does not interfere.
     return type === 'voteAnswer' || (type === 'preVote' && candidate !== 0 && from !== candidate)
   }
   group.crash(id)

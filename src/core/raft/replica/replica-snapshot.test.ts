@@ -103,7 +103,8 @@ describe('a snapshot in progress', () => {
     group.passUntil(level)
     expect(snapshotIds.size).toBe(1)
     expect(keptMax).toBeGreaterThan(100)
-    // Apply enough load that its missing entries soon fall outside the retained log again.
+    // Apply enough load that the follower's missing entries soon fall outside the retained log
+    // again.
     for (let i = 0; i < 300; i++) {
       level()
       group.pass(10)

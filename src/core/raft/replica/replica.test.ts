@@ -63,8 +63,8 @@ describe('proposals', () => {
   it('may be applied although they were reported as lost', () => {
     const group = new ReplicaGroup()
     const old = group.leader()
-    // The followers get the entry and their responses are lost: it will be committed by the next
-    // leader.
+    // The followers receive the entry, but their responses are dropped, so the next leader will
+    // commit it.
     group.lose = message => message.type === 'appendAnswer' && message.to === old.id
     const outcomes: ProposeOutcome[] = []
     group.propose(old.id, 'kept', outcome => outcomes.push(outcome))
@@ -213,14 +213,17 @@ describe('leadership', () => {
   })
 })
 
-/** Few trailing entries, and entries of 8 KiB, so that a snapshot takes several chunks. */
+/**
+ * Creates a group with a lagging follower. The log keeps few trailing entries, and each entry is 8
+ * KiB, so that a snapshot takes several chunks.
+ */
 function groupWithLaggard(): { group: ReplicaGroup; laggard: number } {
   const group = new ReplicaGroup({ trim: { trailingEntries: 10, trailingBytes: 1 << 20 } })
   const laggard = group.follower().id
   group.write(['first'])
   group.crash(laggard)
   for (let i = 0; i < 20; i++) group.write(texts(5, `${i}/`, 8 * 1024))
-  // Rows are written, and the log trimmed, half a second later.
+  // Wait for the rows to be written and the log to be trimmed, which happens after half a second.
   group.pass(1_000)
   return { group, laggard }
 }

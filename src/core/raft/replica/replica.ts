@@ -18,8 +18,8 @@
  * - Rows: `HeldRows` buffers writes, and `ReadAhead` prefetches.
  * - Compaction: `LogTrimmer`, `SnapshotSender` and `SnapshotReceiver`.
  * - Data loss: `Vouching` detects that this replica's disk has been rolled back, and `LineageGuard`
- *   that two replicas have different histories. An operator then *refounds* the group from one log,
- *   or *abandons* the group to read what is left.
+ *   detects that two replicas have different histories. An operator then *refounds* the group from
+ *   one log, or *abandons* the group to read what is left.
  * - Timeouts: `Starvation`, `Distance` and `DiskDelay` lengthen them for a slow CPU, network or
  *   disk. `Evacuation` moves the leadership out of drained zones.
  */
@@ -476,8 +476,8 @@ class Replica implements ReplicaApi {
     this.#starvation.tick(nowMs)
     const distance = this.#distance
     if (nowMs >= distance.checkAtMs) this.#checkDistance(nowMs)
-    // A slow disk or a drained zone does not lengthen a leader's timeouts: it must notice soon that
-    // it should hand over.
+    // A slow disk or a drained zone does not lengthen a leader's timeouts: the leader must notice
+    // quickly that it should transfer leadership.
     const isLeader = this.#role === 'leader'
     const ofDisk = isLeader ? 1 : this.#diskDelay.factor
     const ofZone = isLeader ? 1 : this.#evacuation.timeoutFactor
@@ -509,8 +509,8 @@ class Replica implements ReplicaApi {
   }
 
   /**
-   * Ends the quarantine of a replica that has caught up from a leader. It sends messages again once
-   * that is durable.
+   * Ends the quarantine of a replica that has caught up from a leader. The replica resumes sending
+   * messages once this change is durable.
    */
   #heal(): void {
     this.#quarantined = false

@@ -11,8 +11,8 @@ interface ReceiverPorts {
   readonly log: Log
   hardState(): HardState
   /**
-   * Whether the replica needs this snapshot. It does not if its log has everything up to the
-   * snapshot: the installation would lose the later entries, which it has acknowledged.
+   * Whether the replica needs this snapshot. False if its log already covers the snapshot, because
+   * installing it would discard later entries that the replica has acknowledged.
    */
   needed(meta: SnapshotMeta): boolean
   send(message: RaftMessage): void
@@ -29,7 +29,7 @@ type Chunk = RaftMessage & { type: 'snapshot' }
 
 /**
  * Receives a snapshot from the leader (`SnapshotSender`), chunk by chunk. The chunks are stored
- * beside the live rows, and one atomic write switches to them after the last. A crash or a
+ * beside the live rows, and one atomic write switches to them after the last chunk. A crash or a
  * cancelled transfer therefore leaves the old state intact.
  */
 export class SnapshotReceiver {
@@ -38,7 +38,7 @@ export class SnapshotReceiver {
   #nextChunk = 0
   #crc = 0
   #crcKnown = false
-  /** Bytes received of the current snapshot since this replica started. */
+  /** The bytes of the current snapshot that this replica has received since it started. */
   #receivedBytes = 0
   /** Free disk space when the snapshot began. */
   #roomBytes = 0
@@ -104,7 +104,7 @@ export class SnapshotReceiver {
     }
     if (this.#waitsForRoom) return false
     this.#waitsForRoom = true
-    // Estimate the space for the next attempt from what this one has used. Allow for LevelDB's
+    // Estimate the space for the next attempt from what this attempt used. Allow for LevelDB's
     // overhead, but at most twice the received bytes: other writers may have filled the disk.
     const usedBytes = Math.max(
       this.#receivedBytes,

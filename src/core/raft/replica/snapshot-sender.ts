@@ -25,8 +25,8 @@ export const streamsPerTerm = 0x10_0000
 /** Ticks without a response before the sender asks which chunk the follower needs. */
 const queryTicks = 30
 /**
- * Ticks without a response before the stream is cancelled. If the follower has stored a chunk, a
- * new stream would repeat work, and the sender waits longer.
+ * Ticks without a response before the stream is cancelled. The sender waits longer once the
+ * follower has stored a chunk, because a new stream would repeat work.
  */
 const giveUpTicks = { first: 500, later: 3_000 }
 /**
@@ -171,8 +171,8 @@ export class SnapshotSender {
       this.#next(message.from, stream)
     else if (message.nextChunk >= stream.chunk && !stream.isQueried) return
     else if (stream.doubts++ === doubtsMax) {
-      // The follower refuses the chunk or has lost earlier ones, and a frozen view cannot return
-      // them twice: start again with a new view.
+      // Restart with a new view. The follower has rejected the chunk or lost earlier chunks, and a
+      // frozen view cannot read a chunk twice.
       this.#end(message.from, stream, false, 0)
     } else if (message.nextChunk >= stream.chunk) {
       // A follower that has all chunks, but crashed before it switched, needs the last one again.

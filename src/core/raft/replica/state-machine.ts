@@ -24,7 +24,8 @@ export type Attempt = <T>(read: () => T) => T | undefined
 
 /**
  * Discovers the rows that some work will need, by attempting its reads. Reads that do not depend on
- * each other belong in separate attempts, so that they share a round. It runs after each round.
+ * each other belong in separate attempts, so that they share a round. The plan runs again after
+ * each round.
  */
 export type ReadPlan = (attempt: Attempt) => void
 

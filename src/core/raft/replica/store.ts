@@ -121,8 +121,8 @@ export interface RecoveredReplica {
    */
   readonly membership: Membership | undefined
   /**
-   * Why the replica is in quarantine, as a text for the operator; undefined if the log and the rows
-   * have passed their checks. In quarantine the replica must not vote or campaign, and its
+   * Why the replica is in quarantine, as a message for the operator; undefined if the log and the
+   * rows have passed their checks. In quarantine the replica must not vote or campaign, and its
    * acknowledgements do not count, until it has caught up from a leader.
    */
   readonly quarantine: string | undefined

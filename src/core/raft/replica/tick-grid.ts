@@ -27,7 +27,7 @@ export class TickGrid {
    * @returns the number of calls.
    */
   advance(nowMs: number, tick: (heartbeatDue: boolean) => void): number {
-    // Tolerates a timer that fires slightly early.
+    // Add a margin, to tolerate a timer that fires slightly early.
     const due = Math.floor(nowMs / this.#tickMs + 0.1) - this.#tick
     const ticks = Math.max(0, Math.min(due, catchUpTicksMax))
     for (let i = 0; i < ticks; i++) {
@@ -50,10 +50,12 @@ export class TickGrid {
   }
 
   /**
-   * How long the replica of that rank waits before it campaigns, so that pre-votes do not collide.
+   * Returns how many ticks a replica with the given rank waits before it campaigns, so that
+   * pre-votes do not collide.
    */
   staggerTicks(rank: number, roundTripMs = 0): number {
-    // The request for a vote arrives one and a half round trips after the first pre-vote.
+    // Allow one and a half round trips per rank, which is the time from the first pre-vote until
+    // the vote request arrives.
     return Math.max(0, rank) * Math.max(1, Math.round((15 + 1.5 * roundTripMs) / this.#tickMs))
   }
 }

@@ -1,6 +1,9 @@
 import type { LogEntry } from '../types.ts'
 
-/** How much applied log is kept for followers that are slightly behind. Others get a snapshot. */
+/**
+ * How much applied log is kept for followers that are slightly behind. Followers that are further
+ * behind get a snapshot.
+ */
 export interface TrimLimits {
   readonly trailingEntries: number
   readonly trailingBytes: number
@@ -12,7 +15,10 @@ export interface TrimLimits {
  * does not fill the disk.
  */
 const neededShare = 0.25
-/** Maximum number of entries retained for such followers. Each costs memory and start-up time. */
+/**
+ * The maximum number of entries retained for followers that are receiving a snapshot. Each entry
+ * costs memory and start-up time.
+ */
 const neededEntries = 10_000_000
 
 /**
@@ -67,8 +73,8 @@ export class LogTrimmer {
   }
 
   /**
-   * The index below which entries may be dropped now, or undefined when that is not worth a write
-   * yet.
+   * Returns the index below which entries may be dropped now, or undefined when that is not worth a
+   * write yet.
    * @param neededFrom the lowest index that a follower still needs, or Infinity if there is none.
    */
   compactTo(applied: number, neededFrom = Number.POSITIVE_INFINITY): number | undefined {

@@ -5,7 +5,7 @@
  * peer, such a replica could elect a leader that lacks committed entries. Only other replicas can
  * detect the loss. So each replica regularly reports its *mark* (its durable term and last entry),
  * and its peers store it. A starting replica sends its mark as a *claim*, and a peer *vouches* for
- * it if it knows no later one.
+ * it if the peer has not seen a later mark.
  *
  * The invariant: a replica participates (votes, campaigns and counts for commits) only if one of
  * these holds. Until then replica.ts keeps it in quarantine (../quarantine.ts).
@@ -15,7 +15,7 @@
  * - A leader has *healed* it, that is, brought it up to date.
  *
  * The voter with the lowest id founds the group when all configured replicas confirm that they are
- * new. A majority would not do: two wiped replicas could found a group beside the third.
+ * new. A majority is not enough: two wiped replicas could found a group beside the third.
  *
  * A loss goes undetected here if no reachable peer knows a later mark, as in a group of one, or
  * when all disks are rolled back together. docs/internals/lineage.md covers those cases.
@@ -91,8 +91,8 @@ export class Vouching {
   #claimTicks = claimEveryTicks
   #markTicks = 0
   /**
-   * Whether the data found at startup still matters. It does not once a leader has healed the
-   * replica, or the replica was present at the founding.
+   * Whether the data found at startup still matters. It stops mattering once a leader has healed
+   * the replica, or if the replica was present at the founding.
    */
   #startMatters = true
   /** Peers that have confirmed that this replica's startup state is not stale. */
@@ -113,7 +113,8 @@ export class Vouching {
     for (const peer of standing?.peers ?? []) this.#peers.set(peer.id, peer)
     this.#rivals = standing?.rivals ?? []
     const lastIndex = store.lastIndex()
-    // A log without a record was written by a version that stored none.
+    // If there is no standing record, a non-empty log implies membership: it was written by a
+    // version that did not store such records.
     this.#member = standing?.member ?? lastIndex > 0
     this.#startMark = { term: hardState.term, lastTerm: store.term(lastIndex) ?? 0, lastIndex }
     this.#currentMark = this.#startMark
@@ -200,7 +201,7 @@ export class Vouching {
     this.#write(true, () => {})
   }
 
-  /** Forgets what is known about the peers, because it refers to an abandoned history. */
+  /** Discards all peer records, because they refer to an abandoned history. */
   forgetPeers(): void {
     this.#peers.clear()
     this.#rivals = []
@@ -268,8 +269,9 @@ export class Vouching {
 
   #onVerdict({ from, verdict, evidence }: ClaimAnswer): void {
     if (verdict === 'unknown' || !this.#startMatters || this.#vouchers.has(from)) return
-    // Ignore a `lost` verdict if this member has reached the peer's evidence by now. Either the
-    // claim was delayed while the replica made progress, or it has regained what it had lost.
+    // Ignore a `lost` verdict if this member has since caught up with the state that the peer
+    // remembers. Either the claim was delayed while the replica made progress, or it has regained
+    // what it had lost.
     const obsolete = this.#standing === 'member' && !isBehind(this.#currentMark, evidence)
     if (verdict === 'lost' && !obsolete) {
       this.#ports.log.error('replica_behind_itself', { witness: from, ...this.#startMark })
@@ -289,7 +291,8 @@ export class Vouching {
 
   /**
    * Whether this replica may found the group: it has the lowest id, and has not begun to use its
-   * log. It may do so again, because another founder may have lost its disk in the meantime.
+   * log. It may found the group more than once, because another founder may have lost its disk in
+   * the meantime.
    */
   #mayFound(): boolean {
     if (this.#joining || this.#standing === 'waiting') return false
@@ -303,7 +306,7 @@ export class Vouching {
   /**
    * Records a peer's response for the founding, which takes two rounds. The first collects all
    * incarnations, and in the second each peer confirms that it is still new. With one round, a peer
-   * could have taken part through an earlier founding meanwhile, with a disk that is now lost.
+   * could meanwhile have participated through an earlier founding, and then lost its disk.
    */
   #recordFoundingAnswer({ from, standing, incarnation }: ClaimAnswer): void {
     if (standing !== 'new') {

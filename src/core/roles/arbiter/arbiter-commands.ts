@@ -30,8 +30,8 @@ const { idBytes, nodeIdBytes, addressBytes, versionBytes, clientAddresses } = ta
 const endpointBytes = 2 * idBytes
 
 /**
- * A process as it announced itself. `id` of a router: `setId/replicaId`. An arbiter has its number
- * as `id`, and no set.
+ * The contents of a process's announcement. A router's `id` is `setId/replicaId`. An arbiter has
+ * its number as `id`, and no set.
  */
 const announcedProcess = struct({
   role: oneOf(['transfer', 'logic', 'router', 'arbiter']),

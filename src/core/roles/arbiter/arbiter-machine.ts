@@ -99,7 +99,10 @@ const bootsKept = 8
 const highestRow = (setId: string): string => `${highestFormat.name}/${setId}`
 const highestFormat = { name: 'replicas', version: 1, codec: u8() } as const
 
-/** Commands triggered by process reports, which the processes resend in every history. */
+/**
+ * Commands triggered by process reports, which the processes resend no matter which history
+ * survives.
+ */
 const housekeeping: readonly ArbiterCommand['type'][] = [
   'announce',
   'down',
@@ -178,7 +181,8 @@ export class ArbiterMachine implements StateMachine {
     if (table === undefined || table === before) return results
     const next = { ...table, epoch: Math.max(epoch, table.epoch) }
     const encoded = encodeTable(next)
-    // The commands of one entry may cancel each other.
+    // Check whether the table has really changed, because the commands in one entry may cancel each
+    // other out.
     const isSame =
       table.epoch === before?.epoch && hasSameContent(storedTable(key => rows.get(key))!, encoded)
     if (isSame) return results

@@ -3,11 +3,12 @@
  *
  * All processes must agree on which set owns each slot, and on which processes are up. So every
  * change of the table goes through one Raft log. The arbiters are not on the path of a message:
- * while they are down, the table cannot change, but the cluster keeps serving with the last one.
+ * while they are down, the table cannot change, but the cluster keeps serving with the last table.
  *
  * A change takes these steps:
- * - It reaches the leader: a process announces itself, the failure detector finds one down
- *   (`Liveness`, `IndirectProbes`), or an operator or a router requests it (`OperatorChanges`).
+ * - It reaches the leader: a process announces itself, the failure detector finds that a process is
+ *   down (`Liveness`, `IndirectProbes`), or an operator or a router requests it
+ *   (`OperatorChanges`).
  * - The leader checks it against the current table, and queues it by subject.
  * - `#propose` puts the queued changes into one log entry.
  * - Every replica applies the entry (arbiter-machine.ts), which gives the table its next *epoch*.
@@ -17,8 +18,8 @@
  * - Only committed tables are published, and the leader has at most one proposal in flight.
  * - A timeout can mark a process down, but never changes a slot's owner.
  * - A leader proposes no change while its process knows a newer table than its log has, because one
- *   epoch would name two different tables. If that lasts (`LostState`), an operator must `recover`,
- *   unless the two tables differ only in the state of processes.
+ *   epoch would name two different tables. If this state persists (`LostState`), an operator must
+ *   `recover`, unless the two tables differ only in the state of processes.
  */
 
 import { assert, RingsetError } from '#base/errors.ts'
@@ -209,7 +210,8 @@ export class Arbiter implements Role {
   }
 
   tickRaft(): void {
-    // A leader that has left the table must tick to notice that it has no quorum.
+    // Keep ticking a leader that was removed from the table, so that it notices that it has no
+    // quorum.
     if (this.#replica.leader() === this.#options.replicaId || this.listed()) this.#replica.tick()
   }
 
@@ -514,7 +516,7 @@ export class Arbiter implements Role {
     if (this.#waiting.size >= changesWaiting && !this.#waiting.has(subject)) {
       return refused('OVERLOADED', soonMs)
     }
-    // A change replaces the queued one with the same subject. A replaced announcement times out,
+    // A change replaces any queued change with the same subject. A replaced announcement times out,
     // while a request from `OperatorChanges` has already been refused with CANCELLED.
     this.#waiting.set(subject, change)
     return undefined
@@ -555,7 +557,9 @@ export class Arbiter implements Role {
     for (const change of batch) this.#callers.refuse(change.caller, code, soonMs)
   }
 
-  /** Returns a change's command, plus one that logs its revocations in the same entry. */
+  /**
+   * Returns a change's command, plus a second command that logs its revocations in the same entry.
+   */
   #commandsOf({ command, accessChanges }: Change): Change['command'][] {
     const table = this.#table()!
     const changes = accessChanges?.(table) ?? []
@@ -599,7 +603,10 @@ export class Arbiter implements Role {
     }
   }
 
-  /** Skips the epochs missing from the log if their tables differ only in process states. */
+  /**
+   * Skips the epochs that are missing from the log, provided that their tables differ only in
+   * process states.
+   */
   #skipIdleTables(): void {
     const own = this.#table()
     const { table, encoded } = this.#options.keeper.view()

@@ -35,9 +35,9 @@ const roundsAnswerCounts = 3
 const noAnswerFactor = 2
 
 /**
- * What the observers say about a suspect.
- * - `alone`: there are none, or none has answered for a long time.
- * - `open`: answers are pending.
+ * The observers' verdict on a suspect.
+ * - `alone`: there are no observers, or none has answered for a long time.
+ * - `open`: responses are pending.
  * - `heard`: another node can reach it.
  * - `silent`: other nodes cannot reach it either.
  */

@@ -49,8 +49,8 @@ export class LevelPoll {
   }
 
   /**
-   * Called when an operator finalizes the upgrade. The permission expires, so that a command which
-   * has failed does not take effect days later, when a missing node returns.
+   * Called when an operator finalizes the upgrade. The permission expires, so that a failed command
+   * does not take effect days later, when a missing node returns.
    */
   permit(level: number): void {
     this.#permittedLevel = level

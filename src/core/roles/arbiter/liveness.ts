@@ -18,10 +18,10 @@ interface Heard {
 }
 
 /**
- * The failure detector of the arbiters' leader. Processes announce themselves regularly. One is
- * overdue after `downAfterMs` of silence, or at once if its node refuses a connection. The leader
- * then consults `IndirectProbes` before it marks the process down. This state is not replicated, so
- * a new leader gives every process the full timeout.
+ * The failure detector of the arbiters' leader. Processes announce themselves regularly. A process
+ * is overdue after `downAfterMs` of silence, or at once if its node refuses a connection. The
+ * leader then consults `IndirectProbes` before it marks the process down. This state is not
+ * replicated, so a new leader gives every process the full timeout.
  */
 export class Liveness {
   /** The failure timeout, and the interval between table changes for a flapping process. */
@@ -57,7 +57,7 @@ export class Liveness {
     this.#entry(endpoint).gone = true
   }
 
-  /** Whether this arbiter alone would mark the process down. */
+  /** Whether the process has timed out, judging only by this arbiter's own observations. */
   overdue(endpoint: EndpointId, nowMs: number): boolean {
     return this.#silentFor(endpoint, this.#downAfterMs, nowMs)
   }

@@ -39,8 +39,8 @@ export class LostState {
       return
     }
     const nowMs = this.#env.nowMs()
-    // A follower may be ahead for a moment: the leader's own disk can be the slowest of the
-    // majority.
+    // Tolerate a brief lag. A follower may be ahead for a moment, because the leader's own disk can
+    // be the slowest of the majority.
     this.#behindSinceMs ??= nowMs
     if (this.#lost || nowMs - this.#behindSinceMs < this.#toleranceMs) return
     this.#lost = true

@@ -10,7 +10,7 @@ it('a report from before a takeover does not undo it', () => {
   const report = () => ({ type: 'replaced', knownEpoch: log.table.epoch }) as const
   log.apply(report())
   expect(modeOf(log.table)).toBe('replaced')
-  // The second takeover finds the cluster in production.
+  // The second takeover happens while the cluster is already in production.
   for (let takeovers = 0; takeovers < 2; takeovers++) {
     const stale = report()
     log.apply({ type: 'takeOver' })

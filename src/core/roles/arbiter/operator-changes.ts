@@ -372,9 +372,9 @@ export class OperatorChanges {
 }
 
 /**
- * Builds the change that completes (`done`) or cancels these moves. Both have the same subject, so
- * the later change replaces the earlier if that is still queued. If both reach the log, the first
- * one wins.
+ * Builds the change that completes (`done`) or cancels these moves. Completion and cancellation
+ * have the same subject, so the later change replaces the earlier if that is still queued. If both
+ * reach the log, the first one wins.
  */
 function ended(all: readonly SlotMove[], done: boolean, caller: Caller): Change | undefined {
   const moves = all.map(({ slot, epoch }) => ({ slot, epoch }))

@@ -123,7 +123,10 @@ export function withDown(table: RoutingTable, endpoint: EndpointId, bootId: numb
   }
 }
 
-/** Updates an arbiter's node and address. It has no up or down state: Raft tracks that itself. */
+/**
+ * Updates an arbiter's node and address. The table has no up or down state for arbiters, because
+ * Raft tracks their liveness.
+ */
 function withArbiter(
   table: RoutingTable,
   { id, nodeId, address }: AnnouncedProcess

@@ -4,7 +4,8 @@
  *
  * Raft cannot continue by itself then, but every node has a copy of the routing table. An operator
  * gives the newest copy to one arbiter, which restarts the group as its only voter
- * (`Arbiter.recover`). This file validates that command, and builds the first table after it.
+ * (`Arbiter.recover`). This file validates that command, and builds the first table of the
+ * recovered group.
  *
  * Nodes adopt only higher epochs, and one epoch must never name two different tables. So the
  * recovered table continues far above every known epoch.
@@ -61,7 +62,7 @@ export function decisionsHash(table: RoutingTable): number {
   return peekTable(encodeTable({ ...table, epoch: tableLimits.epoch, sets })).contentHash
 }
 
-/** The first table after a recovery. */
+/** Builds the first table after a recovery. */
 export function recoveredTable(
   newest: RoutingTable,
   arbiters: readonly ReplicaEntry[]

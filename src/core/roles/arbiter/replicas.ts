@@ -65,7 +65,10 @@ export function withPlaced(
   )
 }
 
-/** Adds or removes an arbiter. Whether it votes is not recorded: no request depends on that. */
+/**
+ * Adds or removes an arbiter. The table does not record whether it is a voter, because no request
+ * depends on that.
+ */
 function withArbiterPlaced(
   table: RoutingTable,
   { replicaId, role, nodeId, address }: PlacedReplica,

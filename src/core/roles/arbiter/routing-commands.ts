@@ -91,7 +91,10 @@ export function withRoutingCommand(
   }
 }
 
-/** The key under which a command is queued. It replaces a queued command with the same key. */
+/**
+ * The key under which a command is queued. A new command replaces a queued command with the same
+ * key.
+ */
 export function subjectOf(request: RoutingCommand): string {
   switch (request.type) {
     case 'pin':

@@ -4,7 +4,7 @@
  * A set must not disappear while it has data that the cluster needs, so it leaves in steps:
  * - `add` creates an active set without slots, or cancels the drain of an existing one.
  * - `drain` stops new moves into the set. Its slots are then moved away (moves.ts).
- * - `clean` records the report of its routers that nothing is left.
+ * - `clean` records that the set's routers have reported it empty.
  * - `lose` replaces the previous two steps for a set that has lost its majority permanently.
  * - `remove` deletes a clean or lost set from the table.
  *
@@ -39,7 +39,8 @@ export type SetRefusal =
 
 /**
  * What the arbiters store about a set beside the table. An active set has no note.
- * - `leaving`: it has been draining since `epoch`, and is `clean` once its routers report that.
+ * - `leaving`: it has been draining since `epoch`, and is `clean` once its routers report that it
+ *   is empty.
  * - `gone`: it was removed. Its id stays reserved, because the channels of other sets and replicas
  *   on old disks still refer to it.
  */
@@ -50,7 +51,7 @@ type SetNote =
 /** The effect of a set change. The table is the same object when it does not change. */
 export interface JudgedSet {
   readonly table: RoutingTable
-  /** The set's new note. Undefined keeps the stored one, and null deletes it. */
+  /** The set's new note. Undefined keeps the stored note, and null deletes it. */
   readonly note: SetNote | null | undefined
 }
 

@@ -201,7 +201,8 @@ function addDespiteObjections(
     )
     findMembers(request, session, unasked, members => {
       const counts = (one: string): boolean => unasked.includes(one) && !members.includes(one)
-      // A member who leaves meanwhile must not be added again.
+      // Remove existing members from the change, so that a member who leaves in the meantime is not
+      // added back.
       const uids = change.uids.filter(uid => !members.includes(uid))
       addUnlessRefused(
         request,

@@ -160,7 +160,8 @@ export class HookedSends {
     verdict: HookVerdict,
     store: Append
   ): void {
-    // Another attempt may have stored the message meanwhile, after a different verdict.
+    // Check whether another attempt has stored the message in the meantime. The hook may have given
+    // that attempt a different verdict.
     const unlessStored = (result: RouteResult<'APPEND'>): void =>
       request.send(parseSession(message.session).routingKey, 'APPEND_CHECK', message, checked => {
         const stored = checked instanceof RingsetError ? undefined : checked.payload.stored
@@ -220,7 +221,7 @@ export class HookedSends {
 }
 
 function withRewrite(message: Message, { type, body, mentions, files: named }: Rewrite): Message {
-  // A hook can remove files, but not add any.
+  // A hook can remove attachments, but cannot add any.
   const files = message.header?.files?.filter(id => named?.includes(id))
   const header = { ...(message.header ?? plainHeader), mentions, files, rewritten: true }
   return { ...message, type, body, header }

@@ -59,7 +59,7 @@ class Harness {
     return taken as unknown as { to: string; packet: Packet<K> }[]
   }
 
-  /** The code of the one ERROR that the caller got. */
+  /** Returns the code of the ERROR packet that the caller received, if any. */
   refusal(sequence: number): ErrorCode | undefined {
     const [error] = this.take('ERROR')
     if (!error) return undefined

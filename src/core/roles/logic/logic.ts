@@ -197,7 +197,8 @@ export class Logic implements Role {
       deadlineMs: Math.max(deadlineAtMs - this.#env.nowMs(), 1),
       meter,
       onDone: result => {
-        // After an attempt without a response, the route client reports each refusal as CANCELLED.
+        // Also check `facts.reason`, because the route client reports every refusal as CANCELLED
+        // once an attempt has gone unanswered.
         const isError = result instanceof RingsetError
         if (!isError || (result.facts.reason ?? result.code) !== 'QUOTA_NEEDED') {
           onDone(result)

@@ -75,7 +75,7 @@ export class HistoryReads {
   }
 
   /**
-   * Gives both sources the remaining time, because either may be the first to return. The first
+   * Queries both sources for the rest of the deadline, because either may recover first. The first
    * response wins. If there is none, the read fails with the error of the home set.
    */
   #askBoth(read: Read): void {

@@ -71,7 +71,7 @@ export class OrderedAppends {
     this.#pump(queue)
   }
 
-  /** Starts a new stream. Sessions with pending calls keep the old one to preserve ordering. */
+  /** Starts a new stream. Sessions with pending calls keep the old stream to preserve ordering. */
   renew(stream: number): void {
     this.#stream = stream
   }

@@ -64,7 +64,7 @@ const waitsForLeader = new Set<ErrorCode>([
 
 /**
  * Reads that report an outage as SET_UNAVAILABLE even after an unanswered attempt. Other requests
- * get TIMEOUT then, because they may have taken effect.
+ * get TIMEOUT in that case, because they may have taken effect.
  */
 const serviceReads = new Set<RequestKind>(['RECORDS_READ', 'NAMES', 'LOOKUP'])
 
@@ -481,8 +481,8 @@ export class RouteClient {
   }
 
   /**
-   * Tries another replica immediately, until all have been tried. The first hop of a round is not
-   * charged to the budget, because the refusal gave new information.
+   * Tries another replica immediately, unless all replicas have been tried. The first hop of a
+   * round is not charged to the budget, because the refusal gave new information.
    */
   #tryNextReplica(pending: Pending): void {
     const voters = this.#flows.voters(pending.flow!.setId).length
@@ -530,8 +530,8 @@ export class RouteClient {
       limitMs = maxProbeMs
     }
     const ownMs = backoffMs(pending.failures++, minBackoffMs, limitMs)
-    // The jitter halves the delay at most, so `retryAfterMs` is respected. The deadline limits the
-    // delay that a faulty peer may request.
+    // Double `retryAfterMs`, because the jitter may halve the delay. The deadline limits the delay
+    // that a faulty peer may request.
     const delayMs = Math.max(ownMs, retryAfterMs * 2)
     this.#wakeAt(pending, this.#env.nowMs() + this.#jitter(delayMs))
   }

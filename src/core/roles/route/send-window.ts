@@ -12,7 +12,7 @@
  *
  * Invariants:
  * - A message keeps its position in all retries.
- * - `after` is computed for each transmission, so an abandoned message blocks no later one.
+ * - `after` is computed for each transmission, so an abandoned message never blocks later messages.
  * - The open messages span at most `windowMax` positions, so the router can deduplicate them all.
  */
 

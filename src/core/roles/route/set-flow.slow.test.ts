@@ -215,7 +215,7 @@ describe('a request that was in the queue until its deadline', () => {
       without.pass(10)
     }
     const codes = without.results.map(result => (result as { code: string }).code)
-    // The probes may be unanswered at that moment.
+    // Leave some slack, because the probes may still be unanswered at that moment.
     expect(codes.filter(code => code === 'NO_LEADER').length).toBeGreaterThanOrEqual(7)
 
     const busy = new RouteHarness()

@@ -187,8 +187,8 @@ export class SetFlows {
   }
 
   /**
-   * The voters in the order in which a probe tries them: each probe starts at a different voter.
-   * The replica `avoid` moves to the back, followed only by replicas whose link is down.
+   * Returns the voters in the order in which a probe tries them: each probe starts at a different
+   * voter. The replica `avoid` moves to the back, followed only by replicas whose link is down.
    */
   rotateVoters(flow: SetFlow, avoid: number): number[] {
     const voters = this.voters(flow.setId)
@@ -210,11 +210,11 @@ export class SetFlow {
   term = 0
   /** When the leader last answered a request. */
   lastAnswerMs = 0
-  /** The latest send time among the answered requests. Older unanswered ones may be lost. */
+  /** The latest send time among the answered requests. Older unanswered requests may be lost. */
   answeredSentMs = 0
   /** The number of probes so far, used to start each probe at a different voter. */
   probed = 0
-  /** Unanswered requests that were sent to this set. */
+  /** The number of unanswered requests to this set. */
   inFlight = 0
   /** Why no leader is known. */
   absence: ErrorCode = 'NO_LEADER'
@@ -261,7 +261,7 @@ export class SetFlow {
   }
 
   /**
-   * The error of a request that timed out and is known to have had no effect.
+   * Returns the error code for a request that timed out and is known to have had no effect.
    * @param probes the probe limit, or undefined if the leader is known and its link is up.
    */
   reason(pending: Pending, probes: number | undefined): ErrorCode {

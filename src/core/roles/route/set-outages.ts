@@ -35,8 +35,8 @@ interface Ports {
  *
  * It opens if the table shows the set without a majority, and a probe finds no leader. Both are
  * needed: the table may be outdated, and a probe also fails during a slow election. It closes when
- * either shows that the set is back. It also opens if the set reports that it is *fenced* (stopped
- * because it has lost data), and then only a probe closes it.
+ * either the table or a probe shows that the set is back. It also opens if the set reports that it
+ * is *fenced* (stopped because it has lost data), and then only a probe closes it.
  */
 export class SetOutages {
   /** The payloads of the probes in progress. */

@@ -8,8 +8,9 @@ import { TokenBucket } from '#base/token-bucket.ts'
 const tokensPerSuccess = 2
 
 /**
- * Limits blind retries, which no new leader hint or table has prompted, to a share of the requests.
- * This prevents retry storms. A small constant refill lets a quiet client retry too.
+ * Limits blind retries to a fraction of the requests. A retry is blind if it was not prompted by a
+ * new leader hint or table. This prevents retry storms. A small constant refill lets a quiet client
+ * retry too.
  */
 class RetryBudget {
   readonly #share: number

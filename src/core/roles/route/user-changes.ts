@@ -5,7 +5,7 @@ import type { RequestOptions, RouteEnv } from './route-types.ts'
 
 /**
  * Kicks, signs out, bans and unbans users. Each change includes the number of earlier changes,
- * which is read first. So a delayed request cannot undo a later change.
+ * which is read first, so a delayed request cannot undo a later change.
  */
 export class UserChanges {
   readonly #env: RouteEnv

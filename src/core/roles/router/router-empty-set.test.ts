@@ -104,7 +104,7 @@ describe('messages for a set that was removed from the table', () => {
     const runs = [own, { first: 32, count: 32, setId: 's3', slotEpoch: 7 }]
     world.adopt(routerTable(9, runs, ['s1', 's3']))
     world.pass(5_000)
-    // The read cursors follow the first message.
+    // The read cursors are queued after the first message.
     expect(outboxesOf(world, 's1')).toEqual({ s2: 0, s3: 4 })
     const { disk } = world.leader('s1')
     const blocks = [...disk.rows.keys()].filter(key => key.includes('outbox-block/s2'))

@@ -293,7 +293,7 @@ export class Router implements Role {
     }
     if (hasCommands) this.#submit()
     for (const part of flush) if (part.hasWork) part.flush(this.#ledTerm !== 0)
-    // Reads between entries add rows to the caches too.
+    // Trim the caches here too, because reads between entries also add rows to them.
     this.#machine.catalog.trim()
     const { work } = this.#parts
     if (work.storedRows > 0) this.#env.metrics.count('router_rows_read_total', work.storedRows)
@@ -535,7 +535,7 @@ export class Router implements Role {
     const leading = ledTerm !== 0
     this.#env.log.info('router_leadership', { leading, term: replica.term() })
     for (const part of this.#leaderParts) part.onLeadership(leading)
-    // A new leader has work, even in an idle process.
+    // Flush immediately, because a new leader has work to do even in an idle process.
     if (leading) this.#env.flushIn(0)
     this.#steps.ticks.wake()
   }
@@ -551,7 +551,8 @@ export class Router implements Role {
 
 /**
  * Whether a request needs an open set. A stale set still acts as a witness, since its knowledge is
- * correct if incomplete. Lease renewals pass too, so leases do not expire while the leader waits.
+ * correct, although incomplete. Lease renewals are exempt too, so leases do not expire while the
+ * leader waits.
  */
 function needsOpenSet(received: Packet): boolean {
   if (received.kind === 'SLOT_READ') return received.payload.ofCopies !== true

@@ -13,7 +13,7 @@ export class SlotLoads {
     this.#recent.set(slot, (this.#recent.get(slot) ?? 0) + 1)
   }
 
-  /** Decays the weight of earlier messages. Call it every few seconds. */
+  /** Decays the weight of earlier messages. Call this every few seconds. */
   age(nowMs: number): void {
     const factor = 2 ** ((this.#agedAtMs - nowMs) / halfLifeMs)
     this.#agedAtMs = nowMs

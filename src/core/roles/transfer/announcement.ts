@@ -24,7 +24,7 @@ export function announcementOf(
   }
 }
 
-/** The response to LOAD. */
+/** Builds the response to LOAD. */
 export function loadOf(
   { limits }: TransferOptions,
   request: Packet,
@@ -34,7 +34,7 @@ export function loadOf(
   return answer(request, 'LOAD_OK', { connections, capacity: limits.connections, hasLease })
 }
 
-/** The first response to an accepted client. */
+/** Builds the first response to an accepted client. */
 export function welcomeOf(
   { times, limits }: TransferOptions,
   env: RoleEnv,

@@ -59,7 +59,7 @@ export interface TransferTimes {
 
 /** See the `handlers` section of the configuration. */
 export interface HandlerSettings {
-  /** An instance that is silent for this long is lost. */
+  /** An instance that is silent for this long is considered lost. */
   readonly silenceMs: number
   /** How many times a request with an idempotency key may be retried after its instance is lost. */
   readonly retries: number

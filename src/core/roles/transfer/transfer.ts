@@ -10,7 +10,8 @@
  * 3. `open`: it is served until it closes, idles, is evicted, or its token expires.
  *
  * Invariants:
- * - Requests are served only on open connections, and a device has at most one of these here.
+ * - Requests are served only on open connections, and a device has at most one open connection at
+ *   this gateway.
  * - Routes are valid for one boot id, which changes with a restart or an expired lease. Router
  *   packets for another boot id are dropped.
  * - Nothing is durable: reconnects and heartbeats repair the loss of the gateway's memory.
@@ -74,9 +75,11 @@ function admitted(received: Packet, verifyToken: VerifyToken): Admission | Error
   return { ...connect, ...claim }
 }
 
-/** A set whose leader has not renewed the lease for this long is unavailable. */
+/** A set whose leader has not renewed the lease for this long is considered unavailable. */
 const setSilentMs = 10_000
-/** How long REGISTER is retried for a client that can wait. It keeps its place in the queue. */
+/**
+ * How long REGISTER is retried for a client that can wait. The client keeps its place in the queue.
+ */
 const patientRegisterMs = 30_000
 
 /** Returns a sign-in's priority. MQTT clients cannot wait: QUEUED does not extend their timeout. */
@@ -447,7 +450,8 @@ export class Transfer implements TransferRole {
       return
     }
     if (current) this.#kick(current, 'same-device', connection.route)
-    // The set has found no ban or sign-out, but does not know the origin of the token.
+    // Check the token's origin here. The set found no ban or sign-out, but it does not know the
+    // origin.
     const access = { bannedSinceMs: 0, notBeforeMs: 0, guest: result.payload.guest }
     const refusal = credentialRefusal(claim, this.#env.table().table, access)
     connection.isGuest = result.payload.guest !== undefined
@@ -490,7 +494,7 @@ export class Transfer implements TransferRole {
   }
 
   /**
-   * Has the transport proxy an MQTT client to the user's set, since the client cannot follow a
+   * Tells the transport to proxy an MQTT client to the user's set, since the client cannot follow a
    * redirect. The connection still counts against the limits here, and is closed by a drain.
    */
   #forward(connection: Connection, setId: string): void {

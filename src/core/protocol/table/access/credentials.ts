@@ -2,7 +2,7 @@
  * Decides whether a user's credential is still accepted.
  *
  * A signature proves that the cluster or a back end once issued a token. Whether it is still valid
- * depends on what has happened since, and the response must be the same at every port. So gateways,
+ * depends on what has happened since, and the decision must be the same at every port. So gateways,
  * routers, entry points and the server API all call `credentialRefusal`, each with what it knows.
  *
  * The facts come from two places. The user's set stores bans, sign-outs and the account id
@@ -13,9 +13,9 @@
  * Invariants:
  * - A credential that ringset has issued for an account is valid only for that account, never for
  *   another one with the same name.
- * - A revocation is reported before an expiry. A device deletes its data after the former, and
- *   keeps it after the latter, because it may have the only copy of lost messages.
- * - A suspension is reported only for a credential that will work again after it.
+ * - A revocation is reported before an expiry. A device deletes its data after a revocation, but
+ *   keeps it after an expiry, because it may have the only copy of lost messages.
+ * - A suspension is reported only for a credential that will work again once the suspension ends.
  */
 
 import { RingsetError } from '#base/errors.ts'
@@ -23,7 +23,7 @@ import type { ApiKey } from '../api-keys.ts'
 import type { RoutingTable } from '../table.ts'
 import { type AccessRules, cutoffsOf, isClosed, isClosedTo, isSuspended } from './access-rules.ts'
 
-/** The claims of a token, a renewal secret or a stored sign-in. */
+/** The claims in a token, a renewal secret or a stored sign-in. */
 export interface UserCredential {
   readonly uid: string
   /** The wall-clock time when the user was authenticated. It also identifies the sign-in. */
@@ -53,9 +53,9 @@ export interface UserAccess {
 }
 
 /**
- * The account id of a name without an account, and of accounts from before cluster version 3.0. No
- * newer account gets it. So old sign-ins survive the upgrade, but are not valid for a new account
- * with the same name.
+ * The account id of a name without an account, and of accounts from before cluster version 3.0.
+ * Newer accounts never use this id, so old sign-ins survive the upgrade, but are not valid for a
+ * new account with the same name.
  */
 export const noAccountId = ''
 

@@ -40,7 +40,7 @@ export class InstanceChoice<T extends Candidate> {
     this.usualVersion = usualVersion
   }
 
-  /** The rule that selects the user for one of these versions. */
+  /** Returns the canary rule that assigns the user to one of these versions, if any. */
   ruleOf(uid: string): CanaryMatch | undefined {
     return this.#rules.of(uid)
   }
@@ -54,10 +54,10 @@ export class InstanceChoice<T extends Candidate> {
   }
 
   /**
-   * The instances, of all versions, that may have been the home of a key earlier. An instance can
-   * have ranked first only if its hash is higher than those of all older instances, which is true
-   * of about ln n out of n. The current runner-up is included too, because it stands in while the
-   * first is unreachable.
+   * Returns the instances, of any version, that may previously have been a key's home. An instance
+   * can have ranked first only if its hash is higher than those of all older instances, which is
+   * true of about ln n out of n. The current runner-up is included too, because it stands in while
+   * the first is unreachable.
    */
   formerHomes(key: string): T[] {
     return [...this.#byVersion.keys()].flatMap(version => {

@@ -46,7 +46,7 @@ export function withRejection(
   return { ...table, grey, rejectedVersions }
 }
 
-/** The table without the rejections of versions that have just become stable. */
+/** Returns the table with the rejections removed for versions that have just become stable. */
 export function withoutRejections(
   table: RoutingTable,
   promoted: readonly HandlerVersion[]

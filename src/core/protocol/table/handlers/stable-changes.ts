@@ -11,8 +11,8 @@ const id = text(64)
 const version = text(32)
 
 /**
- * A change of a stable version. It applies only while the table has the version `from`, where an
- * empty string means none. An operator omits `from`. An empty `to` removes the entry.
+ * A change of a stable version. It applies only if the table's current stable version is `from`,
+ * where an empty string means none. An operator omits `from`. An empty `to` removes the entry.
  */
 const stableChange = record({ tenant: id, name: id, from: optional(version), to: version })
 export type StableChange = ValueOf<typeof stableChange>

@@ -36,8 +36,8 @@ export function targetOwners(slotCount: number, sets: readonly RingSet[]): strin
 function ownersInRing(slotCount: number, sorted: readonly RingSet[]): string[] {
   const servers: Record<string, { vnodes: number }> = {}
   for (const set of sorted) {
-    // Without the prefix, ids such as "7" would be sorted as array indexes. A colon would be parsed
-    // as a port.
+    // Prefix the id, or ids such as "7" would be sorted as array indexes. The separator is a slash
+    // because a colon would be parsed as introducing a port.
     servers[`set/${set.id}`] = { vnodes: Math.max(1, Math.round(set.weight * virtualNodes)) }
   }
   // With no default count, hashring uses each server's own count. Its weight option is unsuitable,

@@ -9,7 +9,8 @@ export function tenantOfSlot({ tenants }: Placed, slot: number): Tenant | undefi
 
 /**
  * The placement that forbids a set from owning a slot; undefined if there is none. A *placement*
- * confines a tenant's slots to some sets. An exclusive one also keeps all other slots out of them.
+ * confines a tenant's slots to some sets. An exclusive placement also keeps all other slots out of
+ * those sets.
  */
 export function placementAgainst(
   table: Placed,

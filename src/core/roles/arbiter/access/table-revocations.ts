@@ -22,7 +22,7 @@ export const loggedRevocations = struct({
 })
 export type LoggedRevocations = ValueOf<typeof loggedRevocations>
 
-/** The log is a queue of numbered rows. */
+/** The revocation log is stored as a queue of numbered rows. */
 export const revocationRows = { name: 'revocation', version: 1, codec: loggedRevocations } as const
 const queueRow = {
   name: 'revocation-queue',

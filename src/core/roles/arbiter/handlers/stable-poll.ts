@@ -17,8 +17,8 @@ interface Poll {
 /**
  * Decides when another version of a handler becomes the stable one, which serves all users outside
  * a canary release. A handler's first version is stored as soon as a gateway reports it. Before
- * replacing a version, the leader asks all running gateways whether it is gone, because the
- * reporting gateway may merely be cut off from its instances.
+ * replacing a version, the leader asks all running gateways whether that version is gone, because
+ * the reporting gateway may merely be cut off from its instances.
  */
 export class StablePoll {
   readonly #env: RoleEnv

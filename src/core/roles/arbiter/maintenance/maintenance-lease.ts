@@ -2,9 +2,9 @@
  * The maintenance lease lets one restart, upgrade, topology change or drill run at a time (ADR
  * 473).
  *
- * The holder is a row beside the routing table, so the lease creates no epochs. As in etcd, only
- * the leader measures the expiry, on its monotonic clock, and a new leader restarts the timer.
- * Renewals go through the log, so a deposed leader cannot grant one.
+ * The lease holder is stored in a row beside the routing table, so the lease creates no epochs. As
+ * in etcd, only the leader measures the expiry, on its monotonic clock, and a new leader restarts
+ * the timer. Renewals go through the log, so a deposed leader cannot renew the lease.
  */
 
 import { bool, struct, text, type ValueOf } from '#base/fields.ts'

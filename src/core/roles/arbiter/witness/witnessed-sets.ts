@@ -10,9 +10,9 @@ import { decodeRow, encodeRow } from '#raft/replica/row-format.ts'
 import type { Rows } from '#raft/replica/state-machine.ts'
 
 /*
- * A set whose disks are all rolled back cannot notice that on its own. So it reports *marks*, which
- * identify committed entries of its log, and the arbiters keep them as an outside *witness*. A set
- * that lacks a witnessed entry stops serving: see docs/internals/lineage.md.
+ * A set whose disks are all rolled back cannot detect the rollback on its own. So it reports
+ * *marks*, which identify committed entries of its log, and the arbiters keep them as an outside
+ * *witness*. A set that lacks a witnessed entry stops serving: see docs/internals/lineage.md.
  *
  * The marks are rows beside the routing table, so storing one creates no new epoch to distribute.
  */

@@ -61,7 +61,7 @@ export interface RouterParts {
   readonly archive?: Archive | undefined
   /**
    * Whether archived messages are unreachable: no archive is configured, but the operator has not
-   * abandoned the messages of a former one.
+   * abandoned the messages in a previous archive.
    */
   lacksArchive(): boolean
   readonly notifications?: NotificationOptions | undefined
@@ -156,8 +156,8 @@ export class Admission {
 
   /**
    * Decides whether a group read is addressed to the group's `home` slot or to the user's `own`
-   * slot, whose set has a copy. `request.slot` may equal neither if the caller knows other tenant
-   * splits. A slot and those split off it are equal modulo `slotCount`.
+   * slot, whose set has a copy. `request.slot` may equal neither if the caller has a table with
+   * different tenant splits. A slot and those split off it are equal modulo `slotCount`.
    */
   homeOrOwn(request: Packet, home: number, own: number): number {
     if (request.slot === home) return home
@@ -169,7 +169,7 @@ export class Admission {
 
   /**
    * Handles a request that names a different slot from the one this router has computed, which is
-   * legitimate if the two know different splits.
+   * legitimate if their tables have different splits.
    */
   #misrouted(request: PacketHeader, slot: number): ErrorCode {
     const view = this.#parts.env.table()

@@ -25,7 +25,7 @@ const retriesMax = 3
  */
 export class Evictions {
   readonly #env: RoleEnv
-  /** The evictions that are still retried, oldest first. */
+  /** The evictions that are still being retried, oldest first. */
   readonly #recent = new Map<string, Eviction>()
 
   constructor(env: RoleEnv) {

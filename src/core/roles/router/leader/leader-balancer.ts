@@ -30,7 +30,7 @@ export class LeaderBalancer {
   readonly #parts: RouterParts
   readonly #options: BalanceOptions | undefined
   #checkAtMs = 0
-  /** The replica that all checks have chosen since `#targetSinceMs`. */
+  /** The replica that every check since `#targetSinceMs` has chosen as the better leader. */
   #target: number | undefined
   #targetSinceMs = 0
   #backoff = 1

@@ -104,7 +104,10 @@ export interface LeaderPorts {
 
 export type LeaderParts = ReturnType<typeof createLeaderParts>
 
-/** Constructs the parts. The router calls each method on all parts, in the order of the result. */
+/**
+ * Constructs the parts. The router calls each method on all parts, in the order in which they are
+ * returned.
+ */
 export function createLeaderParts(ports: LeaderPorts) {
   const { parts, limits, admission, replies, survives, arbiterReachable } = ports
   const { env, replica, machine, rows } = parts
@@ -154,7 +157,7 @@ export function createLeaderParts(ports: LeaderPorts) {
     rosters: new RosterMaintenance(shared, groups),
     ...indexes,
     reads: new Reads({ ...shared, ...indexes, activeUsers, receipts, storage }),
-    // Messages are sent before the notices that refer to them.
+    // Comes before `notices`, so that messages are sent before the notices that refer to them.
     delivery: new Delivery(parts, routes, limits, online),
     notices,
     leases,
@@ -170,7 +173,7 @@ export function createLeaderParts(ports: LeaderPorts) {
     notifier,
     events: new EventSource(shared),
     journalMaintenance: new JournalMaintenance(shared, journalLimits),
-    // Ends calls that have timed out before the following parts retry them.
+    // Comes before the parts below, so that timed-out calls fail before those parts retry them.
     calls: parts.calls,
     ...createChannels(shared, plans, fencing),
     puller,

@@ -30,7 +30,8 @@ export function planLeaders(
     plan.set(id, best.replicaId)
     return best
   }
-  // The plan takes two passes, so that a failure moves only the sets of the failed replicas.
+  // Plan in two passes, so that a failure changes the leader only in sets whose planned leader
+  // failed.
   const displaced = separate.filter(({ id, routers }) => assign(id, routers)?.state === 'down')
   for (const { id, routers } of displaced) {
     const running = routers.filter(({ state }) => state === 'up')

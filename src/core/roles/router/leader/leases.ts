@@ -146,7 +146,7 @@ export class Leases {
       const graceMs = stretchedMs(this.#leaseMs, lagMs) - this.#leaseMs
       if (nowMs >= lease.untilMs + graceMs) this.#expire(id, lease)
     })
-    // This part needs every tick, because it notices a stall by the time between two ticks.
+    // Request every tick, because this part detects a stall from the time between two ticks.
     return 0
   }
 

@@ -27,8 +27,8 @@ export class Listing {
   }
 
   /**
-   * Logs when this replica was removed from the table. A replica that knows a term of the group and
-   * is not listed was a member once. Other unlisted replicas wait to be added.
+   * Logs when this replica was removed from the table. An unlisted replica with a nonzero term must
+   * have been a member. Other unlisted replicas are waiting to be added.
    */
   noticeRemoval(): void {
     const { env, setId, replicaId, replica } = this.#parts

@@ -174,7 +174,7 @@ export class Proposals {
 
   /**
    * Proposes the collected commands, unless the disk is still writing the last entry. The next
-   * entry grows meanwhile, so under load the size of entries follows the speed of the disk.
+   * entry grows meanwhile, so under load the size of entries adapts to the speed of the disk.
    */
   submit(): void {
     if (this.#disabled.length > 0) this.#refuseDisabled()
@@ -207,8 +207,8 @@ export class Proposals {
   }
 
   /**
-   * Refuses the commands that are not proposed yet. Commands of one term of leadership are never
-   * logged in another, because they may depend on state of that term. They have had no effect, so
+   * Refuses the commands that are not proposed yet. A command is never carried over into another
+   * term, because it may depend on the leader state of its own term. They have had no effect, so
    * callers may safely retry.
    */
   onLeadership(): void {
@@ -227,9 +227,9 @@ export class Proposals {
    *
    * Each entry costs CPU time on all replicas, so fewer and larger entries are faster when CPUs are
    * busy. The wait grows with the square of CPU contention, because short waits for a CPU are
-   * normal. There is no wait with a single voter, where entries are cheap. Nor is there one when
-   * the entry has as many commands as were recently pending at once: probably all callers are then
-   * waiting for it, and no further command would arrive.
+   * normal. There is no wait with a single voter, where entries are cheap. There is also no wait
+   * when the entry has as many commands as were recently pending at once: probably all callers are
+   * then waiting for it, and no further command would arrive.
    */
   #deferForBatching(): boolean {
     if (this.#open === undefined || this.#isFull(this.#open)) return false

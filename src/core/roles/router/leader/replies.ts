@@ -6,7 +6,7 @@ import { answer, type Packet, type PacketHeader } from '#protocol/packets/packet
 import type { RoleEnv } from '#protocol/role.ts'
 import type { RowWork } from '../state/rows/row-work.ts'
 
-/** Delay that the error suggests before a retry, in ms; errors that are not listed suggest none. */
+/** The retry delay that each error suggests, in ms. Errors that are not listed suggest no delay. */
 const retryAfterMs: Partial<Record<ErrorCode, number>> = {
   OVERLOADED: 50,
   DISK_NEARLY_FULL: 200,

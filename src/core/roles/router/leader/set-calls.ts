@@ -60,7 +60,7 @@ const firstPatienceMs = 10_000
 const patienceMaxMs = 60_000
 /**
  * The dummy read used for an inquiry. No move has the epoch 0, so every version refuses it, and a
- * follower does so with a leader hint.
+ * follower's refusal includes a leader hint.
  */
 const noRead: PayloadOf<'SLOT_READ'> = { slot: 0, epoch: 0, part: 'rows', after: '', ranges: [] }
 
@@ -77,12 +77,12 @@ const errorsOfLeaders = new Set<ErrorCode>([
 ])
 
 /**
- * Requests of a leader to the leaders of other sets. It selects the replica, and updates the leader
- * hints from each result. The callers decide when to retry.
+ * Sends a leader's requests to the leaders of other sets. It selects the replica, and updates the
+ * leader hints from each result. The callers decide when to retry.
  *
  * A link delivers its packets or breaks, and a leader answers each request. A call that is merely
- * late is therefore still in progress, and a retry would delay it further. It fails when the link
- * breaks, or when another replica names a different leader.
+ * late is therefore still in progress, and a retry would delay it further. A call fails when the
+ * link breaks, or when another replica names a different leader.
  */
 export class SetCalls {
   readonly #env: RoleEnv

@@ -80,8 +80,8 @@ export class ArbiterReports {
 
   /**
    * Handles the response to a report.
-   * @returns undefined if it belongs to no report, and true if the report may be sent to another
-   * arbiter immediately.
+   * @returns undefined if the packet does not answer a report, and true if the report may be sent
+   *   to another arbiter immediately.
    */
   onAnswer(answer: Packet<'MOVE_REPORT_OK'> | Packet<'ERROR'>): boolean | undefined {
     const slots = this.#open.get(answer.sequence)

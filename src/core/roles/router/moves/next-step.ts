@@ -46,13 +46,14 @@ export function lastSteps(view: TableView, setId: string, all: readonly LoggedSl
 }
 
 /**
- * The step that brings the log in line with a move that the table has ended; undefined while the
- * move runs. The new set logs `take` if it was completed and `drop` if it was aborted; the old set
- * logs `leave` or `unseal`.
+ * Returns the step that brings the log in line with a move that the table has ended; undefined
+ * while the move runs. The new set logs `take` if it was completed and `drop` if it was aborted;
+ * the old set logs `leave` or `unseal`.
  */
 function lastStep(view: TableView, setId: string, logged: LoggedSlot): Step | undefined {
   const { slot, state, slotEpoch, move } = logged
-  // A table from before the move cannot tell how it ended.
+  // Wait if the move is still running, or if the table predates the move and so cannot show its
+  // outcome.
   if (view.move(slot)?.epoch === move || view.epoch <= move) return undefined
   const owner = view.owner(slot)
   const isOurs = owner?.setId === setId

@@ -89,7 +89,7 @@ class Stage {
     this.#skipJournal()
   }
 
-  /** The slot has no events. */
+  /** Answers a pending journal request as if the slot had no events. */
   #skipJournal(): void {
     const last = this.asked.at(-1)
     if (last?.payload.part !== 'journal') return
@@ -165,7 +165,7 @@ describe('copying a slot', () => {
     if (!lost) {
       expect(stage.parts).toEqual(['sessions', 'seal'])
       stage.answer({ sealed: true })
-      // This is requested along with the sessions, and is irrelevant here.
+      // The rows are requested along with the sessions, but are irrelevant to this test.
       expect(stage.asked.pop()!.payload.part).toBe('rows')
     } else stage.log()
     arrival.tick()
@@ -188,7 +188,7 @@ describe('copying a slot', () => {
     arrival.tick()
     stage.answer({})
     stage.answer({ sealed: true })
-    // This is requested along with the sessions, and is irrelevant here.
+    // The rows are requested along with the sessions, but are irrelevant to this test.
     expect(stage.asked.pop()!.payload.part).toBe('rows')
     // Respond as a former leader of the old set, which is missing the latest messages.
     stage.answer({

@@ -331,7 +331,7 @@ export class SlotArrival {
   #endCopies(task: Task, next: string): void {
     if (this.#imports > 0) return
     // Forget the expected msgids and rely on the stored ones: an import of a copy may have had no
-    // effect, if its first message did not follow those in this set.
+    // effect, if its first message did not directly follow the messages in this set.
     this.#held.clear()
     if (next === '') this.#copySets.shift()
     this.#runStep(task, () => this.#copySessions(task, next))
@@ -355,8 +355,8 @@ export class SlotArrival {
   }
 
   /**
-   * Continues all sessions of the slot with much higher msgids, including those of which only a
-   * copy was here. It is unknown which further messages the lost replicas had acknowledged.
+   * Continues all sessions of the slot with much higher msgids, including sessions for which this
+   * set had only a copy. It is unknown which further messages the lost replicas had acknowledged.
    */
   #breakSessions(task: Task): void {
     const write: Change = (writer, keys) => {
@@ -414,7 +414,7 @@ export class SlotArrival {
   #copyJournal(task: Task, done: () => void): void {
     const { parts, background } = this.#ports
     task.step = () => this.#copyJournal(task, done)
-    // Most journals are short, so only a long one waits for its turn as background work.
+    // Throttle only from the second page on, because most journals are short.
     if (this.#journalAfter !== '' && !this.#tryBeginCopy()) return
     this.#ask(task, 'journal', this.#journalAfter, [], ({ rows, next }) => {
       const release = (): void => background.end(this, parts.env.nowMs())
@@ -482,8 +482,8 @@ export class SlotArrival {
       if (typeof result === 'string') this.#pause()
       else if (result.sealed || !this.#sealed) onAnswer(result)
       else {
-        // A replica that led the old set before the seal may lack messages that were accepted until
-        // then.
+        // Avoid this replica. If it led the old set before the seal, it may lack messages that were
+        // accepted up to the seal.
         calls.avoid(call)
         this.#pause()
       }

@@ -107,8 +107,8 @@ export class SlotCleaner {
   }
 
   /**
-   * The keys to delete for a page of rows. A row comes after everything that it refers to, so that
-   * the next leader can find the rest.
+   * Yields the keys to delete for a page of rows. A row comes after everything that it refers to,
+   * so that the next leader can find whatever has not been deleted yet.
    */
   *#keysOf(rows: RowPage['rows']): Generator<string, void> {
     for (const [key, value] of rows) {
@@ -194,8 +194,8 @@ export class SlotCleaner {
   }
 
   /**
-   * Queues for deletion the messages that a copy received after its keys were listed. They follow
-   * the last deleted msgid.
+   * Queues for deletion the messages that a copy received after its keys were listed. They come
+   * after the last deleted msgid.
    */
   #addLateMessages(dropped: readonly string[]): void {
     const { machine, rows } = this.#ports.parts

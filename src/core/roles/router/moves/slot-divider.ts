@@ -5,7 +5,8 @@
  * copies. The *division* corrects them (see `Divisions`).
  *
  * The leader makes passes over the open divisions. It reads which groups the users of each slot
- * have, but no messages, and proposes the differences. Families without groups are ended in bulk.
+ * have, but no messages, and proposes the differences. Divisions of families without groups are
+ * completed in bulk.
  *
  * Invariants:
  * - A family is divided only while none of its slots moves, and `SlotSource` holds back a move
@@ -171,7 +172,7 @@ export class SlotDivider {
       }
     }
     // If the table has received another split meanwhile, the listings lack its users. The command
-    // then follows that split in the log, and has no effect.
+    // then comes after that split in the log, and has no effect.
     return needs.sort((a, b) => Number(b.isNeeded) - Number(a.isNeeded))
   }
 

@@ -20,8 +20,8 @@
  * Invariants:
  * - At most one set serves a slot. Only the arbiters complete or abort a move; after a timeout, the
  *   old set merely asks them to abort.
- * - Every step is idempotent and follows from the table and the log, so a new leader continues a
- *   move without its predecessor's memory.
+ * - Every step is idempotent and is derived from the table and the log, so a new leader continues a
+ *   move without its predecessor's in-memory state.
  *
  * docs/internals/slot-moves.md has the states and the special cases.
  */

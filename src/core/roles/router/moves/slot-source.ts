@@ -65,9 +65,9 @@ export interface SourcePorts extends SharedPorts {
  * batch share one object, because most of them need no request of their own.
  */
 export interface SealActivity {
-  /** The time of its last request of any kind, including a repeated seal request. */
+  /** The time of the new set's last request of any kind, including a repeated seal request. */
   askedAtMs: number
-  /** The time of its last request for data. */
+  /** The time of the new set's last request for data. */
   readAtMs: number
 }
 
@@ -133,8 +133,8 @@ export class SlotSource {
   }
 
   /**
-   * Why a request must be refused, or undefined. One bad slot fails the whole request; the new set
-   * retries with the slots that still move.
+   * Returns the reason to refuse a request, if any. One bad slot fails the whole request; the new
+   * set retries with the slots that are still moving.
    */
   #refusal(from: EndpointId, request: SlotRead): ErrorCode | undefined {
     const { env } = this.#ports.parts
@@ -327,7 +327,10 @@ export class SlotSource {
     return { messages, bases }
   }
 
-  /** Begins to drop a copy. The caller retries until it is gone, and only then gets a response. */
+  /**
+   * Begins to drop a copy. The caller retries until the copy is gone, and only then gets a
+   * response.
+   */
   #drop(from: EndpointId, request: SlotRead): void {
     const { parts, routes, proposals, survives } = this.#ports
     const { env, machine, rows, setId } = parts
@@ -411,9 +414,9 @@ export class SlotSource {
   }
 
   /**
-   * The state of a session whose home is the moving slot. It also postpones the expiry of the
-   * session's messages: otherwise the new set might need a new base (the state before the oldest
-   * stored message) after the seal, while users wait.
+   * Returns the state of a session whose home is the moving slot. It also postpones the expiry of
+   * the session's messages: otherwise the new set might need a new base (the state before the
+   * oldest stored message) after the seal, while users wait.
    */
   #ownState(slot: number, session: string): Answer['sessions'][number] {
     const { parts } = this.#ports

@@ -43,7 +43,7 @@ export function logSlotStep(
 ): void {
   if (!isDone(result)) return
   const { step, slots, move, epoch } = command
-  // Only the step that changes the owner names all slots, because the list may be long.
+  // Log the full slot list only for the step that changes the owner, because the list may be long.
   const all = step === 'take' && slots.length > 1 && { slots: slots.join() }
   log.info('slot_step', { step, slot: slots[0]!, count: slots.length, ...all, move, epoch })
 }

@@ -127,7 +127,8 @@ export class Channels implements RowCache {
   /** Deletes the blocks that are fully acknowledged, now that the target has reached `position`. */
   acknowledge(rows: Rows, targetSet: string, position: number): void {
     const outbox = this.outbox(rows, targetSet)
-    // Items that the current entry adds are not in a row yet, and cannot have been sent.
+    // Exclude the items that the current entry adds. They are not in a row yet, and cannot have
+    // been sent.
     const upTo = Math.min(position, outbox.last - (this.#adding.get(targetSet)?.items.length ?? 0))
     if (upTo <= outbox.acked) return
     while (outbox.firstBlock <= upTo) {

@@ -74,7 +74,9 @@ export function handlerOf(number: number): Handler {
 }
 
 type Commands = typeof commands
-/** The commands that have a layout. `writeAppend` and `writeImport` write the others. */
+/**
+ * The commands that have a layout. `writeAppend` and `writeImport` encode the remaining commands.
+ */
 export type CommandName = {
   [K in keyof Commands]: Commands[K] extends { layout: unknown } ? K : never
 }[keyof Commands]
@@ -103,7 +105,7 @@ export function writeCommand<K extends CommandName>(
 /**
  * A log entry: header, then commands. Each command succeeds or fails independently. The leader
  * writes everything that depends on clock or table (the time, target sets, local members), so that
- * applying needs neither.
+ * applying the entry needs neither the clock nor the table.
  */
 export const entryVersion = 1
 /** The format version of an entry whose header is followed by the cluster's tenant list. */

@@ -55,13 +55,16 @@ export type SlotStep = (typeof slotSteps)[number]
 /** The slots of each tenant. */
 export const tenantSlots = list(struct({ prefix: uid, first: uint(), count: uint() }))
 
-/** The splits of a cluster, in their order. */
+/** The cluster's splits, in the order in which they were made. */
 export const splitList = list(struct({ prefix: uid, epoch: uint() }))
 
 const noSpace: SlotSpace = { slotCount: 0, tenants: [] }
 const slotsPerRow = 256
 const writer = new ByteWriter(4_096)
-/** One row with the route epoch and the slot space, and one per page of slots. */
+/**
+ * Ownership is stored as one row for the route epoch and the slot space, plus one row per page of
+ * slots.
+ */
 const format: RowFormat = { name: 'ownership', version: 1 }
 const metaKey = `${groupPrefix}/${format.name}`
 const pageKey = (page: number): string => `${metaKey}/${page}`
@@ -114,8 +117,9 @@ export class Ownership implements RowCache {
   }
 
   /**
-   * Sets the slot space of this process's table. Until the log has a split of that table, the slots
-   * of the split show the state that they will inherit, so that their users are served meanwhile.
+   * Sets the slot space of this process's table. Until the log records one of that table's splits,
+   * the split's slots report the state that they will inherit, so that their users are served
+   * meanwhile.
    */
   expect(space: SlotSpace): void {
     this.#expected = space
@@ -282,9 +286,9 @@ export class Ownership implements RowCache {
         if (state !== 'none' || own >= move || this.count(rows, 'gone') > 0) return false
         return this.#set(slot, 'importing', move, move)
       case 'rescue':
-        // The slot comes from a lost set. Its users wait, and the rows that remain here may depend
-        // on that set, so they need not be deleted first. A remaining session has all its messages
-        // and continues.
+        // The slot comes from a lost set. Its users are waiting, and the rows that remain here may
+        // depend on that set, so they need not be deleted first. A remaining session has all its
+        // messages and continues.
         if ((state !== 'none' && state !== 'gone') || own >= move) return false
         return this.#set(slot, 'importing', move, move)
       case 'imported':

@@ -196,7 +196,8 @@ describe('append', () => {
     harness.apply(append(table, { from: 'ann', to: 'bob', clientMsgId: 100 }))
     harness.rows.puts = 0
     harness.apply(...many)
-    // The messages, the session, its sender, and the two rows of the change log.
+    // Expect one put for each message, one each for the session and its sender, and two for the
+    // change log.
     expect(harness.rows.puts).toBe(20 + 4)
   })
 

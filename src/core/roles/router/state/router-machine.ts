@@ -1,7 +1,7 @@
 /*
  * The Raft state machine of a set. A log entry is a header and a batch of commands, built by
  * `Proposals`. The first byte of a command selects its handler in commands.ts, which changes the
- * tables of `RouterState`. Those cache their rows, and write them back once per entry.
+ * tables of `RouterState`. The tables cache their rows, and write them back once per entry.
  *
  * Invariants:
  * - Applying is deterministic. Handlers take the time and the slot layout from the entry and the
@@ -55,7 +55,8 @@ export class RouterMachine extends RouterState implements StateMachine {
 
   /**
    * Prefetches the rows that an entry will read, so that `apply` need not wait for the disk. It
-   * stops at the first command without a `plan`: commands have no length, so none can be skipped.
+   * stops at the first command without a `plan`: commands have no length prefix, so none can be
+   * skipped.
    */
   plan(data: Buffer, stored: RowReader, attempt: Attempt): void {
     const reader = new ByteReader(data)

@@ -89,8 +89,8 @@ export interface MachineListener extends RecordListener {
 }
 
 /**
- * The tables of a set. Commands change them, and the leader reads them. The tables know neither
- * commands nor this class.
+ * The tables of a set. Commands change them, and the leader reads them. The tables depend on
+ * neither the commands nor this class.
  */
 export class RouterState {
   readonly listener: MachineListener
@@ -192,7 +192,7 @@ export class RouterState {
    */
   changed(row: SessionRow, members: number, isReceipt = false): void {
     this.sessions.touch(row)
-    // A user who has only written to another user must not learn when that user is active.
+    // Sending a message to someone must not be enough to learn when that person is active.
     const observers = members & (Number(isContact(row, 0)) | (Number(isContact(row, 1)) << 1))
     if (observers !== 0) this.changes.add(this.index, row.session, observers)
     this.listener.changed(row, members, isReceipt)

@@ -107,7 +107,8 @@ export class AccessChecks {
   ): void {
     const { caller, links, close } = this.#ports
     this.#pending++
-    // Both requests of a check time out before it is retried.
+    // Use half the retry interval, so that both of a check's requests time out before the check is
+    // retried.
     caller.request(kind, question, retryMs / 2, (result, workBytes) => {
       this.#pending--
       links.charge(connection.uid, Math.max(workBytes, prices.request))

@@ -96,5 +96,5 @@ function add(counts: Map<string, number>, key: string, change: number): void {
 const keyOf = (connection: Connection): string =>
   deviceKey(connection.uid, connection.route?.deviceId ?? '')
 
-// Neither part may have control characters, so the key is unambiguous.
+// Neither the uid nor the device id may contain control characters, so the key is unambiguous.
 const deviceKey = (uid: string, deviceId: string): string => `${uid}\n${deviceId}`

@@ -10,7 +10,7 @@ import type { RecentPushes } from './recent-pushes.ts'
 export interface Watched {
   readonly uid: string
   readonly watches: Set<Watch>
-  /** Undefined until the first response. */
+  /** Whether the user is online; undefined until the first response. */
   online: boolean | undefined
   askedMs: number
   heardMs: number
@@ -103,13 +103,13 @@ export class Connection implements WheelEntry {
   accessCheckAtMs = Number.POSITIVE_INFINITY
   /** Pages to push at the end of the turn. */
   turnPages: Page[] | undefined
-  /** One entry for each session. There are usually only a few. */
+  /** The unacknowledged pushes, one entry per session. There are usually only a few. */
   unacked: Unacked[] | undefined
   /** The groups that a passive device is displaying. Undefined for other devices. */
   shown: readonly string[] | undefined
-  /** Undefined unless the client has sent WATCH. */
+  /** The presence subscription; undefined unless the client has sent WATCH. */
   watch: Watch | undefined
-  /** Undefined unless the client has sent ROOM_JOIN. */
+  /** The joined rooms; undefined unless the client has sent ROOM_JOIN. */
   rooms: Set<JoinedRoom> | undefined
   /** The last gateway list that was sent to the client. */
   gateways: Packet<'GATEWAYS'> | undefined
@@ -179,7 +179,7 @@ export class Connection implements WheelEntry {
     return undefined
   }
 
-  /** Removes an entry of `unacked`. The array keeps its memory. */
+  /** Removes an entry of `unacked`. The array keeps its capacity. */
   forget(entry: Unacked): void {
     const entries = this.unacked!
     for (let i = entries.indexOf(entry) + 1; i < entries.length; i++) entries[i - 1] = entries[i]!

@@ -29,7 +29,7 @@ export interface CutOffOptions {
 /**
  * Makes a gateway without a lease shed its clients if another gateway may serve them: when another
  * gateway reports a lease, when this gateway's machine is isolated, or when it is on the minority
- * side of a partition. A set that only lacks a leader keeps its clients, and causes no reconnect
+ * side of a partition. A set that only lacks a leader keeps its clients, which avoids a reconnect
  * storm.
  */
 export class CutOff {

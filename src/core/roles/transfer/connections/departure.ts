@@ -152,8 +152,8 @@ export class Departure {
   }
 
   /**
-   * Cancels the drain, unless it is a zone drain. Clients that were asked to leave still go; the
-   * others stay.
+   * Cancels the drain, unless it is a zone drain. Clients that were asked to leave still leave, and
+   * the others stay.
    * @returns false when there was no such drain.
    */
   undrain(): boolean {
@@ -231,7 +231,10 @@ export class Departure {
     if (due.length > 0) this.#askToLeave(this.#holdBack(due), addresses)
   }
 
-  /** A gateway that is cut off delivers no messages, so its clients must leave immediately. */
+  /**
+   * Whether a client must finish its open requests before it leaves. This is never the case on a
+   * gateway that is cut off, which delivers no messages.
+   */
   #mustFinish(connection: Connection): boolean {
     return !this.cutOff && this.#options.openRequests.has(connection)
   }

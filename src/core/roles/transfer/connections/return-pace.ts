@@ -1,14 +1,18 @@
 /** The period over which the sign-in rate is measured. It is longer than any sign-in burst. */
 const periodMs = 20_000
-/** Returning devices use this share of a measured rate. The rest is for connected users. */
+/**
+ * The fraction of the measured rate that reconnecting devices may use. The rest is reserved for
+ * connected users.
+ */
 const usedShare = 0.7
 /** The sign-in queue absorbs any burst that it can admit within this time. */
 const absorbedMs = 1_000
 
 /**
  * Computes the window over which idle devices reconnect after their gateway fails (ADR 248). The
- * sign-in queue cannot protect the work before it: accepting a connection, its handshake and token
- * validation. So devices arrive at the rate at which they can be admitted.
+ * sign-in queue cannot throttle the work that precedes it: accepting a connection, its handshake
+ * and token validation. The window therefore spreads their arrival to match the rate at which they
+ * can be admitted.
  */
 export class ReturnPace {
   #perSecond: number

@@ -8,7 +8,7 @@ import type { Connection } from './connection.ts'
 
 /** Maximum number of stored unregistered routes. */
 const recentMax = 10_000
-/** Maximum number of routes that wait for a retry. */
+/** Maximum number of routes that are waiting for a retry. */
 const waitingMax = 100_000
 /** Maximum number of simultaneous retries. */
 const retriesMax = 16
@@ -17,7 +17,10 @@ const doubtMs = 300
 /** Any duplicate is assumed to have arrived after this time. */
 const copyMs = 10_000
 
-/** What UNREGISTER needs. A whole `Connection` would also keep its queues in memory. */
+/**
+ * The connection fields that UNREGISTER needs. A whole `Connection` would also keep its queues in
+ * memory.
+ */
 type Registration = Pick<Connection, 'connId' | 'uid' | 'route'>
 
 /**

@@ -10,7 +10,10 @@ import type { Connection } from './connection.ts'
  * the registration may need part of that time.
  */
 export const signInWaitMs = 3_000
-/** QUEUED promises the next packet within this time. It is resent well before then. */
+/**
+ * QUEUED tells the client to expect the next packet within this time. QUEUED is resent well before
+ * then.
+ */
 export const queuedMs = 60_000
 const repeatMs = 40_000
 /** A client gets QUEUED immediately if this many windows of sign-ins are ahead of it. */
@@ -44,7 +47,7 @@ export interface SignInPorts {
 }
 
 /**
- * The one queue in which sign-ins wait for the `SignInWindow`. A client that understands QUEUED
+ * The single queue in which sign-ins wait for the `SignInWindow`. A client that understands QUEUED
  * keeps its place while the set is available, because a refusal costs almost as much as a success
  * (ADR 248).
  */

@@ -61,7 +61,8 @@ export class TokenLifetimes {
     const verdict = this.#verifyToken(request.payload.token)
     if (typeof verdict === 'string') return verdict
     if (verdict.uid !== connection.uid) return 'BAD_TOKEN'
-    // The set checks the account only when a connection begins.
+    // Refuse a token for a different account, because the set checks the account only when a
+    // connection opens.
     const { accountId = verdict.accountId } = connection
     if ((verdict.accountId ?? accountId) !== accountId) return 'TOKEN_EXPIRED'
     // Reject a token that does not extend the expiry, so that a caching app fetches a newer token.

@@ -7,7 +7,7 @@ import type { RoleEnv } from '#protocol/role.ts'
  */
 const writesPerSecond = 40_000
 const writesPerTurn = 128
-/** After writing for this long, the gateway leaves `pauseMs` to other work. */
+/** After writing for this long, the gateway pauses for `pauseMs` to let other work run. */
 const turnMs = 3
 const pauseMs = 1
 /** The number of writes that one source may make before the next source is served. */

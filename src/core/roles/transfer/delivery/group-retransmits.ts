@@ -14,8 +14,9 @@ const keptBytesMax = 16 * 1024 * 1024
 const entryBytes = 512
 
 /**
- * Retransmits group pushes without reading them again: a connection gets the last message of its
- * newest page again. A client that lacks earlier messages too sees the gap, and sends PING.
+ * Retransmits group pushes without reading them again: only the last message of a connection's
+ * newest page is resent. A client that is also missing earlier messages detects the gap, and sends
+ * PING.
  */
 export class GroupRetransmits implements FanOutSource {
   readonly #env: RoleEnv

@@ -11,8 +11,9 @@ import type { Connection } from '../connections/connection.ts'
 const reportsMax = 65_536
 
 /**
- * The gateway knows what each connection wants from a large group, and the leader only assumes it.
- * Each page states the assumption, and the gateway reports those that are wrong (ADR 244).
+ * Corrects the leader's assumptions about each connection's interest in a large group, which only
+ * the gateway knows. Each page carries the assumed interest, and the gateway reports any mismatch
+ * (ADR 244).
  */
 export class Interests {
   readonly #env: RoleEnv

@@ -32,7 +32,7 @@ interface RoundPorts {
   onPushed(connection: Connection, page: Page): void
 }
 
-/** Pushes the pages of large groups in rounds, between which other traffic passes. */
+/** Pushes the pages of large groups in rounds, so that other traffic can be sent in between. */
 export class PageRounds {
   readonly #ports: RoundPorts
   readonly #sessions = new Map<string, SessionRounds>()
@@ -77,7 +77,7 @@ class SessionRounds implements FanOutSource {
   waiting: WaitingPage[] = []
   readonly #ports: RoundPorts
   readonly #onRoundEnd: OnRoundEnd
-  /** The rest of the open round, in reverse order. */
+  /** The remaining broadcasts of the current round, in reverse order. */
   #round: Broadcast[] = []
   #roundBytes = 0
 

@@ -15,7 +15,7 @@ const messageOverheadBytes = 48
  * is one packet object for all of them, so that `ClientListener` can reuse its encoding.
  *
  * A push to a slow connection may be dropped. `PushRetransmits` and the device's heartbeat repair
- * that.
+ * the loss.
  */
 export class Pushes {
   /**

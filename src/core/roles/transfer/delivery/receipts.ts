@@ -5,7 +5,7 @@
  *
  * Receipts must not slow down messages. They are cumulative, so the gateway delays and merges them,
  * and lowers their rate under load. Reports are bounded and unacknowledged. A new leader gets the
- * recent ones again, and the device's next PING repairs any other loss.
+ * recent reports again, and the device's next PING repairs any other loss.
  */
 
 import { routerEndpoint } from '#protocol/endpoint.ts'

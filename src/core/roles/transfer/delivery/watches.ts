@@ -22,7 +22,7 @@ const staleMs = 10_000
 
 type Subscription = (answer: PayloadOf<'CONTACTS_OK'> | undefined) => void
 
-/** A subscription that waits for its response. */
+/** A subscription that is waiting for its response. */
 interface Subscribing {
   /** The subscribed users from whom no message has arrived since the request. */
   readonly others: Set<string>
@@ -98,7 +98,8 @@ export class Watches {
     if (watch === undefined || at < 0) return
     const user = watch.contacts.splice(at, 1)[0]!
     this.#release(watch, user)
-    // Sending an unchanged list would reveal the block.
+    // Resend the list only if it has changed, because sending an unchanged list would reveal the
+    // block.
     if (user.online === true) this.#outdated.add(watch)
   }
 

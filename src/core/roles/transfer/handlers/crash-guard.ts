@@ -154,9 +154,10 @@ export class CrashGuard {
   }
 
   /**
-   * Blames a user for a loss, if the crashes follow that user: to another instance, or from one
-   * request to the next. An instance that crashes on its own keeps hitting its busiest users, but
-   * their requests succeed in between, and the other instances survive them.
+   * Blames a user for a loss, if crashes recur with that user, either on another instance or on
+   * consecutive requests. An instance that crashes on its own keeps affecting its busiest users,
+   * but their requests succeed in between, and the other instances handle those requests without
+   * crashing.
    */
   #blame(request: SentRequest, loss: Loss): void {
     const id = userIdOf(request)

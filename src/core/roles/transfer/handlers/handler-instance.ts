@@ -4,7 +4,7 @@ import type { InstanceReport } from '#protocol/handlers/handler-runs.ts'
 import type { PayloadOf } from '#protocol/packets/kinds.ts'
 import type { ApiKey } from '#protocol/table/api-keys.ts'
 
-/** After this time without a packet, new requests avoid an instance. */
+/** New requests are routed away from an instance that has sent no packet for this long. */
 const quietMs = 2_000
 /**
  * An instance is ejected after this many failures in a row, if they come from this many users. Each
@@ -12,7 +12,7 @@ const quietMs = 2_000
  */
 const ejection = { failures: 5, users: 3, firstMs: 10_000, longestMs: 80_000 } as const
 /**
- * For this time after an ejection, or until its first success, a single failure ejects an instance
+ * For this long after an ejection, or until its first success, a single failure ejects an instance
  * again. This is the half-open state of a circuit breaker.
  */
 const probationMs = 60_000
@@ -77,7 +77,7 @@ export class HandlerInstance {
   isBlocked = false
   /** The `instanceId` of the first start, which identifies an instance across its restarts. */
   firstId: number
-  /** The times of its recent restarts. `Roster` maintains both fields. */
+  /** The times of the instance's recent restarts. `Roster` maintains this field and `firstId`. */
   restartsAtMs: readonly number[] = []
   /** The report from the instance's last offer, if any. */
   report: InstanceReport | undefined
@@ -182,7 +182,7 @@ export class HandlerInstance {
     if (!isHttpEndpoint(this.endpoint) || this.running === 0) this.overdue = []
   }
 
-  /** Removes and returns the overdue request that has now got its response. */
+  /** Removes and returns the overdue request whose response has just arrived. */
   takeOverdue(sequence: number): SentRequest | undefined {
     const index = this.overdue.findIndex(request => request.sequence === sequence)
     return index < 0 ? undefined : this.overdue.splice(index, 1)[0]

@@ -36,7 +36,7 @@ const pendingMax = {
 /** A request waits this long for an instance, for example after the start of the gateway. */
 const instanceWaitMs = 2_000
 const busyRetryMs = 200
-/** A request is refused when this many instances have had no room for it. */
+/** A request is refused once this many instances have declined it for lack of capacity. */
 const overflowsMax = 3
 /** The shortest deadline whose expiry counts against an instance, since users choose deadlines. */
 const fairDeadlineMs = 1_000
@@ -67,7 +67,7 @@ const outcomesOfErrors: Partial<Record<ErrorCode, HandlerOutcome>> = {
 interface Asker {
   readonly uid: string
   readonly deviceId: string
-  /** Undefined for a request from an API server. */
+  /** The client's connection; undefined for a request from an API server. */
   readonly connection?: Connection
   reply(sent: Packet): void
 }
@@ -104,9 +104,9 @@ export const isForHandlers = (received: Packet): received is HandlerPacket =>
 type Result = PayloadOf<'REQUEST_OK'> | RingsetError
 
 /**
- * Passes the requests of clients to the instances that run the operator's handlers (ADR 288). It
- * shares no queue and no counter with messages. It never retries a request that an instance may
- * have begun: only the client knows whether that is allowed.
+ * Forwards client requests to the instances that run the operator's handlers (ADR 288). It shares
+ * no queue and no counter with messages. It never retries a request that an instance may have
+ * begun: only the client knows whether that is allowed.
  */
 export class HandlerRequests implements Ticking {
   readonly instances: Instances
@@ -283,7 +283,10 @@ export class HandlerRequests implements Ticking {
     return this.#guard.stopOf(pending) ?? this.#guard.pauseOf(pending)
   }
 
-  /** The instance parses the data, so the user is charged for each value in it. */
+  /**
+   * Checks whether a request may be admitted. The user is charged for each value in its data,
+   * because the instance must parse it.
+   */
   #admit(pending: Pending): RingsetError | undefined {
     try {
       const values = admitJson(pending.request.payload.data.toString('latin1'), dataShape)
@@ -329,7 +332,10 @@ export class HandlerRequests implements Ticking {
     else this.#send(pending, target, 'any', pending.key !== undefined && target !== ranked[0])
   }
 
-  /** A client that is about to leave retries its request at its next gateway instead. */
+  /**
+   * Whether the result would be lost because the client is about to leave. Such a client retries
+   * the request at its next gateway instead.
+   */
   #wouldLoseResult({ asker: { connection } }: Pending, { endpoint }: HandlerInstance): boolean {
     return connection !== undefined && isHttpEndpoint(endpoint) && this.#isLeaving(connection)
   }
@@ -352,7 +358,8 @@ export class HandlerRequests implements Ticking {
     if (this.#unplaced.has(pending)) return
     this.#unplaced.add(pending)
     const nowMs = this.#env.nowMs()
-    // The caller must learn before its deadline that the request had no effect.
+    // Wait for at most half the remaining time, so that the caller learns before its deadline that
+    // the request had no effect.
     const waitMs = Math.min(instanceWaitMs, (pending.deadlineAtMs - nowMs) / 2)
     this.#wheel.schedule(pending, nowMs + waitMs)
   }
@@ -429,7 +436,10 @@ export class HandlerRequests implements Ticking {
     }
   }
 
-  /** Updates the instance's health from a result. Look-ups only return old results. */
+  /**
+   * Updates the instance's health from a result. Look-ups are ignored, because they only return old
+   * results.
+   */
   #judge(pending: Pending, isSuccess: boolean): void {
     const { instance, uid, isLookUp } = pending
     if (instance === undefined || isLookUp) return
@@ -476,8 +486,8 @@ export class HandlerRequests implements Ticking {
     const begun = [...instance.overdue, ...own.filter(({ isLookUp }) => !isLookUp)].filter(
       ({ sentAtMs }) => sentAtMs <= instance.heardAtMs + unreadAfterMs
     )
-    // Every instance that stops gracefully sends responses just before it exits, so these are not
-    // suspects.
+    // Do not suspect the last answered requests after a graceful shutdown, which always sends
+    // responses just before the exit.
     const answered = instance.isStopping ? [] : instance.answeredBefore(this.#env.nowMs())
     this.#guard.lost(instance, [...begun, ...answered], instance.report?.running ?? 0)
     for (const pending of own) {
@@ -548,7 +558,10 @@ export class HandlerRequests implements Ticking {
     })
   }
 
-  /** Users can send any name, so all names that no instance has offered share one series. */
+  /**
+   * Records a request in the statistics. Users can send any name, so all names that no instance has
+   * offered share one series.
+   */
   #addToStats(pending: Pending, outcome: HandlerOutcome, latencyMs: number | undefined): void {
     const { name } = pending
     const nowMs = this.#env.nowMs()

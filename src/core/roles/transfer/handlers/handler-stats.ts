@@ -49,7 +49,7 @@ export class Series {
     }
   }
 
-  /** The counts of the last 20 to 30 s, and the exact length of that time. */
+  /** Returns the counts for the last 20 to 30 s, and the exact length of that period. */
   recent(nowMs: number): { readonly counts: Counts; readonly forMs: number } {
     const first = Math.floor(nowMs / recent.periodMs) - recent.periods + 1
     const sum = new Counts()
@@ -75,7 +75,7 @@ export class HandlerStats {
     return this.#series.has(idOf(labels))
   }
 
-  /** Creates the series if necessary. */
+  /** Returns the series with these labels, creating it if necessary. */
   of({ tenant, name, version }: StableVersion, nowMs: number): Series {
     const labels = { tenant, name, version }
     let series = this.#series.get(idOf(labels))

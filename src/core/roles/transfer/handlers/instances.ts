@@ -46,8 +46,8 @@ export interface InstancePorts {
 }
 
 /**
- * The instances that have offered handlers to this gateway. The gateway stores nothing: each
- * instance repeats its offer, and so a restarted gateway learns them again.
+ * The instances that have offered handlers to this gateway. The gateway persists nothing: each
+ * instance resends its offer periodically, so a restarted gateway rediscovers them.
  */
 export class Instances {
   readonly stable: StableWatch
@@ -111,12 +111,13 @@ export class Instances {
       if (known.isServing !== wasServing) this.#changed()
       return known
     }
-    // A client that failed to start can retry on the same link.
+    // Remove any earlier instance at this endpoint, because a client that failed to start can retry
+    // on the same link.
     this.remove(endpoint)
     const key = this.#admit(offer)
     if (key instanceof RingsetError) return key
     const ofKey = this.all().filter(other => other.key?.hash === key?.hash)
-    // An instance that has reconnected has a new endpoint.
+    // Match by instance id, because an instance that has reconnected has a new endpoint.
     const earlier = ofKey.find(({ instanceId }) => instanceId === offer.instanceId)
     const others = ofKey.filter(other => other !== earlier)
     const refusal = this.#overLimit(key, others, offer)

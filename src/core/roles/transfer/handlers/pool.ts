@@ -87,7 +87,10 @@ export class Pool {
     return nowMs - this.#changedAtMs < handlerLimits.keepMs + handlerLimits.timeoutMs
   }
 
-  /** The instances of the user's version, without regard to their health. The first is the home. */
+  /**
+   * Ranks the instances of the user's version, regardless of their health. The first instance is
+   * the request's home.
+   */
   ranked(request: Routed): HandlerInstance[] {
     const ranked = this.#choice?.ranked(request.uid, this.#keyOf(request)) ?? []
     if (this.#hasAffinity || request.key !== undefined) return ranked

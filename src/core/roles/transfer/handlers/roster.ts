@@ -9,11 +9,11 @@ import type { Pool } from './pool.ts'
 import type { StableWatch } from './stable-watch.ts'
 
 /*
- * The instances that are connected now do not show that one is missing, or that one keeps crashing
- * and restarting. So a gateway also remembers the instances that have left, and matches each new
- * one with its predecessor: by name, or else by service, because platforms such as Kubernetes give
- * each start a new name. A lost instance without a successor is missing. The roster is only in
- * memory; `handlers.services` states a desired number that outlasts the gateway.
+ * The list of connected instances cannot reveal that an instance is missing, or keeps crashing and
+ * restarting. So a gateway also remembers the instances that have left, and matches each new
+ * instance with its predecessor: by name, or else by service, because platforms such as Kubernetes
+ * give each start a new name. A lost instance without a successor is missing. The roster is only in
+ * memory; `handlers.services` states a desired instance count that survives a gateway restart.
  */
 
 /** How long a lost instance is reported as missing. */
@@ -122,7 +122,10 @@ export class Roster {
     if (former.length > formerPerKey) former.shift()
   }
 
-  /** Counts a restart. For an HTTP endpoint, which never leaves, that is the end of an outage. */
+  /**
+   * Counts a restart. For an HTTP endpoint, which never leaves, the end of an outage counts as a
+   * restart.
+   */
   restarted(instance: HandlerInstance): void {
     instance.restartsAtMs = [...instance.restartsAtMs, this.#env.nowMs()].slice(-restartsMax)
   }
@@ -135,7 +138,7 @@ export class Roster {
     }
   }
 
-  /** The state of each service that has instances, has lost some, or is declared. */
+  /** The state of each service that has instances, has lost instances, or is declared. */
   services(present: readonly HandlerInstance[], pools: ReadonlyMap<string, Pool>): ServiceState[] {
     const nowMs = this.#env.nowMs()
     const states = new Map<string, ServiceState>()
@@ -180,7 +183,10 @@ export class Roster {
     return [...states.values()]
   }
 
-  /** Whether `next` was started to replace `gone`. A canary replaces no other version. */
+  /**
+   * Whether `next` was started to replace `gone`. A canary never replaces an instance of another
+   * version.
+   */
   #replaces(next: HandlerInstance, gone: HandlerInstance): boolean {
     const { version, names, admittedAtMs } = next
     return (

@@ -9,7 +9,8 @@
  *
  * Invariants:
  * - A request acts as the uid of the connection's token, whatever its payload says.
- * - Unanswered requests are bounded per connection; message bytes and running reads per user.
+ * - Unanswered requests are bounded per connection. Message bytes and running reads are bounded per
+ *   user.
  * - The messages that a PING finds are sent before its PONG, which says `more` if any were dropped.
  */
 
@@ -225,7 +226,7 @@ export class ClientRequests {
       position: own.position,
       after: own.after,
       window: own.window,
-      // Routers interpret connSeq 0 as a back end.
+      // Never send connSeq 0, which routers interpret as a back end.
       connSeq: connSeq || 1
     }
     const submit = { session, uid, deviceId, clientMsgId, type, header, body, order, hasKey }
@@ -382,7 +383,7 @@ export class ClientRequests {
     )
   }
 
-  /** Sends the messages that one part has found. @returns the next part, if one follows. */
+  /** Sends the messages that one part has found. @returns the next part, if there is one. */
   #synced(part: SyncPart, result: PayloadOf<'SYNC_OK'>): SyncPart | undefined {
     const { connection, request } = part
     const { pages, next } = result
@@ -480,7 +481,7 @@ export class ClientRequests {
     this.#links.send(connection.connId, answer(request, 'ERROR', payload))
   }
 
-  /** Sends the error as a client may see it. */
+  /** Sends the error to the client, in sanitized form. */
   fail(connection: Connection, request: Packet, error: RingsetError): void {
     const { code, message, facts } = clientError(error)
     this.refuse(connection, request, code, Number(facts.retryAfterMs ?? 0), message)
@@ -505,7 +506,8 @@ function costOf(result: { readonly payload: unknown } | RingsetError, workBytes:
 }
 
 /**
- * A retry with a different predecessor is a new request: it may succeed where the first one fails.
+ * Whether a packet is a retry of `first`. A packet with a different predecessor counts as a new
+ * request, because it may succeed where the first attempt fails.
  */
 function isRetryOf(first: Packet<'SEND'>, { bootId, payload }: Packet<'SEND'>): boolean {
   if (first.bootId !== bootId) return false

@@ -70,7 +70,8 @@ export class GuestGate {
     const { requests, serve } = this.#ports
     if (connection.phase !== 'open') return
     if (scope instanceof RingsetError) {
-      // The scope query has no side effects, and the request has not started.
+      // Never report an unknown outcome: the scope query has no side effects, and the request
+      // itself has not started.
       const code: ErrorCode = scope.outcome === 'unknown' ? 'SET_UNAVAILABLE' : scope.code
       requests.fail(connection, request, new RingsetError(code, undefined, scope.facts))
       return

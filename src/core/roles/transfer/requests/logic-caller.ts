@@ -370,7 +370,7 @@ export class LogicCaller {
     const sent = packet(call.kind, call.payload)
     sent.bootId = this.#env.bootId
     sent.sequence = call.sequence
-    // The logic uses the timeout of this attempt, so that attempts at two logics overlap only
+    // Pass this attempt's timeout to the logic, so that attempts at two logics overlap only
     // briefly.
     sent.deadlineMs = Math.max(Math.floor(timeoutMs), 1)
     if (to === undefined || !this.#env.send(to, sent)) {
@@ -440,8 +440,8 @@ export class LogicCaller {
   }
 
   /**
-   * The set whose routers the request needs: if that set is unavailable, only its own requests are
-   * delayed.
+   * Returns the set whose routers handle the request. Requests are tracked per set, so that an
+   * unavailable set delays only its own requests.
    */
   #homeSet(kind: LogicRequest, payload: PayloadOf<LogicRequest>): string {
     if (kind === 'APPEND' || kind.startsWith('GROUP_')) {

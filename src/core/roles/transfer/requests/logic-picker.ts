@@ -131,11 +131,12 @@ function outweighs(uid: string, candidate: Candidate, other: Candidate): boolean
 
 /**
  * Rendezvous hashing (Thaler and Ravishankar, 1998): the highest weight wins. When a logic is added
- * or removed, only its own users change.
+ * or removed, only that logic's users are reassigned.
  */
 function weightOf(uid: string, endpoint: EndpointId): number {
   const sum = crc32OfString(`${uid} ${endpoint}`)
-  // The checksums of two similar names differ in the same bits for all users, so the sum is mixed.
+  // Mix the checksum, because the checksums of two similar names differ in the same bits for all
+  // users.
   const mixed = Math.imul(sum ^ (sum >>> 16), 0x85ebca6b)
   return Math.imul(mixed ^ (mixed >>> 13), 0xc2b2ae35) >>> 0
 }

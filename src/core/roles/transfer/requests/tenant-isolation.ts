@@ -5,8 +5,9 @@ import { sameTenant } from '#protocol/table/tenants.ts'
 
 /*
  * What a gateway does for `cluster.isolateTenants`: it refuses the requests with which a user would
- * act in another tenant. Their names suffice for that, so no hook, quota or other set is involved.
- * What a user may read depends on the data, and the routers decide it (ADR 305).
+ * act in another tenant. The names in a request are enough to decide this, so no hook, quota or
+ * other set is involved. What a user may read depends on the data, and the routers decide it (ADR
+ * 305).
  */
 
 /** These requests act in a conversation or a room, or ask about its current state. */
@@ -33,7 +34,7 @@ export function withinTenant(
 ): Packet | undefined {
   if (table.tenants.length === 0) return received
   const isOwn = (name: string): boolean => sameTenant(table, uid, name)
-  // Foreign names in these two lists are dropped, and the rest of the request is served.
+  // Names from other tenants in these two lists are dropped, and the rest of the request is served.
   if (received.kind === 'WATCH') {
     return { ...received, payload: { uids: received.payload.uids.filter(isOwn) } }
   }

@@ -5,7 +5,7 @@ import { prices } from '#protocol/work/work.ts'
 
 /**
  * How much work one user may start in a burst, and the time until more may start. A burst would
- * occupy the event loop of each process on its way.
+ * occupy the event loop of each process along the request path.
  */
 const pacing = { turnCost: 256 * 1024, turnMs: 20 } as const
 

@@ -55,7 +55,7 @@ export class LocalRoom implements JoinedRoom, FanOutSource {
   /** The queued joins. `#answering` holds the older joins, in reverse order. */
   #joins: Join[] = []
   #answering: Join[] = []
-  /** Why the room has ended at this gateway. */
+  /** The reason why the room was closed at this gateway. */
   #endCode: ErrorCode | undefined
   #total = 0
   #keep = 0
@@ -160,7 +160,8 @@ export class LocalRoom implements JoinedRoom, FanOutSource {
   }
 
   write(write: Write): boolean {
-    // Joins and a round take turns, so that neither starves the other.
+    // Alternate between answering joins and continuing the round, so that neither starves the
+    // other.
     const hasJoins = this.#answerJoins(write)
     if (this.#endCode !== undefined) return hasJoins || this.#dismiss(write, this.#endCode)
     return this.#continueRound(write) || hasJoins
@@ -237,9 +238,9 @@ export class LocalRoom implements JoinedRoom, FanOutSource {
       return
     }
     this.#listeners.add(connection)
-    // Listeners have now been told different counts.
+    // Invalidate the last sent count, because listeners have now received different counts.
     if (this.#count !== this.#shown.listeners) this.#shown.listeners = -1
-    // The next round delivers the pending messages.
+    // Leave out the pending messages, which the next round delivers.
     const pendingId = this.#pending[0]?.id ?? Number.POSITIVE_INFINITY
     const messages = this.#kept.filter(({ id }) => id > request.payload.after && id < pendingId)
     const update = { room: this.name, listeners: this.#count, readOnly: this.#readOnly, messages }

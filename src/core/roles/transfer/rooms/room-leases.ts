@@ -7,7 +7,7 @@ import type { LocalRoom } from './local-room.ts'
 
 /** The maximum interval between requests to a home set, so that a new leader is noticed. */
 const heartbeatMs = 500
-/** The listeners leave a room whose home does not answer in this time. */
+/** Listeners are removed from a room whose home set does not respond within this time. */
 const leaseDeadlineMs = 5_000
 /** The maximum number of in-flight requests per set. */
 const requestsAtOnce = 64
@@ -16,7 +16,7 @@ const requestsAtOnce = 64
 interface Home {
   /** The rooms, least recently renewed first. */
   readonly rooms: Set<RoomLease>
-  /** Rooms that need a request. */
+  /** The rooms for which a lease request is due. */
   readonly due: Set<RoomLease>
   requests: number
   leaseId: number

@@ -122,7 +122,7 @@ export class Rooms {
   #join(connection: Connection, request: Packet<'ROOM_JOIN'>): void {
     if (!this.#charge(connection, request, this.#joinRates, 1)) return
     const name = request.payload.room
-    // A room that has ended here may not have dismissed this connection yet.
+    // Leave any closed instance of this room that has not dismissed the connection yet.
     for (const joined of connection.rooms ?? []) {
       if (joined.name === name && joined !== this.#leases.get(name)) joined.leave(connection)
     }

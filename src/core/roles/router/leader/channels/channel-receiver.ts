@@ -1,8 +1,8 @@
 /*
  * The receiving end of the *channels*, the ordered streams by which other sets keep this set's
  * copies of sessions up to date (see channel-sender.ts). Senders pipeline and retry their batches,
- * so these may overlap or arrive after a hole. The leader tracks for each source how far it has
- * proposed, and proposes only the items that follow. channel-commands.ts applies them.
+ * so batches may overlap or arrive after a gap. The leader tracks for each source how far it has
+ * proposed, and proposes only the items after that position. channel-commands.ts applies them.
  *
  * Invariants:
  * - CHANNEL_OK is cumulative, and names an applied position, never one that is only proposed. The
@@ -82,8 +82,8 @@ export class ChannelReceiver {
       this.#ports.replies.error(from, request, code, this.#ports.admission.hint(code, request.slot))
       return
     }
-    // With an older table this replica could miss that a member lives in this set now, and omit the
-    // session from that user's index.
+    // Refuse the batch until this replica has caught up. With an older table, this replica could
+    // miss that a member lives in this set now, and omit the session from that user's index.
     if (request.epoch > env.table().epoch || isBehind(this.#ports.parts)) {
       this.#ports.replies.error(from, request, 'ROUTER_BEHIND')
       env.send(from, packet('TABLE_PULL', {}))

@@ -1,8 +1,8 @@
 /*
  * The sending end of the *channels* between sets. A message is committed in its session's *home*
  * set, but members in other sets read it from a *copy* in their own set. Waiting for those sets
- * would let one outage stop everybody. So this is a transactional outbox: the log entry that stores
- * a message also queues it for each target set, and the leader sends it afterwards.
+ * would let one outage block all users. So this is a transactional outbox: the log entry that
+ * stores a message also queues it for each target set, and the leader sends it afterwards.
  *
  * Items have consecutive positions. `OutgoingChannel` keeps a window of batches in flight, and the
  * target's `ChannelReceiver` acknowledges the position that it has applied. Delivery is at least
@@ -252,7 +252,7 @@ export class ChannelSender {
     const { acked } = machine.channels.outbox(rows, channel.targetSet)
     const items = channel.acked - acked
     if (target.trimming || items === 0) return
-    // The outboxes are trimmed at whole seconds, so that all channels and the receipts share one
+    // Trim the outboxes at whole seconds, so that all channels and the receipts share one log
     // entry.
     const isDue = Math.floor(nowMs / trimMs) > Math.floor(target.trimmedAtMs / trimMs)
     if ((items < trimItems && !isDue) || !this.#witness.store(channel.targetSet)) return

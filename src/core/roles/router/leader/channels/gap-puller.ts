@@ -7,8 +7,9 @@
  *
  * Invariants:
  * - A pull starts right after the copy's newest message, so the copy never has a hole.
- * - Gaps are replicated, so a new leader continues. Renewals are in memory, and end with the term.
- * - Pulls are limited in total and per home, so one dead set cannot block those from the others.
+ * - Gaps are replicated, so a new leader resumes their pulls. Renewals are in memory, and end with
+ *   the term.
+ * - Pulls are limited in total and per home, so one dead set cannot block pulls from other sets.
  */
 
 import { encodeMessage } from '#protocol/content/stored-message.ts'
@@ -24,14 +25,14 @@ import { cursorOf } from './base-pieces.ts'
 
 type Copy = Pick<Gap, 'slot' | 'session'>
 
-/** A part of the leader that has asked for copies to be brought up to date with their home set. */
+/** A leader component that has asked for copies to be brought up to date with their home set. */
 export interface RenewalCaller {
   /** Called when a requested copy is up to date, unless leadership was lost in the meantime. */
   renewed(): void
 }
 
 interface Renewal {
-  /** A caller that requested the copy several times is listed several times. */
+  /** The callers that are waiting for the copy, with one entry per request. */
   readonly callers: readonly RenewalCaller[]
 }
 
@@ -102,7 +103,7 @@ export class GapPuller {
 
   /**
    * Begins the pulls that are due. It must run on every tick, because gaps arise in the state
-   * machine, and users wait for their messages.
+   * machine, and users are waiting for the missing messages.
    */
   tick(): number {
     if (this.#gaps().size + this.#queue.size + this.#pulls.size > 0) this.#beginPulls()

@@ -24,7 +24,7 @@ const noBlocks = [false, false] as const
 /**
  * Whether `uid` has blocked the other member, and whether that member has blocked `uid`. The home
  * slot belongs to one of the two members, and stores the blocks of both. A block is acknowledged
- * after it is applied, so the leader can decide this.
+ * after it is applied, so the leader's state is current enough for this check.
  */
 export function blocksAtHome(
   { machine, rows }: RouterParts,

@@ -1,6 +1,6 @@
 /*
- * The scope of a guest: the conversations and the users that exist for that user. The set of the
- * guest derives it from its copies of the guest's own conversations. It never looks at another
+ * The scope of a guest: the conversations and the users that are visible to the guest. The guest's
+ * set derives the scope from its copies of the guest's own conversations. It never looks at another
  * name, so neither the response nor its latency shows whether that name exists.
  */
 
@@ -64,9 +64,9 @@ function peerIn(session: string, uid: string): string | undefined {
 }
 
 /**
- * A guest can reach the users who have written to the guest, and the current members of the guest's
- * groups. A former member stays visible if the guest can read messages from the time of that
- * membership.
+ * Finds the people whom a guest can reach: the users who have written to the guest, and the current
+ * members of the guest's groups. A former member stays visible if the guest can read messages from
+ * the time of that membership.
  */
 function* findPeople(
   parts: RouterParts,

@@ -58,8 +58,8 @@ export class OrderCache {
   }
 
   /**
-   * A user's sorted conversations, reflecting all entries that were applied before the call. Each
-   * step examines one conversation.
+   * Returns a user's sorted conversations, reflecting all entries that were applied before the
+   * call. Each step examines one conversation.
    * @param onlyPresentGroups if true, includes only the user's current groups, because a stored
    *   order covers the other conversations.
    */
@@ -89,8 +89,8 @@ export class OrderCache {
   }
 
   /**
-   * The cached order of a user, updated by the change log. It is rebuilt if the changes since the
-   * last request are not known.
+   * Returns a user's cached conversation order, updated from the change log. It is rebuilt if the
+   * changes since the last request are not known.
    */
   *#withChanges(user: UserRef, onlyPresentGroups: boolean): Generator<void, CachedOrder> {
     const { machine, replica, rows } = this.#parts
@@ -113,7 +113,7 @@ export class OrderCache {
     }
     const { sessionCount, groupCount } = machine.users.counts(rows, slot, uid)
     const size = Math.min((onlyPresentGroups ? 0 : sessionCount) + groupCount, orderedSessionsMax)
-    // The entry is deleted first, because the cache ignores a new size for the same value.
+    // Delete the entry first, because the cache ignores a new size for the same value.
     this.#cached.delete(uid)
     if (size > this.#limits.scannedSessions) this.#cached.set(uid, cached, { size })
     return cached

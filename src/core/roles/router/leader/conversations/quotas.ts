@@ -17,8 +17,9 @@ interface Counted {
 }
 
 /**
- * The conversations and groups that this set's users have started in the last hour. They are only
- * in memory: a user gets a new allowance from a new leader, but cannot trigger a leader change.
+ * Counts the conversations and groups that this set's users have started in the last hour. The
+ * counts are kept only in memory, so a leader change resets them. This is acceptable because users
+ * cannot trigger a leader change.
  */
 export class Quotas {
   readonly #env: RoleEnv

@@ -53,7 +53,7 @@ export function participantOf(
   return rulesOf(row.session).participant(parts.machine, parts.rows, row, userOf(parts, uid))
 }
 
-/** A *visitor* reads a group without ever having joined it. */
+/** Whether the user is a *visitor*, who reads a group without ever having joined it. */
 export function isVisitor(parts: RouterParts, row: SessionRow, uid: string): boolean {
   const { machine, rows } = parts
   if (!isGroup(row.session) || machine.groups.member(rows, row, uid) !== undefined) return false
@@ -61,8 +61,9 @@ export function isVisitor(parts: RouterParts, row: SessionRow, uid: string): boo
 }
 
 /**
- * The newest msgid for a participant of this set or a visitor; undefined for other users. The home
- * cannot answer for a member of another set, because it lacks that member's own state.
+ * Returns the newest msgid for a participant who belongs to this set or a visitor; undefined for
+ * other users. The home cannot answer for a member of another set, because it lacks that member's
+ * own state.
  */
 export function latestForReader(
   parts: RouterParts,
@@ -158,8 +159,8 @@ function withoutErased(
   state: ReadState
 ): ReadState {
   const { machine, rows } = parts
-  // A recall and a `disappearance` each take a msgid without an ordinal. So if both numbers are
-  // equal, the session has had neither.
+  // Fast path: a recall or a `disappearance` takes a msgid but no ordinal, so if the latest msgid
+  // equals the ordinal, the session has had neither.
   if (row.latest === row.state.ordinal) return state
   const { readTo, latest } = state
   const isOwn = ({ viewers }: ErasedRun): boolean => (viewers & viewerBit(row.session, uid)) !== 0

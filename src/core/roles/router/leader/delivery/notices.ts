@@ -5,8 +5,8 @@
  * gateway.
  *
  * Nothing is retried. A notice carries the whole current state and not a difference, so the next
- * notice or the response to the device's next PING replaces a lost one. A lost signal stays lost.
- * Only the leader sends read states; any replica forwards signals.
+ * notice or the response to the device's next PING replaces a lost notice. A lost signal is not
+ * recovered. Only the leader sends read states; any replica forwards signals.
  */
 
 import { getOrInsert } from '#base/collections/lookup.ts'

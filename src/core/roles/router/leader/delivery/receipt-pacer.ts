@@ -21,8 +21,8 @@ interface LogActivity {
 /**
  * Decides how many due receipts a leader may store. The receipts of a burst of messages become due
  * together, and storing them at once would repeat the burst. So the pace follows the current
- * traffic: each new receipt allows one store, which keeps up with any steady load, and a small
- * constant rate works off the backlog.
+ * traffic: each new receipt allows one receipt to be stored, which keeps up with any steady load,
+ * and a small constant rate works off the backlog.
  */
 export class ReceiptPacer {
   readonly #allowance = new TokenBucket({ perSecond: backlogPerSecond, capacity: allowanceMax }, 0)
@@ -40,7 +40,7 @@ export class ReceiptPacer {
   }
 
   /**
-   * The number of receipts that this tick may store.
+   * Returns the number of receipts that this tick may store.
    * @param isUrgent whether receipts can no longer be postponed, because there are too many or they
    *   are too old.
    */
@@ -50,7 +50,7 @@ export class ReceiptPacer {
     this.#allowance.refill(nowMs)
     if (isUrgent) return urgentStoresPerTick
     if (pending >= busyCommands) return 0
-    // Only full batches are stored, since each log entry has a cost of its own.
+    // Store only full batches, because each log entry has a fixed overhead.
     return nowMs >= this.#idleAtMs || this.#allowance.tokens >= storesPerTick ? storesPerTick : 0
   }
 }

@@ -4,12 +4,13 @@
  * receipt would add a command for each message. So this is a write-behind cache: the leader tells
  * the viewer at once (through `Notices`, or the viewer's set), and logs only the newest receipt
  * after `storeAfterMs`, or later if `ReceiptPacer` lets messages go first. If the member has read
- * the messages by then, none is needed.
+ * the messages by then, no receipt needs to be logged.
  *
  * Invariants:
  * - A stored receipt only moves forward.
- * - Unstored receipts are bounded, and are lost with the leadership. That is safe because gateways
- *   resend them to a new leader, and devices report them in heartbeats until they are stored.
+ * - Unstored receipts are bounded, and are lost when leadership changes. That is safe because
+ *   gateways resend them to a new leader, and devices report them in heartbeats until they are
+ *   stored.
  */
 
 import { restMs } from '#base/collections/tick-list.ts'
@@ -61,8 +62,8 @@ const connectMarginMs = 10_000
  */
 const repeatedNoticesMax = 80
 /**
- * Maximum number of unstored receipts. Further ones are dropped, and the heartbeats of the devices
- * report them again.
+ * Maximum number of unstored receipts. Further receipts are dropped, and device heartbeats report
+ * them again.
  */
 const receiptsMax = 65_536
 /** The backlog size at which receipts are no longer postponed in favor of messages. */
@@ -103,7 +104,8 @@ export class Receipts {
     if (replica.leading()) {
       for (const item of received.payload.items) this.#add(item, isFromRouter)
     } else if (isFromRouter && received.hop === 0 && replica.leader() !== 0) {
-      // The other set may have sent this to a follower, because it does not know the leader.
+      // Forward the receipts to the leader. The other set may have sent them to a follower because
+      // it does not know the leader.
       env.send(routerEndpoint(setId, replica.leader()), { ...received, hop: 1 })
     }
   }
@@ -162,8 +164,8 @@ export class Receipts {
   }
 
   /**
-   * Decides who needs a second notice when a receipt is stored. Older connections were told when it
-   * arrived, or learn it by heartbeat.
+   * Decides who needs a second notice when a receipt is stored. Older connections were notified
+   * when the receipt arrived, or learn of it through a heartbeat.
    * @param viewers a bitmask in which bit i is set if member i sees the receipt.
    * @returns a wall-clock time. Connections opened since then must be notified; 0 means all.
    */

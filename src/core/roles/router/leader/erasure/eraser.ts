@@ -141,8 +141,8 @@ export class Eraser {
       this.#runs.set(uid, { user, beginsAtMs, steps, step: undefined, dueAtMs })
     }
     for (const { uid, slots } of postponed) {
-      // Rooms whose sets are all down are skipped. A set that returns changes the table, and all
-      // slots are then examined again.
+      // Skip the user if all sets with the remaining rooms are down. When a set recovers, the table
+      // changes and all slots are examined again.
       if (this.#runs.has(uid) || slots.every(other => this.#isDown(other))) continue
       if (!this.#hasPlaceFor(uid)) return false
       const user = { slot, uid }
@@ -152,7 +152,10 @@ export class Eraser {
     return true
   }
 
-  /** Each tenant can have one erasure in progress, even if others have used all capacity. */
+  /**
+   * Whether an erasure may start for this user. Each tenant can always run one erasure, even if
+   * other tenants have used all the capacity.
+   */
   #hasPlaceFor(uid: string): boolean {
     const table = this.#parts.env.table().table!
     const runs = [...this.#runs.values()]
@@ -228,7 +231,7 @@ export class Eraser {
   }
 
   /**
-   * All slots, including those of a split that happens meanwhile.
+   * Yields all slots, including those created by a split during the iteration.
    * @param among if specified, yields only the families of these slots, which may since have been
    *   split.
    */
@@ -284,7 +287,10 @@ export class Eraser {
     yield this.#command('postponeRooms', { ...user, beginsAtMs, slots })
   }
 
-  /** Waits until the archive has applied the recalls. A trial applies them when it takes over. */
+  /**
+   * Waits until the archive has applied the recalls. A trial cluster applies them when it takes
+   * over.
+   */
   *#awaitArchive(user: UserRef): Steps {
     const { env, archive, machine, rows } = this.#parts
     if (archive === undefined) return

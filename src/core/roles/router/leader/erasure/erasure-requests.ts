@@ -1,8 +1,8 @@
 /*
- * Serves the requests that erase a user's messages. These are spread over the home sets of all the
- * user's sessions and rooms, and are too many for one log entry. So a first ERASE only records the
- * erasure in the user's own set. The `Eraser` there then drives it, with an ERASE for each step in
- * a session, and USER_ROOMS for the rooms of a slot.
+ * Serves the requests that erase a user's messages. The messages are spread over the home sets of
+ * all the user's sessions and rooms, and are too many for one log entry. So a first ERASE only
+ * records the erasure in the user's own set. The `Eraser` there then drives it, with an ERASE for
+ * each step in a session, and USER_ROOMS for the rooms of a slot.
  *
  * Invariants: each request does a bounded amount of work and can be retried, and only a router may
  * request a step that deletes.
@@ -55,7 +55,7 @@ export class ErasureRequests {
     this.#ports = ports
   }
 
-  /** No state outlives a request. */
+  /** Does nothing, because no state outlives a request. */
   onLeadership(): void {}
 
   /** Handles ERASE or USER_ROOMS. Throws RingsetError for malformed input. */

@@ -2,7 +2,7 @@ import type { PayloadOf } from '#protocol/packets/kinds.ts'
 import type { RouterParts } from '../admission.ts'
 import { listedParticipant, privacyOf, shownState, userOf } from '../conversations/user-views.ts'
 
-/** The response to USER_DATA, from the user's set. */
+/** Builds the response to USER_DATA. Runs in the user's set. */
 export function userDataOf(
   parts: RouterParts,
   { uid, groups, skip, limit }: PayloadOf<'USER_DATA'>

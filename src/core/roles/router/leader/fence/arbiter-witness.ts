@@ -12,7 +12,7 @@ export class ArbiterWitness {
   readonly #arbiters: () => readonly EndpointId[]
   /** The marks in the latest response, or undefined until a response arrives. */
   #held: readonly SetMark[] | undefined
-  /** The arbiter that has answered the last request. Only their leader answers. */
+  /** The arbiter that answered the last request. Only the arbiters' leader answers. */
   #leader: EndpointId | undefined
   #sentAtMs = Number.NEGATIVE_INFINITY
 

@@ -3,11 +3,12 @@
  * assumes that disks never forget. If all replicas start from older copies of their data, they
  * agree with each other, and would reassign msgids that users have already seen.
  *
- * Only an outsider can notice that. Each leader begins a *branch* of the log, with a random id. A
- * branch and an index form a *mark*, which names one committed entry. The set gives marks to its
- * *witnesses*: the arbiters (`ArbiterWitness`) and the other sets (`Witness`). In each term, and on
- * each new link, the leader asks for them back. A mark that its log lacks is a *proof* of a
- * rollback. The leader logs it (`SetHistory`), and the set is *fenced*: it refuses all requests.
+ * Only a process outside the set can detect such a rollback. Each leader begins a *branch* of the
+ * log, with a random id. A branch and an index form a *mark*, which names one committed entry. The
+ * set gives marks to its *witnesses*: the arbiters (`ArbiterWitness`) and the other sets
+ * (`Witness`). In each term, and on each new link, the leader asks the witnesses for the marks that
+ * they have stored. A mark that its log lacks is a *proof* of a rollback. The leader logs it
+ * (`SetHistory`), and the set is *fenced*: it refuses all requests.
  *
  * The first leader after a start waits up to `witnessWaitMs` for the responses. Then it serves
  * *unchecked* and keeps asking, so that a dead witness does not take this set down too.
@@ -37,7 +38,10 @@ import type { BranchStart } from '../sync/branch-start.ts'
 import { ArbiterWitness, markReportMs } from './arbiter-witness.ts'
 import type { WarmUp } from './warm-up.ts'
 
-/** Bounds of the retry backoff for WITNESS. In the state `waiting` it stays at the minimum. */
+/**
+ * The minimum and maximum retry backoff for WITNESS. In the `waiting` state, the backoff stays at
+ * the minimum.
+ */
 const firstPauseMs = 50
 const pauseMaxMs = 1_000
 /** The witness name that denotes the arbiters in a proof. Other witnesses use their set id. */
@@ -62,8 +66,9 @@ export class Fence {
   /**
    * A leader that is not `open` refuses requests and does no background work.
    * - `waiting`: it is the first leader since startup, and a witness has not answered yet. Or it
-   *   has an uncommitted proof, which may just mean that a newer leader has replaced it.
-   * - `fenced`: the log has a proof, or belongs to an abandoned history.
+   *   has an uncommitted proof of a rollback, which may just mean that a newer leader has replaced
+   *   it.
+   * - `fenced`: the log contains such a proof, or belongs to an abandoned history.
    * - `resuming`: an operator has chosen this history, and `SetResumption` has not ended.
    */
   state: 'open' | 'waiting' | 'fenced' | 'resuming' = 'open'
@@ -164,8 +169,8 @@ export class Fence {
 
   /**
    * The mark to report to the arbiters, if any. Suppose the set runs on old disks by mistake: a new
-   * mark would fence it after the right disks are restored. So an unchecked set reports none until
-   * the arbiters have answered and it has a new message to protect.
+   * mark would fence it after the right disks are restored. So an unchecked set reports no mark
+   * until the arbiters have answered and it has a new message to protect.
    *
    * The mark names the last change by a user or an operator, because the loss of later elections
    * and housekeeping is no reason to fence a set.
@@ -185,7 +190,8 @@ export class Fence {
    */
   mark(): SetMark | undefined {
     const { machine, rows, replica } = this.#ports.parts
-    // A deposed leader may have applied entries of the next term, which are not in its branch.
+    // Require current leadership, because a deposed leader may have applied entries from the next
+    // term, which are not in its branch.
     const isOwn = this.#branchStart.isWitnessed && replica.leading()
     if (this.state !== 'open' || !isOwn) return undefined
     return machine.history.mark(rows, machine.index)
@@ -298,8 +304,8 @@ export class Fence {
   }
 
   /**
-   * Records in the Raft log whether the set serves unchecked. Otherwise a second restart would hide
-   * that the rollback may have happened at the first restart.
+   * Records in the Raft log whether the set is serving without confirmation from all witnesses.
+   * Otherwise a second restart would hide that the rollback may have happened at the first restart.
    */
   #proposeCheck(): void {
     if (this.state !== 'open' || this.#isProposingCheck) return

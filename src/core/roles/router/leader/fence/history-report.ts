@@ -24,8 +24,9 @@ export function historyReport(parts: RouterParts, fence: Fence) {
   const slots = isHealthy ? [] : states.flatMap(state => ownership.slotsIn(rows, state))
   return {
     messages: history.mark(rows, 0).messages,
-    // The chosen replica is elected before it applies the command that begins the resumption,
-    // and it refuses requests until the tick after the command that ends it.
+    // Also report the periods just before and after the resumption. The chosen replica is elected
+    // before it applies the command that begins the resumption, and it refuses requests until the
+    // tick after the command that ends it.
     isResuming: isResuming || isAbandoned(parts) || fence.state === 'resuming',
     isRelisting:
       replica.leading() &&

@@ -3,8 +3,8 @@ import type { EndpointId } from '#protocol/endpoint.ts'
 /**
  * Decides whether a new leader may serve before the witnesses have confirmed its log (see
  * fence.ts). A replica starts cold, because its disk may be an old copy. It becomes *warm* when it
- * has ended the wait as a leader, or has followed one leader for longer than that wait can take. So
- * an ordinary election never waits for another Raft group.
+ * has finished waiting for the witnesses as a leader, or has followed one leader for longer than
+ * that wait can take. So an ordinary election never waits for another Raft group.
  */
 export class WarmUp {
   isWarm = false
@@ -31,7 +31,8 @@ export class WarmUp {
 
   /**
    * Records that the link to another replica has opened or broken. Losing all links makes the
-   * replica cold: it is the only sign that the process was restored from a memory snapshot.
+   * replica cold again, because that is the only sign that the process was restored from a memory
+   * snapshot.
    */
   onPeer(peer: EndpointId, up: boolean): void {
     if (up) this.#linked.add(peer)

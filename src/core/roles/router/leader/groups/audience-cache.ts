@@ -8,8 +8,8 @@ const smallAudience = 512
 
 /**
  * A leader's audience cache, bounded by listener count. Above the limit, idle audiences are
- * evicted, the least recently used first. Above twice the limit, busy ones are evicted too, but
- * only after their digests are sent.
+ * evicted, the least recently used first. Above twice the limit, busy audiences are evicted too,
+ * but only after their digests are sent.
  */
 export class AudienceCache {
   readonly #parts: RouterParts
@@ -46,8 +46,10 @@ export class AudienceCache {
   }
 
   /**
-   * Returns a group's audience, creating an empty audience on a cache miss. Returns undefined if
-   * the audiences under construction could already fill the cache.
+   * Returns a group's audience, creating an empty audience on a cache miss. A small audience (at
+   * most `smallAudience` possible listeners) is always created. For a larger audience, returns
+   * undefined if other audiences are under construction and, together with the new one, could
+   * exceed the cache limit.
    */
   open(group: GroupRef): Audience | undefined {
     const known = this.#audiences.get(group.session)
@@ -90,7 +92,10 @@ export class AudienceCache {
     this.#reserved = this.#size = 0
   }
 
-  /** Removes audiences above the limit, and those whose last digests have been sent. */
+  /**
+   * Evicts audiences while the cache is over its limit, and completes pending evictions whose last
+   * digests have been sent.
+   */
   trim(hasBacklog: (session: string) => boolean): void {
     let excess = this.#size - this.#listenersMax
     for (const audience of this.#leaving) excess -= 1 + audience.size

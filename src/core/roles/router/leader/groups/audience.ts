@@ -19,8 +19,8 @@ export interface Round {
 }
 
 /**
- * The members of a group who are online in this set, sorted by the interest of their connections. A
- * user with several connections can be in several lists. See docs/internals/large-groups.md.
+ * The members of a group who are online in this set, grouped by the interest of their connections.
+ * A user with several connections can be in several lists. See docs/internals/large-groups.md.
  */
 export class Audience {
   readonly group: GroupRef
@@ -40,7 +40,7 @@ export class Audience {
   candidates: Iterator<string> | undefined
   /** The first roster page not yet added to `unread`; undefined once all pages are added. */
   next: number | undefined
-  /** The page that some of the active listeners have yet to get. */
+  /** The page that is being sent, which some active listeners have not received yet. */
   round: Round | undefined
   pausedUntilMs = 0
   readonly #onResize: (change: number) => void
@@ -76,7 +76,7 @@ export class Audience {
     )
   }
 
-  /** The earliest time for the next page of the group. */
+  /** The earliest time at which the group's next page may be sent. */
   get dueAtMs(): number {
     return Math.max(this.pausedUntilMs, this.passive?.shown.pausedUntilMs ?? 0)
   }

@@ -18,7 +18,10 @@ import type { TenantQuota } from '../retention/tenant-quota.ts'
  */
 const freeActions = new Set(['leave', 'remove', 'decline', 'dissolve', 'invite'])
 
-/** Limits the events that users write into groups, by their quota and `limits.joinsPerHour`. */
+/**
+ * Limits the group events that users can cause, according to their storage quota and
+ * `limits.joinsPerHour`.
+ */
 export class ChangeBudget {
   readonly #parts: RouterParts
   readonly #limits: RouterLimits
@@ -47,7 +50,8 @@ export class ChangeBudget {
     const isDemotion = change.action === 'role' && change.role === 'member'
     if (isDemotion || this.#isRetry(payload)) return undefined
     const { slot } = sessionRowOf(this.#parts, session)
-    // Moderation must keep working, and deactivating an owner transfers the group.
+    // At the quota, ration these actions instead of refusing them. Moderation must keep working,
+    // and deactivating an owner must be able to transfer the group.
     const atQuota = ['role', 'mute', 'update'].includes(change.action) ? 'rationed' : 'refused'
     const isExceeded = this.#tenantQuota.isExceeded(slot, workOfValue(change, 0), atQuota)
     return isExceeded ? 'STORAGE_QUOTA_EXCEEDED' : undefined

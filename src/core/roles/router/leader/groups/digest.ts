@@ -147,9 +147,9 @@ export class Digest {
   }
 
   /**
-   * The online users named in a join or leave. Each returned user takes an entry in `sentTo`, so
-   * the offline users of a bulk change would fill the digest. They need no entry: every page
-   * contains its reader's own join and leave events (`PassiveListeners`).
+   * Returns the online users named in a join or leave. Each returned user takes an entry in
+   * `sentTo`, so the offline users of a bulk change would fill the digest. They need no entry:
+   * every page contains its reader's own join and leave events (`PassiveListeners`).
    */
   #listenersIn(event: Message): readonly string[] {
     return usersConcerned(event).filter(this.#isListener)

@@ -100,7 +100,7 @@ export class GroupDelivery {
     if (audience === undefined) return
     for (const uid of uids ?? []) audience.unread.add(uid)
     if (uids !== undefined) return
-    // The next audience resends the page that some listeners have not received.
+    // Requeue the unfinished page, so that the rebuilt audience resends it.
     if (audience.round) this.add(audience.group, audience.round.page.messages[0]!.msgid)
     this.#audiences.remove(audience)
     for (const passive of Object.values(audience.passive ?? {})) this.#digests.delete(passive)
@@ -139,7 +139,8 @@ export class GroupDelivery {
     if (listener === undefined || !this.#isServed(group, listener.slot, latest)) return
     const { page } = this.#pages.page(group, group.session, latest, 1, pageBytes)
     const [newest] = page.messages
-    // The gateway always forwards a message that mentions all members.
+    // Do not resend a message that mentions all members to a hidden connection, because the gateway
+    // always forwards such messages.
     if (newest === undefined || (interest === 'hidden' && newest.header?.mentionsAll)) return
     const views = new PageViews(page)
     views.add(listener.member, routes)

@@ -85,7 +85,10 @@ export class GroupRequests {
     return [...sets]
   }
 
-  /** The routing of the next message of any session. Same calling rules as `targetSets`. */
+  /**
+   * Returns the routing for the next message in a group or direct session. Same calling rules as
+   * `targetSets`.
+   */
   routing(routes: SessionRoutes, at: GroupRef & { readonly slotEpoch: number }): AppendRouting {
     if (isGroup(at.session))
       return { localMembers: 0, targetSets: this.targetSets(at, at.slotEpoch) }

@@ -19,8 +19,8 @@ interface Count {
 }
 
 /**
- * The slots whose sets need a group's messages. The group lists the slots that its members had when
- * they joined. After a split these are not exact, so the roster is read instead.
+ * Finds the slots whose sets need a group's messages. The group lists the slots that its members
+ * had when they joined. After a split that list is no longer exact, so the roster is read instead.
  */
 export class MemberSlots {
   readonly #parts: RouterParts
@@ -63,7 +63,8 @@ export class MemberSlots {
     for (let work = 0; count.next !== undefined && (!isLarge || work < membersPerCall); ) {
       const { members, next } = machine.groups.page(rows, group, count.next)
       for (const { uid } of members) count.slots.add(slotOfKey(uid, space))
-      // Rejoins lower the former-member count, so a row below the limit may have evicted some.
+      // Check against half the limit. Rejoins lower the former-member count, so a row below the
+      // limit may still have evicted former members.
       count.mayLackMembers ||= 2 * members.filter(one => !isPresent(one)).length >= formerMax
       count.next = next
       work += rowCost + members.length

@@ -18,8 +18,9 @@ export interface Listener {
 }
 
 /**
- * The pause after a page, for each connection that got it. A write to a connection costs about the
- * same for one message and for twenty, so a busy group sends fewer and larger pages.
+ * The length of the pause after a page is sent, per receiving connection. Writing twenty messages
+ * to a connection costs about as much as writing one, so the pause makes a busy group send fewer
+ * and larger pages.
  */
 export const pausePerConnectionMs = 0.1
 
@@ -29,7 +30,7 @@ interface PageView {
   readonly gateways: { readonly route: Route; readonly connIds: number[] }[]
 }
 
-/** Groups members by what they may see of a page. Most of them see all of it. */
+/** Groups members by which messages in a page they may see. Most members see the whole page. */
 export class PageViews {
   readonly #page: Page
   readonly #whole: PageView

@@ -48,7 +48,10 @@ it('the example in the documentation', () => {
   made.report(cid, 'shown')
   for (const uid of [bob, other]) made.report(uid, 'hidden')
   const seen = readers.map(uid => made.pushed(uid).length)
-  /** What each reader has received since the last call, with the msgids of the documentation. */
+  /**
+   * Returns what each reader has received since the last call, using the same msgids as the
+   * documentation.
+   */
   const news = (afterMs = 20): string[] => {
     made.pass(afterMs)
     return readers.map((uid, i) => {

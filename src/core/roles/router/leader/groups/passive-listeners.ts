@@ -27,7 +27,10 @@ interface Round {
   connections: number
 }
 
-/** The pages of one digest in one turn. Listeners who get the same part of it share a page. */
+/**
+ * The pages built from one digest in one turn. Listeners who get the same part of the digest share
+ * a page.
+ */
 type Batch = Map<string, PageViews | undefined>
 
 /**
@@ -36,7 +39,7 @@ type Batch = Map<string, PageViews | undefined>
  */
 export class PassiveListeners {
   readonly listeners = new Map<string, Listener>()
-  /** The end of the pause after the last round. */
+  /** The time at which the pause after the last round ends. */
   pausedUntilMs = 0
   readonly #parts: RouterParts
   readonly #group: GroupRef

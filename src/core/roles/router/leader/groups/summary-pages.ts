@@ -146,7 +146,8 @@ function withSummaries(
   for (const message of kept.toReversed()) {
     fill(message.msgid)
     messages.push(message)
-    // The device applies this event after the summaries before it.
+    // Undo this event's effect on the member count, because the device applies the event after the
+    // preceding summaries.
     if (message.header?.kind === messageKinds.membership)
       memberCount -= memberCountChange(decodeGroupEvent(message.body))
     to = isBreak(message) ? lastBefore(message) : message.msgid - 1

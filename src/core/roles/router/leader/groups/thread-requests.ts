@@ -28,7 +28,7 @@ import {
 } from '../conversations/user-views.ts'
 import { isInArchive, readArchived, readOneArchived } from '../retention/archived-messages.ts'
 
-/* The requests about threads and mentions, in the set of their user. */
+/* Handles requests about threads and mentions. Runs in the requesting user's set. */
 
 type PageRequest = PayloadOf<'THREAD'>
 type Done = (answer: PayloadOf<'THREAD_OK'> | ErrorCode) => void

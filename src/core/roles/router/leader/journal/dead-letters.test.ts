@@ -63,7 +63,7 @@ it('retention waits for a sink as long as the journal does, and counts what it t
   deliver()
   for (const text of texts) world.send(ann, session, text)
   world.pass(28_000)
-  // One more event says that the 10 delivered messages have expired.
+  // The count includes one extra event, which reports that the 10 delivered messages have expired.
   expect([stored(), status()?.missed]).toEqual([10, 51])
 })
 

@@ -94,7 +94,8 @@ export class EventPage {
   #addMessage(slot: number, session: string, message: Buffer): void {
     const { machine, rows } = this.#state
     const { msgid } = decodeMessage(message)
-    // An aborted move from a set that was lost later can leave messages that were never visible.
+    // Skip messages that were never visible. An aborted move from a set that was later lost can
+    // leave them behind.
     if (msgid > machine.sessions.peek(rows, slot, session).latest) return
     this.#push({ ...scanned(slot, session, msgid), message })
   }
@@ -116,7 +117,7 @@ function scanned(slot: number, session: string, msgid: number): JournalEvent {
   return { slot, position: 0, item: { atMs: 0, era: 0, fact: { type: 'message', session, msgid } } }
 }
 
-/** The next items after a position. A `gap` stands for those that no longer exist. */
+/** Returns the items after a position. A `gap` item represents items that no longer exist. */
 function nextItems({ machine, rows }: RouterParts, slot: number, after: number): PlacedItem[] {
   const items = machine.journal.itemsAfter(rows, slot, after)
   const { latest, newestMs } = machine.journal.head(rows, slot)

@@ -285,8 +285,8 @@ export class EventSource {
     const cursors = starts
       .filter(({ slot }) => ownership.state(parts.rows, slot) === 'owned')
       .map(({ slot, position }) => ({ slot, position: position > 0 ? position - 1 : before(slot) }))
-      // An archive always goes back to the beginning, because its position counts only from the
-      // start of a scan.
+      // Always rewind an archive to the beginning, because its position counts only from the start
+      // of a scan.
       .map(cursor => (journal.isArchive(parts.rows, sink) ? { ...cursor, position: 0 } : cursor))
     const write = (writer: ByteWriter): void => writeCommand(writer, 'moveSink', { sink, cursors })
     this.#ports.proposer.propose(from, request, write, result =>

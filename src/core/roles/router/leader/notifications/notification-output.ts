@@ -84,7 +84,7 @@ export class NotificationOutput {
     if (this.#forJournal.length > 0) this.#log(this.#forJournal.splice(0))
     if (this.#forSenders.length > 0) this.#send(this.#forSenders.splice(0), 0)
     if (this.#unanswered.size === 0) for (const sender of this.#busy) this.#hand(sender, [], 0)
-    // A tick retries only one batch, because each of its notifications is read again.
+    // Retry only one batch per tick, because each of its notifications must be read again.
     const [oldest] = this.#unanswered
     if (oldest === undefined || oldest[1].dueAtMs > this.#parts.env.nowMs()) return
     const [sequence, { refs, sender, attempts }] = oldest

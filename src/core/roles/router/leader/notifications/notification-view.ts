@@ -78,7 +78,8 @@ export class NotificationView {
     this.#mentions = participant.mentions() ?? []
     this.#state = state
     this.#threads = state.threadsVersion ? threadsOf(parts, participant, uid) : undefined
-    // A user who writes has seen the earlier messages, unless the message is deferred.
+    // Assume that a user who sent a message has seen the earlier messages, unless that message was
+    // deferred.
     const { sentTo, row } = participant
     const hasWritten =
       sentTo > state.readTo && !readMessage(parts.rows, row, sentTo)?.header?.deferred
@@ -107,8 +108,8 @@ export class NotificationView {
         .slice(-examinedMessagesMax)
         .findLast(isNews)
     const { machine, rows } = this.#parts
-    // Threads are examined only if they can add something: at the level `all`, the main timeline
-    // already has the replies that are broadcast.
+    // Examine threads only if they can contribute further messages. At the level `all`, the main
+    // timeline already includes broadcast replies.
     const hasReplies =
       this.#threads &&
       (this.#level === 'mentions' ||
@@ -187,7 +188,8 @@ export class NotificationView {
   }
 
   /**
-   * Whether a call still rings; undefined unless the message is an invitation to a one-to-one call.
+   * Whether a call is still ringing; undefined unless the message is an invitation to a one-to-one
+   * call.
    */
   #ringingOf(message: Message | undefined): Notification['call'] {
     if (!message || callStepOf(message) !== 'started' || isGroup(this.#row.session))

@@ -54,7 +54,7 @@ interface Watch extends WheelEntry {
   recheckAtMs: number
   pausedUntilMs: number
   readonly notified: Map<string, Notified>
-  /** Devices that are online, but have not acknowledged. */
+  /** The devices that are online but have not acknowledged the message. */
   silent: readonly string[]
 }
 
@@ -148,7 +148,7 @@ export class Notifier {
     }
     if (isOfGroup) {
       this.groups.add(row, from, header, options.delayMs)
-      // A mention does not wait for the next round of a large group.
+      // Check mentioned users directly, without waiting for a large group's next round.
       uids.push(...(header?.mentions ?? []).filter(uid => this.#subscribers.has(uid)))
     }
     for (const uid of uids) {

@@ -11,7 +11,7 @@ import type { GroupRef } from '../../state/groups/groups.ts'
 import type { RouterParts } from '../admission.ts'
 import { userOf } from '../conversations/user-views.ts'
 
-/** The pause after a round, for each subscriber in it. */
+/** The length of the pause after a round, per subscriber in that round. */
 export const pausePerSubscriberMs = 20
 /**
  * The maximum pause after a round. With a longer pause, messages would become too old to trigger a
@@ -118,7 +118,10 @@ interface Audience extends GroupRef {
   alertDueAtMs: number
   /** The newest message that mentions all members. */
   lastAlert: number
-  /** Users to look up, and the first roster page not yet added to them. */
+  /**
+   * The users that still have to be looked up. `next` is the first roster page that has not been
+   * added to them.
+   */
   readonly unread: Set<string>
   next: number | undefined
   /** Subscribers whose lookup is postponed until the round for an all-member mention has begun. */

@@ -70,7 +70,7 @@ export function* findLocalRecords(
 ): Generator<Wait, PayloadOf<'RECORDS_FIND_OK'>> {
   const { env, machine, rows } = parts
   const page = yield* readPage(parts, {
-    // The character after the separator skips all owners of that key.
+    // Append the character that sorts after the separator, to skip all owners with that key.
     after: localPrefix + (after < key ? key : `${after}\x02`),
     before: `${localPrefix}${key}\x7f`,
     maxBytes: limit * typicalRecordBytes

@@ -202,7 +202,8 @@ export class RecordRequests {
 
   /** Whether a scheduled item may be given to a worker whose wall clock shows `workerMs`. */
   #maySend(dueAtMs: number, workerMs = 0): boolean {
-    // An outdated set still lists messages that have since been sent or cancelled.
+    // Send nothing while the set may be outdated, because it could list messages that have since
+    // been sent or cancelled.
     if (this.#fence.mayBeOutdated) return false
     return Math.max(dueAtMs, workerMs - workerAheadMs) <= this.#ports.clock.scheduleMs()
   }

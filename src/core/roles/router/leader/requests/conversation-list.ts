@@ -58,7 +58,7 @@ export class ConversationList {
     let following = order.after(begin, size + 1)
     if (isStored) {
       const stored = yield* this.#readStored(user, begin, size + 1)
-      // The user may have joined or left a group during that read.
+      // Fetch the order again, because the user may have joined or left a group during the read.
       order = yield* this.#orders.of(user, isStored)
       following = merged([...following, ...stored, ...order.after(begin, size + 1)])
     }
@@ -123,7 +123,7 @@ export class ConversationList {
   }
 
   /**
-   * The message that the list shows for a conversation.
+   * Returns the message that the list shows for a conversation.
    * @param atMs the message's timestamp, used if the message has expired.
    */
   #preview(row: SessionRow, preview: number, atMs: number): Message {
@@ -132,7 +132,7 @@ export class ConversationList {
     if (preview < first && machine.retention.hasBase(rows, row)) {
       return placeholderFor({ msgid: preview, atMs })
     }
-    // A message that was lost to damage is followed by a break.
+    // If the message was lost to damage, this finds the break that comes after it.
     const message = firstMessage(rows, slot, session, preview, latest)?.row
     assert(message !== undefined, 'a timeline has its newest message', { session, latest })
     return decodeMessage(message)

@@ -76,7 +76,8 @@ export class MessagePlans {
   /** The plan for any message, including one that arrives through a channel. */
   ofMessage(message: PlannedMessage, { members, memberSlots }: SessionRoute): ReadPlan {
     const { env, machine: state, rows } = this.#ports.parts
-    // The leader keeps the online members of the groups that are in use.
+    // Only idle groups need their members prefetched, because the leader caches the online members
+    // of active groups.
     const isIdleGroup = isGroup(message.session) && !state.sessions.ifCached(message.session)
     return attempt => {
       planMessage({ state, rows, space: env.table().table!, attempt }, message)

@@ -263,7 +263,7 @@ export class Reads {
     return this.#longReads.add(attemptKey(read)).size === size
   }
 
-  /** Answers confirmed reads for one time slice; the rest follows later. */
+  /** Answers confirmed reads for one time slice; the remaining reads are answered later. */
   flush(): void {
     this.hasWork = this.#batch.length + this.#due.size > 0
     if (this.#due.size === 0) return
@@ -326,7 +326,8 @@ export class Reads {
     // not matter.
     if (!('uid' in payload) || kind === 'ONLINE') return undefined
     if (this.#admission.isBanned(from, payload.uid)) return 'BANNED'
-    // A router reads for its copy. A back end that names a user reads as that user.
+    // Routers are exempt, because they read to update their copies. A back end that names a user
+    // reads as that user.
     if (isFrom(from, 'router')) return undefined
     return isOutsideTenant(this.#parts, request) ? 'OUTSIDE_TENANT' : undefined
   }

@@ -196,7 +196,8 @@ export class Requests {
     const route = this.#routeOfMessage(from, payload)
     checkDeviceId(payload.deviceId)
     if (payload.body.length > limits.bodyBytes) throw new RingsetError('BODY_TOO_LARGE')
-    // Logic clients send requests here directly, so no logic has checked the message.
+    // Validate the message here too, because logic clients send requests directly, bypassing the
+    // logic's checks.
     checkMessage(payload)
     checkGroupFields(payload)
     if (payload.header?.reminder && payload.session !== p2pSession(payload.uid, payload.uid))
@@ -213,7 +214,7 @@ export class Requests {
     const { tenantWork } = this.#with.parts.env
     if (!isBackEnd(from)) tenantWork?.charge(tenantWork.tenantOf(uid), 0)
     const costBytes = messageBytes(payload) + appendCostBytes
-    // A user may use as much space as remains for all others (Choudhury, Hahne 1998).
+    // A user may use at most as much queue space as is still free (Choudhury, Hahne 1998).
     const leftBytes = limits.pendingBytes - this.#appends.cost
     const atMs = this.#with.parts.env.nowMs()
     const sinceMs = this.#appends.first(uid)?.atMs ?? atMs
@@ -287,7 +288,7 @@ export class Requests {
   ): void {
     const isCurrent = known?.epoch === this.#with.parts.env.table().epoch
     const route = isCurrent ? known : this.#with.routes.route(request.payload.session)
-    // Leadership or the slot may have changed in the meantime.
+    // Check admission again, because leadership or slot ownership may have changed in the meantime.
     if (!this.#admit(from, request, route.slot)) return
     const payload = withMarkedRecall(this.#with.parts, route.slot, request.payload)
     const isExempt = isBackEnd(from)
@@ -345,7 +346,8 @@ export class Requests {
 
   /**
    * Retries an amendment (an edit, recall, reaction or pin) that failed because its target message
-   * is no longer in the routers. It fetches the target from the archive, and proposes both.
+   * is no longer in the routers. It fetches the target from the archive, and proposes it together
+   * with the amendment.
    * @returns false if that cannot help, and the caller must report the failure.
    */
   #retryWithArchivedTarget(from: EndpointId, request: Packet): boolean {
@@ -362,8 +364,8 @@ export class Requests {
   /**
    * Charges the first message of a direct conversation to the sender's quota of new conversations.
    * @returns the refusal, if any. QUOTA_NEEDED means that this set cannot decide, because the
-   * sender's quota is in another set or the recipient's profile must be checked. The logic then
-   * does both, and retries with `counted`.
+   *   sender's quota is in another set or the recipient's profile must be checked. The logic then
+   *   performs both checks, and retries with `counted`.
    */
   #takeQuota(message: PayloadOf<'APPEND'>, route: SessionRoute): ErrorCode | undefined {
     const { limits, parts, quotas } = this.#with
@@ -621,7 +623,8 @@ export class Requests {
   #settleRead(caller: EndpointId, request: Packet<'READ'>, stored: ReadState): void {
     const { parts, replies } = this.#with
     const { uid, session, msgid } = request.payload
-    // Later commands of the entry may have changed the rows from which mentions are counted.
+    // Read the state again, because later commands in the entry may have changed the rows from
+    // which mentions are counted.
     const state = readStateFor(parts, uid, session) ?? stored
     if (state.readTo < msgid && msgid <= state.latest && state.settings?.blocked !== true) {
       this.#onRead(caller, request)

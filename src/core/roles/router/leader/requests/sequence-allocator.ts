@@ -78,7 +78,10 @@ export class SequenceAllocator {
     else this.#await(allocation, { from, request })
   }
 
-  /** Requests of one turn share one ReadIndex round. */
+  /**
+   * Confirms leadership for the waiting requests. All requests from one turn share a ReadIndex
+   * round.
+   */
   submit(): void {
     this.hasWork = false
     if (this.#unconfirmed.length === 0) return
@@ -155,7 +158,7 @@ export class SequenceAllocator {
   }
 
   /**
-   * Drops the rest of an idle range, so that its sequence jumps.
+   * Frees space by discarding an idle range. Its sequence skips the unused numbers.
    * @returns false if no range is idle.
    */
   #makeRoom(): boolean {

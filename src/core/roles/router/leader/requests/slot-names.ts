@@ -38,14 +38,15 @@ function* namesOfSlot(
   // The kinds of rows are listed in key order, so that one cursor serves all of them.
   for (const kind of groups ? [groupInfoRows] : [recordRows.name, userRows]) {
     const first = slotRowKey(slot, kind, '')
-    // The character `0` follows `/`, so this key is after all keys of the kind.
+    // The character `0` sorts directly after `/`, so this key sorts after all keys of the kind.
     const before = `${first.slice(0, -1)}0`
     if (after >= before) continue
     const range = { after: after < first ? first : after, before, maxBytes: pageBytes }
     const page = yield* readPage(parts, range)
     for (const [key] of page.rows) {
       const row = slotRowName(key)
-      // The base of a group with expired messages has such a row too, and is not a session.
+      // Skip ids that are not sessions. The base of a group with expired messages also has a row of
+      // this kind.
       const name = groups ? readSession(row.id)?.routingKey : listedUser(parts, row)
       if (name !== undefined && names.push(name) === namesPage) return { names, next: key }
     }

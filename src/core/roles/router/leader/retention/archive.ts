@@ -44,8 +44,8 @@ export interface Candidates {
   /** The newest archived msgid of each session. */
   readonly archivedTo: ReadonlyMap<string, number>
   /**
-   * The candidates in the order of the results. Each has one message, with at least one version
-   * that contains all the keys.
+   * The candidates in result order. Each has one message, with at least one version that contains
+   * all the keys.
    */
   readonly candidates: readonly (SearchPosition & Omit<ArchivedPage, 'isComplete'>)[]
   /** Whether these are the last candidates. */

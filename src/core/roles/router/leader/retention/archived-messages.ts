@@ -61,7 +61,7 @@ export class ArchivedMessages {
     this.isComplete = page.isComplete && this.#msgids.length === page.messages.length
   }
 
-  /** One message, in the form in which routers store it. */
+  /** Reads one message, in the form in which routers store it. */
   read(msgid: number): Message | undefined {
     return readMessage(this.rows, this.row, msgid)
   }
@@ -141,14 +141,14 @@ function temporaryRows(): Rows {
   const values = new Map<string, Buffer>()
   return {
     get: key => values.get(key),
-    // The tables keep their rows, and are never flushed.
+    // The cast is safe because the tables keep their rows and are never flushed.
     put: (key, value) => values.set(key, value as Buffer),
     add: (key, value) => values.set(key, value),
     delete: key => values.delete(key)
   }
 }
 
-/** Whether the history reads this message from the archive. */
+/** Whether a history read fetches this message from the archive. */
 export function isInArchive(parts: RouterParts, row: SessionRow, msgid: number): boolean {
   const { archive, machine, rows } = parts
   if (archive === undefined || msgid >= row.first) return false

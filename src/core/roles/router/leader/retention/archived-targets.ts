@@ -77,8 +77,8 @@ export class ArchivedTargets {
   }
 
   /**
-   * A thread continues without its root. If the sender of a reply can read an earlier reply, that
-   * reply stands in for the root, with the root's author.
+   * Lets a thread continue without its root. If the sender of a reply can read an earlier reply,
+   * that reply stands in for the root, with the root's author.
    */
   #readableReply(found: ArchivedMessages, sent: Amendment, root: Message): Message | undefined {
     if (sent.header?.thread === undefined) return undefined

@@ -28,7 +28,7 @@ const aheadMaxMs = 60_000
 const scheduleJumpMs = 3_600_000
 const scheduleGraceMs = 300_000
 
-/** A wall clock that follows a forward jump only if it persists. */
+/** A wall clock that accepts a forward jump only if the jump persists. */
 class SteadyClock {
   /** The offset of the wall clock from the monotonic clock, excluding a pending jump. */
   offsetMs: number
@@ -57,8 +57,8 @@ class SteadyClock {
 
 /**
  * The clock by which a leader deletes expired data. One wrong wall clock must not delete
- * everything, so this is a time that a majority of the replicas has reached, and it follows a jump
- * only after the grace period.
+ * everything, so this clock reports a time that a majority of the replicas has reached, and it
+ * accepts a jump only after the grace period.
  */
 export class DeletionClock {
   readonly #parts: RouterParts
@@ -98,7 +98,7 @@ export class DeletionClock {
 
   /** Logs the time regularly, as a reference for a leader that starts with a wrong clock. */
   tick(): number {
-    // The grace period of a jump begins when it is noticed.
+    // Read the clock now, because a jump's grace period begins only when the jump is noticed.
     this.#punctualMs()
     this.#noteIfDue()
     return restMs

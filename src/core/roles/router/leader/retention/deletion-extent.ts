@@ -17,7 +17,7 @@ export interface DeletionExtent {
   events: number
   /**
    * Whether all slots were examined in time. Otherwise the numbers are lower bounds: a few
-   * conversations may have most messages, so a sample says nothing about the other slots.
+   * conversations may hold most of the messages, so a sample says nothing about the other slots.
    */
   exact: boolean
 }

@@ -9,10 +9,16 @@ import { firstMessage, readMessage } from '../../state/sessions/timelines.ts'
 import type { RouterParts } from '../admission.ts'
 
 const pauseMaxMs = 600_000
-/** An event changes the base for each of its users, so it counts as several messages. */
+/**
+ * An event counts as one extra message per this many bytes, because it changes the base for each
+ * user that it names.
+ */
 const eventBytesPerMessage = 64
 
-/** The longer a session has waited for another system, the less often it is examined. */
+/**
+ * Returns the delay before a session is examined again. The delay grows with the time that the
+ * session has waited for another system.
+ */
 export const pauseAfter = (lagMs: number): number =>
   Math.ceil(Math.min(Math.max(lagMs / 4, retryMs), pauseMaxMs))
 
@@ -64,7 +70,7 @@ function exportedBeforeMs({ machine, rows }: RouterParts, row: SessionRow): numb
 export function planExpiry(parts: RouterParts, row: SessionRow, wallMs: number): ExpiryPlan {
   const { env, machine, rows, archive, baseReaders } = parts
   if (missesArchive(parts, row)) return pause(pauseMaxMs)
-  // Nothing expires during a restatement, because a base cannot say that parts of the roster are
+  // Nothing expires during a restatement, because a base cannot record that parts of the roster are
   // still to come.
   const isRestating = machine.groups.restatements.next(rows, row) !== undefined
   if (isRestating || baseReaders.holds(row.session)) return pause(retryMs)
@@ -73,7 +79,8 @@ export function planExpiry(parts: RouterParts, row: SessionRow, wallMs: number):
   // archived.
   const withoutArchiveMs = archive === undefined ? Number.POSITIVE_INFINITY : 0
   const archivedMs = archives ? machine.journal.archivedBeforeMs(rows, row.slot) : withoutArchiveMs
-  // Events have no bodies, so a message stays as long as the journal keeps its event for a sink.
+  // Keep a message as long as the journal keeps its event for a sink, because events do not include
+  // message bodies.
   const exportedMs = exportedBeforeMs(parts, row)
   const beforeMs = Math.min(archivedMs, exportedMs)
   const { expired, sizeBytes } = findExpired(parts, row, wallMs, beforeMs)

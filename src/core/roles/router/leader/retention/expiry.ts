@@ -52,8 +52,8 @@ const noPlan: ExpiryPlan = {
 const newTerm = (): Term => ({ nextMs: 0, queue: [], open: 0, pausedUntilMs: 0 })
 
 /**
- * Deletes expired messages of the sessions whose home is here. It follows the schedule, one round
- * of bounded work at a time, and does nothing while no session is due.
+ * Deletes expired messages of the sessions whose home is here. It works through the expiry
+ * schedule, one round of bounded work at a time, and does nothing while no session is due.
  */
 export class Expiry {
   readonly #ports: SharedPorts
@@ -94,8 +94,8 @@ export class Expiry {
   }
 
   /**
-   * Reads the sessions that are due. The read begins at `nextMs`, because LevelDB would iterate
-   * over all deleted rows before it.
+   * Reads the sessions that are due. The read begins at `nextMs`, because LevelDB would otherwise
+   * iterate over all deleted rows before it.
    */
   #readSchedule(term: Term): void {
     const { env, readRows } = this.#ports.parts
@@ -144,7 +144,7 @@ export class Expiry {
       term.open--
       if (term !== this.#term) return
       for (const before of steps) {
-        // The policy or the messages may have changed in the meantime.
+        // Plan again, because the policy or the messages may have changed in the meantime.
         const step = this.#plan(before)
         const plan = { ...step.plan, first: Math.min(step.plan.first, before.plan.first) }
         const isProven = proven.has(step.session) && step.slotEpoch === before.slotEpoch

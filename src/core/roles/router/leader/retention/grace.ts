@@ -9,8 +9,8 @@ export interface PendingDeletion {
 
 /**
  * The grace period between tightening a retention limit and enforcing it, during which an operator
- * can undo a mistake. It follows the monotonic clock, and restarts with each change and each term,
- * so nothing but `retention.graceMs` can shorten it.
+ * can undo a mistake. It is measured with the monotonic clock, and restarts with each change and
+ * each term, so nothing but `retention.graceMs` can shorten it.
  */
 export class Grace {
   readonly #env: RoleEnv

@@ -13,7 +13,10 @@ const pageBytes = 8 * 1024
 interface Scan {
   /** `Ownership.changes` when the scan began. */
   readonly changes: number
-  /** Reads begin here, because LevelDB would iterate over all deleted rows before it. */
+  /**
+   * The key after which reads begin. Without it, LevelDB would iterate over all earlier deleted
+   * rows.
+   */
   after: string
   isBusy: boolean
 }
@@ -38,7 +41,8 @@ export class KeyExpiry {
     const pauseMs = Math.min(limits.idempotencyWindowMs * slackShare, pauseMaxMs)
     if (nowMs < this.#idleSinceMs + pauseMs || parts.env.table().epoch === 0) return restMs
     const { changes } = parts.machine.ownership
-    // A slot that has arrived or was unsealed may have buckets that the scan has already passed.
+    // Restart the scan after an ownership change. A slot that has arrived or was unsealed may have
+    // buckets that the scan has already passed.
     if (this.#scan?.changes !== changes)
       this.#scan = { changes, after: keyIndexAt(0), isBusy: false }
     if (!this.#scan.isBusy) this.#readPage(this.#scan)
@@ -62,7 +66,7 @@ export class KeyExpiry {
   /** Proposes the expiry of those index rows that are due. Returns false if it proposed nothing. */
   #expire(scan: Scan, indexKeys: readonly string[]): boolean {
     const { parts, limits, proposals, clock } = this.#ports
-    // Unlike this leader's own clock, the deletion clock cannot jump ahead.
+    // Use the deletion clock, which cannot jump ahead as this leader's own clock can.
     const wallMs = clock.wallMs()
     const dueBelow = this.#dueBelow(wallMs)
     const due = indexKeys.filter(key => key < dueBelow)

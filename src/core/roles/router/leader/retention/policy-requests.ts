@@ -10,7 +10,10 @@ import type { RouterParts } from '../admission.ts'
 import { sessionRowOf } from '../conversations/user-views.ts'
 import { inheritedPolicy } from './slot-policies.ts'
 
-/* The steps of RETENTION. `Reads` answers it without a policy, and `Requests` with one. */
+/*
+ * The steps of a RETENTION request. `Reads` handles the request if it contains no policy, and
+ * `Requests` handles it otherwise.
+ */
 
 /** Validates a RETENTION request. Throws if it is invalid. */
 export function checkRetention({ uid, session, policy }: PayloadOf<'RETENTION'>): void {

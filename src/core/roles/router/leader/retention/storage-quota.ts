@@ -34,7 +34,10 @@ export class StorageQuota {
     this.#estimates.clear()
   }
 
-  /** Whether a message of this size exceeds the quota of its sender. If not, charges it. */
+  /**
+   * Whether a message of this size would exceed its sender's quota. If it fits, it is charged to
+   * the quota.
+   */
   isExceeded(uid: string, bodyBytes: number, { counts } = { counts: true }): boolean {
     const { env, machine, rows } = this.#parts
     const quotaBytes = this.#limits.storedBytesPerUser
@@ -47,7 +50,7 @@ export class StorageQuota {
     const estimate = this.#estimateOf(uid)
     const isExceeded = estimate.usedBytes + estimate.addedBytes + sizeBytes > quotaBytes
     if (counts && !isExceeded) estimate.addedBytes += sizeBytes
-    // A user who is far from the quota causes few requests.
+    // Refresh the estimate less often for a user who is far below the quota.
     const isUncertain = 16 * estimate.addedBytes > quotaBytes - estimate.usedBytes
     const waitedMs = env.nowMs() - estimate.askedAtMs
     const isDue = isExceeded || isUncertain ? waitedMs >= askEveryMs : waitedMs >= 60 * askEveryMs

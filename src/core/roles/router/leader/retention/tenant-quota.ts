@@ -28,7 +28,8 @@ interface Estimate {
 /**
  * Applies `retention.quotas`. A tenant's data is spread over the sets, each of which counts its
  * part in `TenantBytes`. A leader asks the other sets in the background, so no write waits for them
- * (I-5), and a tenant can exceed its quota by what it writes there in a second.
+ * (I-5), and a tenant can exceed its quota by the amount that it writes to other sets in one
+ * second.
  */
 export class TenantQuota {
   readonly #ports: SharedPorts

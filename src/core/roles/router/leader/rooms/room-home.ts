@@ -48,7 +48,7 @@ export class RoomHome {
   readonly #subscriptions: Subscriptions
   readonly #rates: Limiter
   readonly #tenantQuota: TenantQuota
-  /** What the gateways receive at the end of the turn. */
+  /** The updates to send to the gateways at the end of the turn. */
   readonly #news = new Map<Audience, News>()
 
   constructor(ports: SharedPorts, tenantQuota: TenantQuota) {
@@ -148,8 +148,8 @@ export class RoomHome {
   }
 
   /**
-   * Why a message to a room is refused. The rate is checked last, so that refused senders do not
-   * use up the room's rate limit.
+   * Returns the reason to refuse a room message, if any. The rate is checked last, so that refused
+   * senders do not use up the room's rate limit.
    */
   #messageRefusal(
     from: EndpointId,

@@ -26,8 +26,8 @@ export interface Audience {
 }
 
 /**
- * Which gateways listen to which rooms; only in the leader's memory. Each gateway has one lease for
- * all its rooms, so a quiet room costs nothing.
+ * Tracks which gateways subscribe to which rooms. This state is kept only in the leader's memory.
+ * Each gateway has one lease for all its rooms, so a quiet room costs nothing.
  */
 export class Subscriptions {
   /** Rooms whose listener count has changed. The caller is responsible for clearing this set. */

@@ -18,11 +18,14 @@ import {
 /** Yielded by a long read to wait for an event. Must call `resume` once, in a later turn. */
 export type Wait = (resume: () => void) => void
 
-/** A session as visible to the searching user. It reads from the newest message. */
+/** A session as visible to the searching user. Messages are read newest first. */
 export class SearchedSession {
   readonly row: SessionRow
   readonly view: MessageView
-  /** What the user may read, ascending. It may include messages that are only in the archive. */
+  /**
+   * The msgid ranges that the user may read, in ascending order. They may include messages that are
+   * only in the archive.
+   */
   readonly ranges: readonly MsgidRange[]
   readonly #parts: RouterParts
   /** The `first` of the session when the search began. */

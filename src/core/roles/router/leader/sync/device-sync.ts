@@ -173,7 +173,7 @@ export class DeviceSync {
       yield
       const participant = listedParticipant(this.#ports.parts, uid, session)
       if (!participant?.isPresent) this.#ports.leftGroups.note(uid, session)
-      // A former member learns nothing about later messages.
+      // Do not reveal later messages to a former member.
       if (participant === undefined || !(participant.isPresent || sessions!.has(session))) continue
       const state = shownState(this.#ports.parts, uid, participant)
       const hasOwnChange = state.settings || (state.userLevel && session === p2pSession(uid, uid))
@@ -276,7 +276,8 @@ export class DeviceSync {
         found.roomBytes
       )
     }
-    // A state from an earlier step of this response may be older than the page.
+    // Add the current read state, because a state from an earlier step of this response may be
+    // older than the page.
     found.reads.push(shownState(parts, uid, participant))
     return catchUpPage(parts, this.#pages, participant, { ...range, from }, found.roomBytes)
   }
@@ -304,8 +305,8 @@ export class DeviceSync {
 }
 
 /**
- * Whether a device may start at a time instead of with cursors. Only its first request qualifies,
- * because the response cannot be continued.
+ * Whether a device may sync from a start time instead of from cursors. Only its first request
+ * qualifies, because the response cannot be continued.
  */
 function canStartByTime({ fromNewest, startMs, share, cursors, skip }: Request): boolean {
   return fromNewest && startMs === 0 && share === wholeShare && cursors.length === 0 && skip === 0

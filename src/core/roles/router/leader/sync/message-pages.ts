@@ -119,7 +119,8 @@ export class MessagePages {
       view
     )
     const { messages } = page
-    // A former member learns nothing about later messages, not even that they have expired.
+    // Do not reveal anything about later messages to a former member, not even that they have
+    // expired.
     const first = page.first && Math.max(Math.min(page.first, latest + 1), ranges[0]!.from)
     const shown = { session: row.session, first, latest, messages }
     return { page: shown, bytes, whole: whole && ranges.at(-1)!.to >= latest }

@@ -71,9 +71,9 @@ export class StartTimes {
 }
 
 /**
- * Advances a cursor past the messages that predate a device's start time. Clocks differ, so times
- * do not always ascend. But all messages before an old message are also old, which is enough for a
- * binary search.
+ * Advances a cursor past the messages that predate a device's start time. Because of clock skew,
+ * timestamps do not always increase. But all messages before an old message are also old, which is
+ * enough for a binary search.
  */
 export function skipBeforeStart(
   rows: RowReader,

@@ -64,7 +64,7 @@ export class FinishedMoves {
     for (const settler of this.#settlers.values()) settler.tick()
     this.#scan('owned', this.#arrived, (plain, epoch) => this.#settle(plain, epoch))
     if (count('gone') === 0) this.#outboxes.forget()
-    // No rows are deleted while slots arrive.
+    // Delete rows only while no slots are being imported.
     else if (count('importing') + count('imported') === 0) {
       this.#outboxes.read()
       for (const cleaner of this.#cleaners.values()) cleaner.tick()

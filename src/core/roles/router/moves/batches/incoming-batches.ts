@@ -150,8 +150,8 @@ export class IncomingBatches {
   }
 
   /**
-   * Starts batches while there is room. A lost set's slots have several sources, and move one by
-   * one.
+   * Starts batches while there is room. A lost set's slots have several sources, and are moved one
+   * at a time.
    */
   #beginBatches(waiting: Waiting): void {
     while (waiting.slots.length > 0 && this.#hasRoom()) {

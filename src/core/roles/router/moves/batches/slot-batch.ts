@@ -4,14 +4,14 @@
  * of thousands of small slots. A batch shares one seal and one `imported` step. Its phases are:
  *
  * 1. `copying`: each slot with sessions is pre-copied by its own `SlotArrival`, in passes, until a
- *    pass finds little or `passesMax` is reached.
+ *    pass finds little to copy or `passesMax` is reached.
  * 2. `sealing`: the old set is asked to freeze the slots. From now on their users wait.
  * 3. `finishing`: the arrivals copy the rest. *Plain* slots, which have no sessions, are read now,
  *    many in one request.
  * 4. `imported`: that step is proposed. `SlotMover` reports it to the arbiters.
  *
  * Invariants:
- * - `imported` follows all data of its slots in the log.
+ * - In the log, `imported` comes after all the data of the batch's slots.
  * - A batch exists only in memory. The log and the table track single slots, so a slot may leave
  *   its batch at any time, and the next leader may form other batches.
  */
@@ -132,7 +132,10 @@ export class SlotBatch {
     return [...this.#arrivals.values()].every(arrival => arrival.stage === stage)
   }
 
-  /** Once every arrival has its pass on disk, either requests the seal or starts another pass. */
+  /**
+   * Once the current pass of every arriving slot is on disk, either requests the seal or starts
+   * another pass.
+   */
   #endPass(): void {
     if (!this.#allAre('copied')) return
     const arrivals = [...this.#arrivals.values()]
@@ -231,5 +234,5 @@ export class SlotBatch {
   }
 }
 
-/** A slot of a batch. Only its number is known if it has not been measured. */
+/** A slot of a batch. Until the slot has been measured, only its number is known. */
 export type BatchedSlot = Pick<MeasuredSlot, 'slot'> & Partial<MeasuredSlot>

@@ -74,7 +74,7 @@ export class SessionRepair {
 
   *run(): Steps {
     const { env, machine, rows, setId } = this.#ports.parts
-    // Any entry records the table's splits in the log.
+    // Commit a dummy command, because any entry records the table's splits in the log.
     yield* this.#commit('routeEpoch', { epoch: 0 })
     yield* this.#completeDrop()
     const slots = machine.ownership.slotsIn(rows, 'importing')
@@ -126,7 +126,7 @@ export class SessionRepair {
     let after = ''
     do {
       const page = yield* this.#ask(source, { part: 'sessions', after })
-      // A previous leader may have completed a session, and added its break.
+      // Skip sessions that a previous leader has already completed by adding their break.
       const copies = (page?.sessions ?? []).filter(
         ({ session }) => this.#latest({ slot, session }) < breakMsgid
       )
@@ -164,7 +164,7 @@ export class SessionRepair {
       if (answer === undefined) break
       const found = new Map(answer.messages.map(({ session, message }) => [session, message]))
       const expired = new Set(answer.bases?.map(({ session }) => session))
-      // A response may end early, but covers the first range.
+      // A response may be truncated, but it always covers the first range.
       open = open.filter((place, at) => {
         const theirs = found.get(place.session)
         if (expired.has(place.session)) return false

@@ -7,7 +7,7 @@
  * 3. The leader makes the sessions agree with those of the other sets: see `SessionRepair`.
  * 4. It opens the set. As after any recovery, the slots are then settled and relisted.
  *
- * Each step follows from the log and may be repeated, so any later leader can continue.
+ * Each step is derived from the log and is safe to repeat, so any later leader can continue.
  */
 import { ByteWriter } from '#base/bytes.ts'
 import { resumptionOf } from '#protocol/table/lineage.ts'
@@ -91,7 +91,8 @@ export class SetResumption {
   /**
    * Promotes the replicas that the table lists as voters, once a majority of them has the chosen
    * history.
-   * @returns true when that is complete, so that the set never serves from one disk.
+   * @returns true when the promotion is complete. The set waits for it, so that it never serves
+   *   from a single disk.
    */
   #restoreVoters(): boolean {
     const { replica, replicaId } = this.#ports.parts

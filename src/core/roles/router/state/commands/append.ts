@@ -1,7 +1,7 @@
 /*
  * The command that gives a new message its place in a session. It runs on every replica of the
  * session's *home* set, in log order. Senders retry, retries overtake each other, and the slot may
- * have moved since the leader admitted the request, so the binding checks are made here.
+ * have moved since the leader admitted the request, so the authoritative checks are made here.
  * `executeAppend` checks ownership, duplicates (`Dedup`), the sender's order (streams.ts) and
  * permissions. It then stores the message (apply-message.ts), and queues it for the other members'
  * sets and for the journal.
@@ -9,7 +9,7 @@
  * Invariants:
  * - The new msgid is `latest + 1`. Msgids jump only at a *break*, a marker message that begins a
  *   new *era* after a possible loss of data.
- * - A retry within the deduplication window gets the first msgid, and stores no second message.
+ * - A retry within the deduplication window gets the original msgid, and stores no second message.
  * - The message, its deduplication record and its outbox items are written by one log entry.
  * - The result depends only on the entry and the rows. The leader has put the time, the target sets
  *   and the sender's permissions into the entry.
@@ -269,8 +269,9 @@ function uidOf({ data, fromStart, uidEnd }: Append): string {
 }
 
 /**
- * The two keys of a message in `Dedup`. The first scopes its clientMsgId: the device, or the whole
- * user for an idempotency key. The second scopes its order: the device, or a back end's stream.
+ * Returns a message's two keys in `Dedup`. The first scopes its clientMsgId: the device, or the
+ * whole user for an idempotency key. The second scopes its order: the device, or a back end's
+ * stream.
  */
 function sendersOf({
   data,
@@ -515,9 +516,11 @@ function duplicateResult(
   // based on what it knows about the target at that time.
   const isRecall = again.header?.kind === messageKinds.recall
   const notice = (isRecall ? first : again).header?.notice
-  // A client sets `deferred` once a message has waited, which may be after the first attempt.
+  // Ignore `deferred` too. A client sets it once a message has been delayed, which may happen after
+  // the first attempt.
   const header = { ...(again.header ?? plainHeader), notice, deferred: first.header?.deferred }
-  // Another device of the user may retry with the same idempotency key.
+  // Ignore the device id, because another of the user's devices may retry with the same idempotency
+  // key.
   const repeated = marked({ ...again, header, deviceId: first.deviceId }, first.header ?? {})
   const isErased = isRecalled(first) || first.header?.kind === messageKinds.hidden
   const isComparable = !isErased && first.header?.rewritten !== true
@@ -529,7 +532,7 @@ function duplicateResult(
 /**
  * Appends a break if the session is still in an earlier era than its slot. It must be called before
  * a msgid is assigned: in a recovered or restored slot, the session may have lost messages, even if
- * it has none, and their msgids must not be assigned again.
+ * it now appears empty, and their msgids must not be assigned again.
  * @returns false if the message must wait, because a large group's member list is still being
  * appended after the break: see `isBeingRestated`.
  */

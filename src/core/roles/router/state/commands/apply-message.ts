@@ -232,7 +232,7 @@ export function acceptsIntroductions(
 }
 
 /**
- * Adds a group to the index of a user, unless it is there. See `acceptsIntroductions`.
+ * Adds a group to a user's index, unless it is already listed. See `acceptsIntroductions`.
  * @returns whether the group is new to the user's slot.
  */
 export function introduceMember(

@@ -7,8 +7,8 @@
  * Invariants:
  * - The items from one set are applied once each, in the order of their positions. An item that
  *   must `wait`, for example for a slot move, holds back the later ones, and is sent again.
- * - A copy grows only by its next message. An earlier one is a duplicate. A later one is not
- *   stored, but records a *gap* for `GapPuller`.
+ * - A copy grows only by its next message. An earlier message is a duplicate. A later message is
+ *   not stored; instead, a *gap* is recorded for `GapPuller`.
  */
 
 import { ByteReader, type ByteWriter } from '#base/bytes.ts'

@@ -1,6 +1,6 @@
 /*
  * The commands that record how far a member of a direct conversation has read (`readTo`) and
- * received (`deliveredTo`) its messages. Each member's set keeps the cursors of both in the
+ * received (`deliveredTo`) its messages. Each member's set keeps both members' cursors in the
  * session's row. Changes travel through the outbox, and channel-commands.ts merges them.
  *
  * Invariants: these commands only move a cursor forward, so a retry is harmless, and never beyond
@@ -53,7 +53,8 @@ export const cursorCommands = {
       // would mark the messages that have arrived since as read.
       if (msgid <= member.readTo || msgid > row.latest)
         return readStateOf(new PairParticipant(row, position))
-      // The other member may be moving to another set, which would miss the change.
+      // Refuse the change while the other member's slot is sealed for a move, because its new set
+      // would miss the change.
       if (state.members.sealed(rows, session, localMembers, space)) {
         return commandError('SLOT_SEALED')
       }

@@ -111,7 +111,10 @@ export const groupCommands = {
     apply: changeGroup
   }),
 
-  /** Introduces the members of slots that have moved: their former set may have been lost. */
+  /**
+   * Resends introductions for members whose slots have moved, because their former set may have
+   * been lost.
+   */
   introduceAgain: ownerCommand({
     number: 33,
     names: namesIn.session,
@@ -352,15 +355,15 @@ function settleBucket(state: RouterState, entry: AppliedEntry, replaced: Replace
   const members = unpack(groups.bucket(rows, row, replaced.bucket))
   for (const member of members) {
     // If the group was marked as left, heartbeats have skipped it since, so the user's devices need
-    // a change to notice it.
+    // a change log entry to notice it again.
     if (state.indexMember(entry, row, member)) state.ownChanged(row, member.uid)
   }
   return Math.max(former.length, members.length)
 }
 
 /**
- * The result of a change as its user may see it. A msgid outside the membership would reveal how
- * active the group is.
+ * Returns the result of a change, limited to what the user may see. A msgid from outside the user's
+ * membership period would reveal how active the group is.
  */
 function resultFor(
   { groups, rows, group }: GroupRows,

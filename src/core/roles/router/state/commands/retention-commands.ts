@@ -199,7 +199,8 @@ export const retentionCommands = {
       if (!isSame && isLimited(policy) && retention.runningTimers(rows, row).length >= timersMax) {
         return commandError('TOO_MANY_TIMERS')
       }
-      // Callers may know versions that were lost with an earlier era.
+      // Start the version in the current era, because callers may have seen versions that were lost
+      // with an earlier era.
       const next = Math.max(version, state.eras.get(rows, slot) * eraMessages) + 1
       retention.sessions.touch(Object.assign(own, { version: next }))
       retention.slots.touch(Object.assign(retention.ofSlot(rows, slot), { hasOwnPolicies: true }))

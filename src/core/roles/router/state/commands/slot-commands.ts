@@ -79,7 +79,10 @@ export const slotCommands = {
     }
   }),
 
-  /** Messages are imported before their session. Direct messages are invisible until then. */
+  /**
+   * Imports messages ahead of their session. Direct messages stay invisible until the session is
+   * imported.
+   */
   importMessages: arrivalCommand({
     number: 12,
     layout: struct({
@@ -121,7 +124,7 @@ export const slotCommands = {
     }
   }),
 
-  /** Imports the sessions of the slot, and the copies of its users. */
+  /** Imports the slot's own sessions, and the session copies that its users need. */
   importSessions: arrivalCommand({
     number: 19,
     layout: struct({ ...arriving, sessions: list(movedSession) }),
@@ -172,7 +175,7 @@ export const slotCommands = {
     apply(state, { slot, era, sessions }, entry) {
       for (const { session, targetSets } of sessions) {
         const row = state.sessions.get(entry.rows, slot, session)
-        // A previous leader may have added the break.
+        // Skip a session whose break a previous leader has already added.
         if (row.latest === 0 || row.latest >= era * eraMessages) continue
         appendBreak(state, entry, row, era, targetSets)
       }
@@ -327,8 +330,8 @@ function importSession(
 }
 
 /**
- * Makes the imported messages of a session visible. Users wait for this, so only messages that are
- * new to a member here are read.
+ * Makes the imported messages of a session visible. Users are blocked during this step, so only
+ * messages that are new to a member here are read.
  */
 function publishImported(
   state: RouterState,

@@ -30,7 +30,7 @@ export interface SenderPermissions {
 
 /** How an amendment is stored. */
 export interface Verdict {
-  /** Whether the amendment changes anything. Otherwise only its msgid is stored. */
+  /** Whether the amendment changes anything. If not, only its msgid is stored. */
   readonly hasEffect: boolean
   readonly withheld: boolean
   /** The `late` field of `MessageHeader`. */
@@ -95,7 +95,7 @@ export function judgeAmendment(
   if (typeof hasEffect === 'string') return hasEffect
   const late = archived && (isRecall ? archived.edits : [])
   const thread = isRecall ? target.header?.thread : undefined
-  // A recall erases the body for both members, even if its sender is blocked.
+  // A recall erases the body for both members, even if the recall's sender is blocked.
   return {
     hasEffect,
     late,

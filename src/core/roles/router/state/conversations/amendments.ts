@@ -49,7 +49,7 @@ export interface AmendedRow extends Row {
   oldestTarget: number
   /** The pinned messages, ascending. */
   pins: ShownMessage[]
-  /** The messages of erased users. The field is stored only if there are any. */
+  /** The messages of erased users. The field is stored only if it is not empty. */
   erased: ErasedRun[]
 }
 
@@ -72,7 +72,7 @@ export const blankStatus: MessageStatus = {
   reactions: []
 }
 
-/** The bit of a member in `viewers`. */
+/** Returns the bit that represents a member in the `viewers` bitmask. */
 export function viewerBit(session: string, uid: string): number {
   return 1 << Math.max(memberIndexOf(session, uid), 0)
 }
@@ -183,7 +183,7 @@ export class Amendments {
   #erase(rows: Rows, at: SessionRef, msgids: readonly number[], recall: Message): void {
     for (const msgid of msgids) {
       const stored = readMessage(rows, at, msgid)
-      // Only a marked recall erases a message without a sender.
+      // A message without a sender is erased only by a recall that is marked as a notice.
       if (stored?.from === '' && isContent(stored) && recall.header!.notice !== true) continue
       const erased = stored && erasedBy(recall, stored)
       if (erased === undefined) continue

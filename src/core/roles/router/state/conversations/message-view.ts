@@ -139,7 +139,8 @@ export class MessageView {
   #merged(message: Message, target: Readonly<TargetRow>): Message {
     const edit = this.#lastEdit(target)
     const editedAtMs = edit ? editTimeOf(edit) : 0
-    // The rows have only the current reactions and pins, which a former member must not learn.
+    // Omit reactions and pins for a former member. The rows hold only their current state, which a
+    // former member must not see.
     const status: MessageStatus =
       this.#horizon === undefined
         ? { ...blankStatus, editedAtMs, ...this.#presentState(message.msgid, target) }

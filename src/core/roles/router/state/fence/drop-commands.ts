@@ -1,8 +1,8 @@
 /*
  * The log commands with which a set drops its copy of a session that conflicts with the chosen
  * history of the session's home. The whole copy is dropped, because the conflicting messages may
- * have edited earlier ones, or changed the roster. The set pulls it again when the home serves.
- * `CopyDropper` proposes the commands in the order in which they are declared here.
+ * have edited earlier ones, or changed the roster. The set pulls the copy again once the home is
+ * serving. `CopyDropper` proposes the commands in the order in which they are declared here.
  *
  * Invariants:
  * - One copy is dropped at a time, and no slot begins to arrive or is sealed meanwhile.
@@ -61,7 +61,8 @@ export const dropCommands = {
           state.copies.listings.touch(Object.assign(listing, { readTo: dropping.forkMsgid - 1 }))
         }
         state.orders.note(row, uid)
-        // A set that is being resumed owns no slot yet, and resets all its devices anyway.
+        // Skip slots that are not owned. A set that is being resumed owns no slots yet, but it
+        // resets all its devices anyway.
         if (state.ownership.state(rows, slot) !== 'owned') continue
         const slotEpoch = state.ownership.slotEpoch(rows, slot)
         state.resets.add(rows, { slot, uid }, { slotEpoch, index: state.index })

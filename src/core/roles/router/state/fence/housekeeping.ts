@@ -2,7 +2,7 @@
  * Distinguishes housekeeping from changes by users and operators. A forked log with only
  * housekeeping is discarded automatically (docs/internals/lineage.md).
  *
- * A command is housekeeping if every history regenerates it when needed: it follows from earlier
+ * A command is housekeeping if every history regenerates it when needed: it is derived from earlier
  * entries, the routing table, the clock or the open connections. Any other command is a change, so
  * an omission here can halt a group but never loses data.
  */

@@ -54,7 +54,10 @@ export const legacyMergeCommands = {
     }
   }),
 
-  /** Appends messages whose msgids another history has used too, after their session's break. */
+  /**
+   * Appends messages after their session's break, because another history has used their original
+   * msgids.
+   */
   appendFork: arrivalCommand({
     number: 238,
     layout: forkLayout,

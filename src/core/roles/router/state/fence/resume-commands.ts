@@ -3,8 +3,8 @@ import { name } from '#protocol/packets/layouts.ts'
 import { command } from '../commands/command.ts'
 
 /**
- * The log commands with which a rolled-back set resumes from the history that an operator has
- * chosen. `SetResumption` and `SessionRepair` explain the procedure.
+ * The log commands that resume a rolled-back set from the history that an operator has chosen.
+ * `SetResumption` and `SessionRepair` explain the procedure.
  */
 export const resumeCommands = {
   /**
@@ -23,8 +23,8 @@ export const resumeCommands = {
         eras.raise(rows, slot, era)
         formerLogs.resumed(rows, slot, epoch)
       }
-      // Outboxes and gaps may name messages of abandoned histories. Afterwards, each session is
-      // announced and compared with its home again.
+      // Clear the outboxes and gaps, which may refer to messages from abandoned histories.
+      // Afterwards, each session is announced and compared with its home again.
       for (const targetSet of channels.targetSets(rows)) {
         channels.acknowledge(rows, targetSet, channels.outbox(rows, targetSet).last)
       }
@@ -36,7 +36,7 @@ export const resumeCommands = {
     }
   }),
 
-  /** Ends the resumption: the set serves its slots. */
+  /** Ends the resumption, so that the set serves its slots again. */
   resumed: command({
     number: 236,
     layout: struct({}),

@@ -30,7 +30,10 @@ export const divergedRows = {
 
 const divergedPrefix = `${groupPrefix}/${divergedRows.name}`
 
-/** The keys of one session sort by msgid. The time tells the messages of two histories apart. */
+/**
+ * Returns the key for a diverged message. Keys within a session sort by msgid, and the timestamp
+ * distinguishes messages from different histories.
+ */
 export function divergedKey(session: string, { msgid, atMs }: Message): string {
   return `${divergedPrefix}/${session}/${sortable(msgid)}/${atMs}`
 }

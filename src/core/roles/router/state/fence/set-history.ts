@@ -1,8 +1,8 @@
 /*
  * The replicated state of rollback detection. A set whose replicas all start from stale disks
- * cannot notice that on its own. So it leaves *marks* with *witnesses* (the arbiters and the other
- * sets), and is *fenced*, refusing all requests, if one of them has a mark that its log lacks. A
- * mark is a log index and a *branch*: the random id of the entries from one leader.
+ * cannot detect the rollback on its own. So it leaves *marks* with *witnesses* (the arbiters and
+ * the other sets), and is *fenced*, refusing all requests, if one of them has a mark that its log
+ * lacks. A mark is a log index and a *branch*: the random id of the entries from one leader.
  *
  * leader/fence/fence.ts runs that protocol. These rows hold what must survive a leader change: the
  * set's branch and message counts, the reason for a fence, and the marks that it keeps for other
@@ -30,10 +30,11 @@ import { type RowReader, SetWideTable } from '../rows/row-table.ts'
 /**
  * Why a set is fenced.
  * - `witness`: the set that has the proof; empty for the arbiters.
- * - `index`: the set had committed this entry, and lacks it now. 0 if the entry is unknown.
- * - `messages`: the set had accepted at least this many messages that it lacks now.
+ * - `index`: the index of an entry that the set had committed but no longer has. 0 if the entry is
+ *   unknown.
+ * - `messages`: a lower bound on the number of accepted messages that the set has lost.
  * - `uncopied`: how many of those messages no other set has received.
- * - `accepted`: the set has accepted at most this many messages since it rolled back.
+ * - `accepted`: an upper bound on the number of messages accepted since the rollback.
  */
 const fenceFacts = struct({
   witness: name,
@@ -152,7 +153,8 @@ export class SetHistory {
 
   /**
    * Whether the fence may be lifted without an operator: the missing entry is known, and no message
-   * was lost or accepted since. The witnesses may then have seen the wrong history, not this set.
+   * was lost or accepted since. In that case it may be the witnesses, rather than this set, that
+   * have the wrong history.
    */
   mayLiftFence(rows: RowReader): boolean {
     const { fence } = this.#own.ofGroup(rows)

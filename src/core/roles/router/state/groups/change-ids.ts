@@ -40,7 +40,8 @@ export class ChangeIds {
     if (kept)
       return digest === undefined || digest === kept.digest ? kept.msgid : 'MESSAGE_ID_REUSED'
     const recent = this.#recent()
-    // Clients and clusters of version 3.0 store a key without its digest.
+    // Also look for the bare key, because version 3.0 clients and clusters store keys without a
+    // digest.
     return dedup.find(recent, this.#recentId()) || dedup.find(recent, firstKeyId + id)
   }
 
@@ -72,7 +73,7 @@ export class ChangeIds {
   }
 
   #recent() {
-    // This name cannot collide with a device or a back end's stream.
+    // This name cannot collide with the name of a device or of a back end's stream.
     const sender = `\0g${Buffer.from(this.#change.uid).toString('latin1')}`
     return this.#tables.dedup.get(this.#rows, this.#group, sender)
   }

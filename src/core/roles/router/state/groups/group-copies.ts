@@ -103,7 +103,8 @@ export class GroupCopies {
    */
   addSlot(rows: Rows, row: SessionRow, slot: number): boolean {
     const { divisions, sessions, index } = this.#state
-    // A division in progress may have found that the slot does not need the group.
+    // Mark any division in progress as changed, because it may already have concluded that the slot
+    // does not need the group.
     if (divisions.holds(rows, slot)) divisions.change(rows, slot, { changedIndex: index })
     const copy = this.#copy(rows, row)
     if (copy.slots.includes(slot)) return false
@@ -116,7 +117,10 @@ export class GroupCopies {
     return true
   }
 
-  /** Records that a slot does not need the copy, because the slots that were split off it do. */
+  /**
+   * Records that a slot no longer needs the copy, because only the slots that were split off it
+   * need it.
+   */
   removeSlot(rows: Rows, row: SessionRow, slot: number): void {
     const copy = this.#copy(rows, row)
     copy.slots = copy.slots.filter(other => other !== slot)

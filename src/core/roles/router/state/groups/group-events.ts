@@ -36,8 +36,8 @@ export const formerMembersPerShard = 256
 export const formerMembersPerBucket = 32
 
 /**
- * Maximum number of a member's own deferred messages that are tracked. Older ones count as unread
- * for that member.
+ * Maximum number of a member's own deferred messages that are tracked. Older deferred messages
+ * count as unread for that member.
  */
 export const deferredMax = 1_000
 
@@ -132,7 +132,7 @@ function applyEvent(
 ): readonly string[] | undefined {
   const { groups, rows, group } = at
   const { action, uids } = event
-  // A group that was lost with its set can be created again.
+  // Clear any old state, because a group that was lost with its set can be created again.
   if (action === 'create') groups.clear(rows, group)
   if (isEventOfLargeGroup(message.body)) groups.setLarge(rows, group, true)
   const info = groups.info(rows, group)
@@ -206,7 +206,7 @@ function leave(
   groups.put(rows, group, { ...member, ...left })
   const info = groups.info(rows, group)
   info.memberCount--
-  // Copies may order a bucket differently, but must all evict the same member.
+  // Sort the members. Copies may order a bucket differently, but must all evict the same member.
   const neighbours = info.isLarge
     ? unpack(groups.bucket(rows, group, bucketOf(uid))).sort((a, b) => (a.uid < b.uid ? -1 : 1))
     : [...groups.shard(rows, group, shardOf(uid)).values()]

@@ -5,7 +5,7 @@ import type { AppliedEntry } from '../commands/command.ts'
 import type { RouterState } from '../router-state.ts'
 import type { GroupRef } from './groups.ts'
 
-/* The records that the home of a group writes with its changes. */
+/* The records that a group's home set writes when the group changes. */
 
 export const groupNameKey = keyIn(teamRecords.groupName)
 /**

@@ -113,7 +113,8 @@ export function isTooSoon(
   const pauseMs = 1_000 * slowModeSeconds[groups.info(rows, group).settings.slowMode]
   if (pauseMs === 0 || kind !== messageKinds.content || isBotUid(uid)) return false
   if (groups.member(rows, group, uid)?.role !== 'member') return false
-  // A clock that was set back must not silence the member for long.
+  // Use the absolute difference, so that a clock that was set back does not block the member for
+  // long.
   return Math.abs(wallMs - groups.activity(rows, group, uid).pacedAtMs) < pauseMs
 }
 
@@ -230,7 +231,10 @@ function changedSettings({ settings }: InfoRow, change: GroupChange): GroupEvent
   return Object.fromEntries(changed)
 }
 
-/** Whether a group is ownerless. A bot whose name equals `noOwner` would be a member. */
+/**
+ * Whether a group is ownerless. The membership check rules out a real bot whose uid equals
+ * `noOwner`.
+ */
 const lacksOwner = ({ info, member }: Context): boolean =>
   info.owner === noOwner && !isPresent(member(noOwner))
 

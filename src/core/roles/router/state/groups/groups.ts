@@ -97,13 +97,15 @@ export interface ActivityRow extends Row {
   sentTo: number
   /** The newest messages after `sentTo` that mention the member, ascending. */
   mentions: number[]
-  /** The member's newest deferred messages after `sentTo`, ascending. They are not unread. */
+  /**
+   * The member's newest deferred messages after `sentTo`, ascending. They do not count as unread.
+   */
   deferred: number[]
   /** The time of the member's newest content message in slow mode, or 0 if there is none. */
   pacedAtMs: number
 }
 
-/** The data of a group that only its home has. */
+/** The group data that only the home set stores. */
 export interface HomeRow extends Row {
   invite: string
   inviteUntilMs: number

@@ -88,7 +88,7 @@ export function readableRanges({ intervals, historyTo }: Member): readonly Msgid
   return [{ from: 1, to: joined?.to ?? historyTo }, ...later]
 }
 
-/** The message, or a placeholder if the member must not see it. */
+/** Returns the message, or a placeholder if the member must not see it. */
 export function shownTo(member: Member, message: Message): Message {
   const { header } = message
   if (header === undefined) return message

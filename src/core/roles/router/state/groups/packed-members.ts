@@ -5,8 +5,8 @@ import { botSuffix } from '#protocol/session.ts'
 import { type Member, memberFields } from './member.ts'
 
 /*
- * Members that stay encoded: each is one byte with its size, and then `memberFields`, which begin
- * with the length of the uid, the uid and the role. A change returns a new buffer.
+ * Member lists that stay encoded in memory. Each member is a size byte followed by `memberFields`,
+ * which begin with the length of the uid, the uid and the role. A change returns a new buffer.
  */
 
 export const noMembers: Buffer = Buffer.alloc(0)
@@ -42,7 +42,8 @@ export function pack(members: readonly Member[]): Buffer {
     const at = writer.length
     writer.u8(0)
     memberFields.write(writer, member)
-    // The longest uid with all intervals takes 220 bytes.
+    // The size fits in one byte: a member with the longest uid and the most intervals takes 220
+    // bytes.
     const sizeBytes = writer.length - at - 1
     assert(sizeBytes <= 0xff, 'the size of a packed member fits in one byte', { sizeBytes })
     writer.target[at] = sizeBytes
@@ -56,7 +57,7 @@ export function findPacked(packed: Buffer, uid: string): Member | undefined {
 }
 
 /**
- * A copy of the packed members with a new entry for a user.
+ * Returns a copy of the packed members with a new entry for a user.
  * @param member the new entry, or undefined to delete the user.
  */
 export function replacePacked(packed: Buffer, uid: string, member: Member | undefined): Buffer {

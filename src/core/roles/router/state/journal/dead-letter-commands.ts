@@ -14,7 +14,7 @@ const done = { done: true }
 
 /** The commands for events that a receiver has refused or missed. */
 export const deadLetterCommands = {
-  /** Like `advanceSink`, for a batch in which not all events were simply delivered. */
+  /** Like `advanceSink`, for a batch in which some events were not delivered normally. */
   settleBatch: command({
     number: 171,
     layout: struct({

@@ -53,7 +53,7 @@ export const journalCommands = {
         const { deleted, latest } = journal.head(rows, slot)
         const cursor = journal.cursor(rows, slot, sink)
         const position = Math.min(Math.max(asked, deleted), latest)
-        // An archive must not skip messages: retention relies on it.
+        // An archive must not skip messages, because retention relies on it being complete.
         const scans = journal.isArchive(rows, sink) && (asked === 0 || position > cursor.position)
         const scanAfter = scans ? '' : cursor.scanAfter
         const generation = cursor.generation + 1

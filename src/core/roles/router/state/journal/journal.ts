@@ -173,7 +173,8 @@ export class Journal {
     const head = this.head(rows, slot)
     const kept = this.itemsAfter(rows, slot, position)
     const block = blockOf(position + 1)
-    // A slot move may have copied earlier blocks just before they were deleted in the old set.
+    // Also delete leftover earlier blocks, which a slot move may have copied just before the old
+    // set deleted them.
     const oldest = blockOf(head.deleted + 1)
     for (let at = block - 1; at >= 0; at--) {
       if (at < oldest && rows.get(blockKey(slot, at)) === undefined) break
@@ -195,7 +196,8 @@ export class Journal {
     if (stored === undefined) {
       return { sink, generation: 0, position: deleted, scanAfter, scanEra, missed: 0 }
     }
-    // After the loss of a set, a slot can have messages that its journal lacks.
+    // Restart the scan in a new era, because after the loss of a set a slot can have messages that
+    // are not in its journal.
     return stored.scanEra === scanEra ? stored : { ...stored, scanAfter, scanEra }
   }
 

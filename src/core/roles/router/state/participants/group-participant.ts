@@ -87,7 +87,7 @@ export class GroupParticipant implements Participant {
   }
 
   /**
-   * Whether the member has really read a message. A later join moves the cursor, although the
+   * Whether the member has actually read a message. A later join moves the cursor, although the
    * member has not read the messages before it.
    */
   hasRead(msgid: number): boolean {
@@ -101,7 +101,7 @@ export class GroupParticipant implements Participant {
     const { threads } = this.#tables.groups
     const all = ordinalAt(this.#rows, row, latest) - ordinalAt(this.#rows, row, readTo)
     const omitted = threads.countOmitted(this.#rows, row, Math.max(readTo + 1, row.first), latest)
-    // Ordinals may repeat after a break.
+    // Clamp the count at 0, because ordinals may repeat after a break.
     return Math.max(all - omitted - this.#ownUnread().length, 0)
   }
 

@@ -59,7 +59,8 @@ export class MessageAttachments {
   }
 
   /**
-   * Unbinds files from a lost msgid, so that recalling a new message with that msgid spares them.
+   * Unbinds files from a lost msgid, so that recalling a new message with that msgid does not
+   * delete them.
    */
   detach({ msgid, header }: Message): void {
     const key = attachmentsKey(this.#session, msgid)

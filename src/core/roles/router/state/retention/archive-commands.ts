@@ -34,7 +34,8 @@ export const archiveCommands = {
         const cursor = journal.cursor(rows, slot, sink)
         if (cursor.generation !== generation) continue
         const use = retention.archiveUse(rows, slot)
-        // A new archive is behind too, but has lost nothing.
+        // Record the time only for an archive that was already in use. A new archive is also
+        // behind, but has lost nothing.
         const behindAtMs = isBehind && use.isUsed ? wallMs : use.behindAtMs
         retention.archiveUses.touch(Object.assign(use, { isUsed: true, behindAtMs }))
         if (!isBehind) continue

@@ -27,8 +27,8 @@ import { involvementsBefore, readInvolvements, writeInvolvements } from '../thre
 /*
  * The base of a session is what a copy would have derived from the deleted messages: the counts,
  * and the roster of a group. Each copy applies a message to its base when it deletes it. The base
- * of a large group is sent in pieces. Each has the form of a base, with some buckets as its roster.
- * See docs/internals/large-groups.md.
+ * of a large group is sent in pieces. Each piece has the form of a base, with some buckets as its
+ * roster. See docs/internals/large-groups.md.
  */
 
 const sentBase = struct({
@@ -195,7 +195,7 @@ export function isPiece(base: Buffer): boolean {
   return decodePackedPart(sentBase.read(new ByteReader(base)).roster[0]) !== undefined
 }
 
-/** The oldest msgid that follows an encoded base. */
+/** Returns the first msgid after an encoded base. */
 export const firstAfter = (base: Buffer): number => new ByteReader(base).varint()
 
 /**
@@ -275,7 +275,7 @@ function skipTo(
   const { rows, space } = entry
   const { groups } = state
   if (row.latest === 0) state.counters.add(rows, 'sessions', 1)
-  // A slot move may have stored further messages, which are not visible yet.
+  // Also delete the messages that a slot move has stored but not yet made visible.
   const { slot, session } = row
   for (let msgid = row.latest + 1; msgid < first; msgid++) {
     const stored = readMessage(rows, row, msgid)

@@ -46,7 +46,7 @@ export function applyDisappearance(
     const stub = stored && stubOf(range, stored)
     if (stored === undefined || stub === undefined) return
     const sizeBytes = isContent(stored) ? undefined : stored.body.length
-    // A slot move stores messages before it counts them.
+    // Free only the bytes that were counted. A slot move stores messages before it counts them.
     if (stored.msgid <= row.latest) storedBytes.free(entry, row.slot, stored, sizeBytes)
     replaceMessage(rows, row, stub)
   }

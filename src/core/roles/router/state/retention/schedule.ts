@@ -80,8 +80,8 @@ export function reschedule(
   const policy = state.retention.ofSlot(rows, row.slot)
   const latest = isLimited(policy) ? keptFrom(state, rows, row) - 1 : 0
   let oldest = firstMessage(rows, slot, session, row.first || 1, latest)
-  // The newest message is never deleted, and is an `expiry` after all others have expired. So an
-  // `expiry` alone does not make the session due.
+  // The newest message is never deleted, and is an `expiry` once all other messages have expired.
+  // Skip it, so that an `expiry` alone does not make the session due.
   if (oldest !== undefined && kindOf(oldest.row) === messageKinds.expiry) {
     oldest = firstMessage(rows, slot, session, oldest.msgid + 1, latest)
   }

@@ -9,7 +9,7 @@ import type { SessionRef } from '../sessions/timelines.ts'
 
 /**
  * Copies of the expired messages that remove other messages from the archive. The home keeps them,
- * because a rewound archive or an old backup would otherwise show what they have removed.
+ * because a rewound archive or an old backup would otherwise show the removed messages again.
  */
 export const tombstoneRows: SlotRowKind = {
   name: 'tombstone',

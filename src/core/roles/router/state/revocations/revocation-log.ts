@@ -68,7 +68,8 @@ export class RevocationLog {
   }
 
   /**
-   * Logs a change in the entry that makes it. A grant is logged only if it follows a revocation.
+   * Logs a change in the entry that makes it. A grant is logged only if the permission was revoked
+   * earlier.
    * @param slot the slot of `change.name`. The set must own it.
    */
   add(entry: Entry, slot: number, change: AccessChange): void {

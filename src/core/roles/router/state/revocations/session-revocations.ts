@@ -1,4 +1,4 @@
-/* What the home of a conversation adds to the revocation log. */
+/* The records that a conversation's home set adds to the revocation log. */
 
 import type { GroupChange, GroupEvent } from '#protocol/packets/group-layouts.ts'
 import type { Message } from '#protocol/packets/layouts.ts'

@@ -1,4 +1,4 @@
-/* What the set of a user adds to the revocation log. */
+/* The records that a user's set adds to the revocation log. */
 
 import { accountRecords } from '#protocol/records/account-records.ts'
 import { keyIn, recordFields } from '#protocol/records/declaration.ts'
@@ -45,6 +45,7 @@ export function logErasure(
   const createdAtMs = account && recordFields(accountRecords.account, account.value)?.createdAtMs
   const subject = `${erasures.finishedAtMs(entry.rows, { slot, uid: name }) || ''}`
   revocations.add(entry, slot, { kind: 'erasure', name, subject, createdAtMs, ...revoked })
-  // The user stays locked out even if the operator declines to replay the erasure itself.
+  // Log a ban too, so that the user stays locked out even if the operator declines to replay the
+  // erasure itself.
   revocations.add(entry, slot, { kind: 'ban', name, subject: '', ...revoked })
 }

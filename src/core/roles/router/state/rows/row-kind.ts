@@ -192,7 +192,7 @@ export class RowCatalog {
   }
 
   flush(rows: Rows): void {
-    // These caches are flushed first, because they may change rows of tables.
+    // Flush these caches first, because they may change table rows.
     for (const cache of this.#alwaysFlushed) cache.flush(rows)
     while (this.#changed.size > 0) this.#changed.shift()!.flush(rows)
     this.trim()

@@ -51,9 +51,9 @@ const scratch = new ByteWriter()
  * (I-4).
  *
  * It works like the anti-replay window of IPsec, but it also stores the msgid of each id. A device
- * assigns its clientMsgIds sequentially, so it used or abandoned an id below a full window long
- * ago. Keys have no order: a full window drops the key that was used first. It then counts as new,
- * unless `KeptKeys` has it.
+ * assigns its clientMsgIds sequentially, so an id below a full window was used or abandoned long
+ * ago. Idempotency keys are unordered, so a full window drops the oldest key. That key then counts
+ * as new, unless `KeptKeys` has it.
  *
  * A sender's state is in the row of its session while it is small and recent, so that most messages
  * change only that row. Otherwise it has a row in this table.

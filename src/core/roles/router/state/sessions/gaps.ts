@@ -28,8 +28,8 @@ const stored = list(
 export const gapsMax = 4_096
 
 /**
- * Copies with a gap, in one row. Gaps occur after a slot move or a redirection of messages, and
- * when a slot gets its first member of a group.
+ * Tracks the copies that have a gap, in a single row. Gaps occur after a slot move or a redirection
+ * of messages, and when a slot gets its first member of a group.
  */
 export class Gaps extends SetWideTable<GapsRow> {
   constructor(catalog: RowCatalog) {

@@ -6,9 +6,9 @@ import type { SessionRef } from './timelines.ts'
 
 /**
  * One row for each copy of a direct session that a move has imported for a slot's users. If the
- * move is aborted before the user index arrives, only this row leads to the copy. The copy must be
- * deleted then, because no recall would reach it. The row id is the session, and the value is the
- * move epoch.
+ * move is aborted before the user index arrives, this row is the only way to find the copy. The
+ * copy must be deleted then, because no recall would reach it. The row id is the session, and the
+ * value is the move epoch.
  */
 export const importedCopyRows = {
   name: 'imported-copy',

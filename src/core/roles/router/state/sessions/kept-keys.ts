@@ -8,7 +8,7 @@
  * make a row large. The root also stores the number of keys and the depth of the tree.
  *
  * An index orders the set's buckets by their oldest key, so `KeyExpiry` visits only those that are
- * due. Buckets move with their slot, and the index follows them.
+ * due. Buckets move with their slot, and the index is updated to match.
  *
  * Invariants:
  * - Only `expire` removes a key. Retention, recalls and other keys never do.
@@ -32,7 +32,9 @@ const bucketFields = struct({
   /** Set only in the root bucket: the number of keys in the tree, and the tree's depth. */
   count: uint(),
   depth: uint(),
-  /** In arrival order. Only a group change has a `digest`, since it may store no message. */
+  /**
+   * The keys, in arrival order. Only a group change has a `digest`, since it may store no message.
+   */
   keys: list(struct({ id: uint(), msgid: uint(), atMs: uint(), digest: optional(id48()) }))
 })
 type Bucket = ValueOf<typeof bucketFields>

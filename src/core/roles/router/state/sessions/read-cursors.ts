@@ -11,8 +11,8 @@ export const examinedMax = 512
 
 /**
  * Whether the other member has written here, and so is a contact of the member at `position`.
- * Non-contacts reveal neither receipts nor changes; otherwise anyone could observe a user by
- * sending a message.
+ * Receipts and changes from non-contacts are hidden, because otherwise anyone could observe a user
+ * by sending a message.
  */
 export function isContact({ state }: SessionRow, position: number): boolean {
   return state.members[1 - position]!.sent > 0
@@ -46,8 +46,8 @@ export function advanceCursor(rows: Rows, row: SessionRow, position: number, msg
 }
 
 /**
- * The cursors of a member, moved back to `msgid` if they are beyond it. After a long rewind, `seen`
- * is too high until the member reads further.
+ * Returns a member's cursors, moved back to `msgid` if they are beyond it. After a long rewind,
+ * `seen` is too high until the member reads further.
  */
 export function rewoundCursor(rows: Rows, row: SessionRow, position: number, msgid: number) {
   const { readTo, seen, deliveredTo } = row.state.members[position]!
@@ -67,7 +67,7 @@ function countPeer(
   to: number
 ): { readonly count: number; readonly reached: number } {
   let count = 0
-  // Expired messages count as seen already.
+  // Skip expired messages, which already count as seen.
   let reached = Math.min(Math.max(from, first - 1), to)
   for (let examined = 0; examined < examinedMax && reached < to; examined++) {
     const found = firstMessage(rows, slot, session, reached + 1, to)

@@ -1,13 +1,12 @@
 import { ByteReader, type ByteWriter } from '#base/bytes.ts'
 
 /*
- * The senders that wrote last to a session, with their deduplication state. They are packed into
- * one latin1 string in the row of the session, because most uses of the row do not need them
- * decoded:
+ * A session's most recent senders, with their deduplication state. They are packed into one latin1
+ * string in the row of the session, because most uses of the row do not need them decoded:
  *
  *   flags  (length  sender  length  state)*
  *
- * Flags and lengths take one byte each. The newest sender is first. The text is empty before the
+ * Flags and lengths take one byte each. The newest sender is first. The string is empty before the
  * first message, and in a copy of a session.
  */
 

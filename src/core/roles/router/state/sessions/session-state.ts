@@ -70,7 +70,7 @@ export function takeMembers(
     const before = { ...member }
     if ((arriving & bit) !== 0) Object.assign(member, { readTo, seen })
     else if ((owned & bit) === 0) member.readTo = Math.max(member.readTo, readTo)
-    // Either set may have the newer position.
+    // Take the maximum, because either set may have the newer position.
     member.deliveredTo = Math.max(member.deliveredTo, deliveredTo)
     changed ||= member.readTo !== before.readTo || member.deliveredTo !== before.deliveredTo
   }

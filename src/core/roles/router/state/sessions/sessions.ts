@@ -128,7 +128,9 @@ export class Sessions extends SlotTable<SessionRow> {
     row.warmIn = this.#period
   }
 
-  /** Makes the next message of each session need a read plan again. */
+  /**
+   * Marks all sessions as cold, so that the next message in each session needs a read plan again.
+   */
   coolDown(): void {
     this.#period++
   }

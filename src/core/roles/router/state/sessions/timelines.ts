@@ -176,7 +176,7 @@ export function layTimelineRow(
   )
   row[0] = timelineRows.version
   let at = putVarint(row, 1, msgid)
-  // For a few dozen bytes a loop is faster than a call into native code.
+  // Copy in a loop, which for a few dozen bytes is faster than calling native code.
   for (let i = fromStart; i < typeEnd; i++) row[at++] = data[i]!
   at = putVarint(row, at, atMs)
   at = putVarint(row, at, headerBytes)

@@ -20,7 +20,8 @@ export function applySplits(
 ): SlotSpace {
   const { ownership, catalog } = state
   for (const split of splits.slice(ownership.space(rows).splits?.length ?? 0)) {
-    // Decoded sessions cache their old slot, and the new slots may have been cached as empty.
+    // Clear the caches: decoded sessions hold their old slot, and the new slots may have been
+    // cached as empty.
     catalog.dropDecoded()
     ownership.split(rows, slotCount, split)
     const space = ownership.space(rows)

@@ -13,7 +13,7 @@ interface CountsRow extends Row {
   days: { day: number; messages: number; newUsers: number }[]
 }
 
-/** The part of an applied entry that decides where a count belongs. */
+/** The fields of an applied entry that determine which counter to update. */
 export interface CountedEntry {
   readonly rows: RowReader
   readonly wallMs: number
@@ -55,8 +55,8 @@ export class DailyCounts {
   }
 
   /**
-   * Whether the log has reached version 2.2.0, before which no replica counted. The first
-   * witnessed branch shows that.
+   * Whether the log has reached version 2.2.0, which introduced these counts. The first witnessed
+   * branch marks that point.
    */
   isCounting(rows: RowReader): boolean {
     return this.#tables.history.branch(rows) !== undefined
@@ -93,7 +93,8 @@ export class DailyCounts {
 
   /**
    * Counts a user who has received a first conversation. A name without a connection may be a
-   * mistyped recipient or the sender of a webhook, so its count waits for `addConnection`.
+   * mistyped recipient or the sender of a webhook, so counting it is deferred until
+   * `addConnection`.
    */
   addUser(entry: CountedEntry, uid: string): void {
     const { presence, users } = this.#tables
@@ -109,7 +110,7 @@ export class DailyCounts {
     this.#add(entry, uid, 'newUsers')
   }
 
-  /** Counts a user who connects, if `addUser` has deferred that. */
+  /** Counts a user who connects, if `addUser` deferred counting that user. */
   addConnection(entry: CountedEntry, slot: number, uid: string): void {
     const wasUncounted = this.#tables.users.setUncounted(entry.rows, slot, uid, false)
     if (wasUncounted) this.#add(entry, uid, 'newUsers')
@@ -119,7 +120,7 @@ export class DailyCounts {
     if (!this.isCounting(rows)) return
     const row = this.#table.ofGroup(rows, partitionOf(name, space))
     const day = dayOf(wallMs)
-    // The clock of a new leader may still be in the previous day.
+    // Search backwards for the day, because a new leader's clock may still be in the previous day.
     let at = row.days.length - 1
     while (at >= 0 && row.days[at]!.day !== day) at--
     if (at < 0) {

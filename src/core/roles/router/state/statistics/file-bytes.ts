@@ -8,7 +8,7 @@ export const countedFilesKey = keyIn(fileRecords.countedFiles)
 
 /**
  * For each partition, the sum of the records `countedFiles` in this set. It tracks each write of
- * such a record, including those by a slot move. They exist only from version 2.2.0 on.
+ * such a record, including those by a slot move. These records exist only from version 2.2.0 on.
  */
 export class FileBytes {
   readonly #table: SetWideTable<Row & { sizeBytes: number }>

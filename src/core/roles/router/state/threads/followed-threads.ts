@@ -103,7 +103,8 @@ export class FollowedThreads {
         ({ msgid }) =>
           msgid >= row.first && msgid <= row.latest && msgid > clearedTo && mayRead(member, msgid)
       )
-    // A mention does not skip the replies of a thread that the member has chosen to follow.
+    // If the member chose to follow the thread, a mention does not mark the earlier replies as
+    // read.
     const seenTo = isChosen ? this.#lastOwn(replies, mark.readTo) : involved?.seenTo
     const readTo = Math.max(mark?.readTo ?? 0, seenTo ?? 0, repliedTo, lastInterval(member).from)
     const isLater = ({ msgid, from }: Reply): boolean => msgid > readTo && from !== member.uid

@@ -4,7 +4,7 @@ import { parseSession } from '#protocol/session.ts'
 import { endless, type Member } from '../groups/member.ts'
 import type { SessionRow } from '../sessions/sessions.ts'
 
-/* Threads in a direct conversation use the rows of the threads of groups. */
+/* Threads in a direct conversation use the same row kinds as group threads. */
 
 /** The two users of a session; empty for a group. */
 export function pairOf(session: string): readonly string[] {

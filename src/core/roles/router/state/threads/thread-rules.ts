@@ -33,7 +33,7 @@ export function contentRefusal(
   if (header?.thread === undefined) return undefined
   const isReadable = ({ msgid }: Reply): boolean => member === undefined || mayRead(member, msgid)
   const replies = groups.threads.repliesFor(rows, group, header.thread.root, from, 'get')
-  // A thread continues without its root, even for members who joined after it.
+  // A thread can continue without its root, even for members who joined after the root was sent.
   if (!replies.some(isReadable)) {
     const root = archivedRoot ?? readMessage(rows, group, header.thread.root)
     const isRoot = root && isContent(root) && !isBreak(root) && !root.header?.thread
@@ -111,8 +111,8 @@ function involve(
   const known = involvements.get(rows, group, uid).find(entry => entry.root === root)
   const last = uid === from || header!.mentions.includes(uid) ? msgid : root
   if (known !== undefined && last <= known.last) return false
-  // A writer has seen the thread, unless the reply is deferred. For a member who is new to the
-  // thread, the earlier replies are not unread.
+  // A reply's sender has seen the thread, unless the reply is deferred. For a member who is new to
+  // the thread, earlier replies do not count as unread.
   const seenTo = uid === from && !header!.deferred ? msgid : (known?.seenTo ?? msgid - 1)
   // If only one user's mentions involve the member, blocking that user can hide the thread.
   const by = uid !== from && uid !== author && (known?.by ?? from) === from ? from : ''

@@ -19,7 +19,7 @@ export type Reply = ValueOf<typeof reply>
 /**
  * A member is involved in a thread if the member has written the root or a reply, or a reply has
  * mentioned the member.
- * - `seenTo`: the replies up to this msgid are not unread.
+ * - `seenTo`: the replies up to this msgid do not count as unread.
  * - `last`: the newest message that involves the member.
  * - `by`: the mentioning user if the member is involved only through that user, or else empty.
  */
@@ -63,7 +63,7 @@ export const allMembers = ''
  * `marks` belongs to a user's slot. Applying a message is idempotent.
  */
 export class Threads {
-  /** The replies to each root, ascending, without recalled ones. */
+  /** The replies to each root, in ascending order, excluding recalled replies. */
   readonly replies: ListTable<Reply>
   /** The involvements of each user, the most recent last. */
   readonly involvements: ListTable<Involvement>

@@ -23,7 +23,7 @@ interface AccessRow extends Row {
   notBeforeMs: number
   /** The number of changes so far. Each request states the count that it is based on. */
   changes: number
-  /** The latest change, and its response, for retries. */
+  /** The latest change and its response, kept to answer retries. */
   change: AnyUserChange
   answer: Answer
   /** Whether contacts see the user's presence. The user sets this. */
@@ -45,8 +45,8 @@ const stored = struct({
 })
 
 /**
- * In a row, the revoked sign-ins follow the fields of `stored`, and `guestUntilMs` follows them. A
- * tenant's ban adds `tenantBan`. A row ends after the last part that has a value.
+ * A row contains the fields of `stored`, then the revoked sign-ins, then `guestUntilMs`. A tenant's
+ * ban adds `tenantBan`. A row ends after the last part that has a value.
  */
 const ended = list(uint(), signInLimits.ended)
 const tenantBan = struct({ isGuest: bool() })

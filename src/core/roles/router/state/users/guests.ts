@@ -13,8 +13,8 @@ import type { RouterState } from '../router-state.ts'
 
 /**
  * Syncs a user's `Access` row with the user's guest record, in the entry that writes the record. A
- * gateway learns at the sign-in that a user is a guest, so older connections are closed. After a
- * demotion clients reconnect; after an invitation the connections belong to someone else, and are
+ * gateway learns that a user is a guest only at sign-in, so existing connections are closed. After
+ * a demotion clients reconnect; after an invitation the connections belong to someone else, and are
  * kicked. They are also closed when an erasure deletes the record, which must not act as a
  * promotion.
  */

@@ -1,8 +1,8 @@
 /*
- * The replicated record of where each user is connected, by which the leader addresses its pushes.
- * A *route* is one connection: a device, a gateway instance and a connection id. Gateways register
- * and unregister routes, but their requests may arrive late or twice. A device therefore numbers
- * its connections with `connSeq`.
+ * The replicated record of where each user is connected, which the leader uses to address its
+ * pushes. A *route* is one connection: a device, a gateway instance and a connection id. Gateways
+ * register and unregister routes, but their requests may arrive late or twice. A device therefore
+ * numbers its connections with `connSeq`.
  *
  * Invariants:
  * - A device has at most one route, and a live route is never replaced by a lower `connSeq`.

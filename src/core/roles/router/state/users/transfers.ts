@@ -15,7 +15,7 @@ interface TransfersRow extends Row {
 }
 
 const stored = list(struct({ transferId: name, transferBootId: id48(), alive: bool() }))
-/** Maximum number of stored instances; those that died first are dropped first. */
+/** Maximum number of stored instances; the longest-dead instances are dropped first. */
 export const instancesMax = 2_048
 
 /**
@@ -96,7 +96,8 @@ export class Transfers extends SetWideTable<TransfersRow> {
     if (known === undefined || !known.alive) return false
     known.alive = false
     this.expiries++
-    // Dead instances are ordered by time of death, so that the oldest is dropped first.
+    // Move the instance to the end, so that dead instances are ordered by expiry time and the
+    // oldest is dropped first.
     row.instances.delete(id)
     row.instances.set(id, known)
     this.touch(row)

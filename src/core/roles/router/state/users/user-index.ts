@@ -78,7 +78,8 @@ export class UserIndex {
         Object.assign(row, userCounts.read(reader))
         row.isUncounted = reader.remaining > 0 && reader.u8() === 1
       },
-      // Without the flag, the row has the same bytes as in version 2.2.0.
+      // Write the flag only if it is set, so that other rows have the same bytes as in version
+      // 2.2.0.
       write: (row, writer) => {
         userCounts.write(writer, row)
         if (row.isUncounted) writer.u8(1)
