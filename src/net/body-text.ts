@@ -17,11 +17,13 @@ export async function textOfBody(body: Buffer, contentType = ''): Promise<string
     const text = 'the body is not UTF-8; convert it, or specify its `charset` in `Content-Type`'
     throw new RingsetError('BAD_REQUEST', text)
   }
-  // Node's decoders differ between versions, and some are not strict.
+  // Use a library decoder, because Node's decoders differ between versions, and some are not
+  // strict.
   const { TextDecoder } = await import('@exodus/bytes/encoding.js')
   try {
     const decoder = new TextDecoder(label, { fatal: true })
-    // Many libraries declare Latin-1 for any body. Real Latin-1 text is almost never valid UTF-8.
+    // Prefer UTF-8 if the body is valid UTF-8. Many libraries declare Latin-1 for any body, and
+    // real Latin-1 text is almost never valid UTF-8.
     if (decoder.encoding === 'windows-1252' && isUtf8(body)) return utf8Text(body)
     return decoder.decode(body)
   } catch {

@@ -8,7 +8,7 @@ interface Held {
 }
 
 /**
- * Rate-limits the warnings that unauthenticated processes can cause. The first one is written
+ * Rate-limits the warnings that unauthenticated processes can cause. The first warning is written
  * immediately. Warnings in the following minute are counted and written as one line with the newest
  * facts.
  */

@@ -207,7 +207,8 @@ export async function outboundFetch(url: string, init: object): Promise<Response
 /**
  * An HTTP client for addresses that users supply. It connects only to public addresses by HTTPS,
  * and to the networks that the operator allows. It checks the exact addresses that the socket then
- * uses, so a name cannot change in between (DNS rebinding). Each redirect is checked again.
+ * uses, so a hostname cannot resolve differently after the check (DNS rebinding). Each redirect is
+ * checked again.
  */
 export class PublicHttpClient extends HttpClient {
   readonly #allowed: readonly NetworkBlock[]
@@ -300,7 +301,10 @@ const special = blocksOf(`0.0.0.0/8 10.0.0.0/8 100.64.0.0/10 127.0.0.0/8 168.63.
   2001::/23 2001:db8::/32 2002::/16 3fff::/20`)
 const globalUnicast = new NetworkBlock('2000::/3')
 
-/** IPv6 addresses that contain an IPv4 address (mapped, NAT64, 6to4, Teredo) are not public. */
+/**
+ * Whether an IP address is public. IPv6 addresses that contain an IPv4 address (mapped, NAT64,
+ * 6to4, Teredo) are not public.
+ */
 function isPublic(address: string): boolean {
   if (isIPv6(address) && !globalUnicast.contains(address)) return false
   return !special.some(network => network.contains(address))

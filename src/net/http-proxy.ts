@@ -14,7 +14,7 @@ const bare = (host: string): string => host.replace(/^\[|\]$/g, '')
 const portOf = ({ port, protocol }: URL): string => port || (protocol === 'https:' ? '443' : '80')
 
 /**
- * The proxy that `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY` select, in upper or lower case.
+ * Returns the proxy that `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY` select, in upper or lower case.
  * Loopback is never proxied. Throws if the variable is not an HTTP URL.
  */
 export function proxyFor(url: URL, env = process.env): URL | undefined {
@@ -114,7 +114,8 @@ function userOf({ username, password }: URL): string | undefined {
 function toProxy(proxy: URL, headers: object): RequestOptions {
   const user = userOf(proxy)
   const proof = user && { 'proxy-authorization': `Basic ${Buffer.from(user).toString('base64')}` }
-  // By default, Node would expect a certificate for the name in `host`.
+  // Set the server name explicitly. By default, Node would expect a certificate for the name in
+  // `host`.
   const servername = isIP(bare(proxy.hostname)) ? '' : proxy.hostname
   return { headers: { ...headers, ...proof }, servername }
 }

@@ -100,8 +100,8 @@ export interface StreamOwner {
  *
  * While the transport accepts data, frames are sent in the order of `send`. Otherwise they wait in
  * two queues. Each time the transport is empty, it receives all urgent frames and then one chunk of
- * the others. Urgent frames therefore wait only for data that is already in the transport, and the
- * others still make progress.
+ * bulk frames. Urgent frames therefore wait only for data that is already in the transport, and
+ * bulk frames still make progress.
  */
 export class PacketStream implements TransportOwner {
   transport: Transport
@@ -263,7 +263,7 @@ export class PacketStream implements TransportOwner {
     this.transport.end()
   }
 
-  /** Closes the stream immediately. `onClosed` follows as usual. */
+  /** Closes the stream immediately. `onClosed` is still called afterwards. */
   destroy(): void {
     this.discarding = true
     this.transport.destroy()

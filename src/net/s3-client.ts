@@ -89,7 +89,7 @@ export class S3Client {
     const expiring = new URL(url)
     expiring.searchParams.set('X-Amz-Expires', `${lifetimeSeconds}`)
     const signed = await this.#sign({ url: expiring.href, signQuery: true }).catch(throwAsFailure)
-    // Not all stores read a plus sign as a space.
+    // Encode spaces as %20, because not all stores read a plus sign as a space.
     return signed.url.href.replaceAll('+', '%20')
   }
 
@@ -145,7 +145,7 @@ async function readAnswer(
 ): Promise<HttpAnswer> {
   const { body, isCut } = await readBody(response, limitBytes, new PieceBudget())
   const status = response.statusCode!
-  // A copy that fails late returns status 200, with the error in its body.
+  // Look for an error in the body, because a copy that fails late returns status 200.
   const text = method === 'GET' && status < 300 ? '' : body.toString('utf8', 0, 4_096)
   const code = /<Error\b.*?<Code>(\w+)</s.exec(text)?.[1] ?? ''
   if (status >= 300 || code !== '') throw new S3Failure(status, code)

@@ -85,7 +85,10 @@ export class ClientConnection implements StreamOwner {
     return this.#stream.send(sent, linkIndex, linkIndex, stamp, frameBytes)
   }
 
-  /** Sends the queued packets, then closes. No more packets are delivered; `onClose` follows. */
+  /**
+   * Sends the queued packets, then closes. No more packets are delivered; `onClose` is called
+   * afterwards.
+   */
   close(): void {
     if (this.#closedByUs) return
     this.#closedByUs = true

@@ -26,7 +26,8 @@ export interface ClientLinkHost {
 }
 
 /**
- * One client connection. There may be very many, so it has no timer, buffer or closure of its own.
+ * One client connection. A gateway may have very many connections, so this class has no timer,
+ * buffer or closure of its own.
  */
 export class ClientLink implements StreamOwner, PacedLink {
   readonly connId: number

@@ -27,7 +27,10 @@ const readBuffer = Buffer.allocUnsafeSlow(64 * 1024)
 
 let lastTrust: { readonly ca: string; readonly context: SecureContext } | undefined
 
-/** The last context is cached, because loading Node's root CAs takes about 100 ms. */
+/**
+ * Returns a TLS context that trusts `ca`. The last context is cached, because loading Node's root
+ * CAs takes about 100 ms.
+ */
 export function contextTrusting(ca: string | undefined): SecureContext | undefined {
   if (ca === undefined) return undefined
   if (lastTrust?.ca !== ca) {
@@ -38,7 +41,7 @@ export function contextTrusting(ca: string | undefined): SecureContext | undefin
 
 /**
  * Connects clients in Node to `tcp://host:port` and `tls://host:port`.
- * @param ca PEM certificates of additional authorities to trust.
+ * @param ca PEM certificates of additional CAs to trust.
  * @param localAddress returns the source address of the next connection.
  */
 export function gatewaySockets(ca?: string, localAddress?: () => string): ClientTransports {

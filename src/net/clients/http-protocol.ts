@@ -119,12 +119,14 @@ export class HttpProtocol {
    * @param socket a TCP or TLS socket from which nothing has been read.
    */
   serve(socket: Socket, origin: ClientOrigin, activity?: HttpActivity): HttpConnection {
-    // A load balancer is exempt from rate limits, but may still forward an attacker's bytes.
+    // Slice a load balancer's input too. It is exempt from rate limits, but may still forward an
+    // attacker's bytes.
     const input = origin.exempt ? sliced(socket) : this.#pacer.pace(socket, origin)
     const answer = this.#options.malformedAnswer ?? lateAnswer
     const connection = new HttpConnection(input, this.#timeouts, answer, activity)
     this.#connections.set(input, connection)
-    // Handlers rely on the address, which a connection lacks if it was reset before this call.
+    // Drop a connection that was reset before this call. It has no address, and handlers rely on
+    // the address.
     if (input.remoteAddress === undefined) input.destroy()
     else this.#parser.emit('connection', input)
     return connection
@@ -199,10 +201,11 @@ export class HttpConnection {
   /** Closes the connection of a client whose request is malformed or late. */
   fail(): void {
     const { socket } = this
-    // Browsers connect in advance, and would mistake this for the response to their first request.
+    // Send no error response on an unused connection. Browsers connect in advance, and would
+    // mistake it for the response to their first request.
     const mayAnswer = socket.bytesRead > 0 && !this.#exchanges[0]?.response.headersSent
     if (socket.writable && mayAnswer) socket.write(this.#failureAnswer)
-    // `end` would keep the descriptor until the client closes its side.
+    // Use `destroy`, because `end` would keep the descriptor until the client closes its side.
     socket.destroy()
   }
 

@@ -59,7 +59,7 @@ export class HttpServer {
   readonly #origins: ClientOrigins
   readonly #protocol: HttpProtocol
   readonly #documents: Limiter
-  /** Ordered by the start of their last request, oldest first. */
+  /** The connections, ordered by the start of their last request, oldest first. */
   readonly #connections = new Map<Socket, Connection>()
   /** The connections that are exempt from `limits.connections`: see `hold`. */
   readonly #held = new Map<Socket, Connection>()
@@ -187,7 +187,8 @@ export class HttpServer {
     let most = 0
     let examined = 0
     for (const [socket, { origin }] of this.#connections) {
-      // A proxy carries the connections of many clients.
+      // Do not weight an exempt address by its connection count, because a proxy carries the
+      // connections of many clients.
       const weight = origin.exempt ? 1 : origin.connections
       if (weight > most) [selected, most] = [socket, weight]
       if (++examined === evictionCandidates) break

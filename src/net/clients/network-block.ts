@@ -9,7 +9,7 @@ export class NetworkBlock {
     const [address = '', suffix] = cidr.split('/')
     const [family, longest] = isIPv6(address) ? (['ipv6', 128] as const) : (['ipv4', 32] as const)
     this.bits = Number(suffix ?? longest)
-    // Node throws for some valid addresses with a zone.
+    // Strip the IPv6 zone, because Node throws for some valid addresses that have one.
     this.#block.addSubnet(address.split('%')[0]!, this.bits, family)
   }
 

@@ -91,11 +91,11 @@ export class PollingServer {
       get connections() {
         return limits.greetings
       },
-      /** A client sends on one socket while it waits on another. */
+      /** Double the limit, because a client sends on one socket while it waits on another. */
       get connectionsPerAddress() {
         return 2 * limits.connectionsPerAddress
       },
-      /** The gateway already applied this limit when it accepted the socket. */
+      /** Disabled, because the gateway already applied this limit when it accepted the socket. */
       connectionsPerSecondPerAddress: 0
     }
     const onRefused = () => metrics.count('client_connections_refused_total')

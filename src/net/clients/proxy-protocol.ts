@@ -103,7 +103,7 @@ export interface ProxyLimits {
 
 /**
  * Determines the client address of each new connection. A load balancer must send a header. If it
- * were optional, a client behind a load balancer that sends none could forge its own to evade the
+ * were optional, a client behind a load balancer that sends no header could forge one to evade the
  * limits.
  */
 export class ClientAddresses {

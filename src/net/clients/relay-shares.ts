@@ -7,7 +7,10 @@ interface Share {
   readonly transient: Set<ClientLink>
 }
 
-/** Limits the connections of each relay at a gateway. A relay can claim any client address. */
+/**
+ * Limits the connections of each relay at a gateway. Per-address limits are not enough, because a
+ * relay can claim any client address.
+ */
 export class RelayShares {
   readonly #limits: ClientLimits
   readonly #byRelay = new Map<string, Share>()

@@ -10,8 +10,8 @@ const roundTripMaxMs = 1_000
 
 /**
  * Measures whether the packets of a link arrive. Incoming data does not prove that: only one
- * direction may work, or a few bytes may trickle through. So a ping follows the packets on the same
- * connection, and its response acknowledges them all. An idle link sends no pings.
+ * direction may work, or a few bytes may trickle through. So a ping is sent behind the packets on
+ * the same connection, and its response acknowledges them all. An idle link sends no pings.
  */
 export class LinkProgress {
   /** The shortest round-trip time seen, initially measured from the handshake. */

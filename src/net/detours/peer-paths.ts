@@ -47,9 +47,9 @@ export interface PathsHost {
 /** Runs a `PathSelector` for each node in the routing table, and opens sockets for its trials. */
 export class PeerPaths {
   readonly #host: PathsHost
-  /** Keyed by node id; only for nodes whose link has had a problem. */
+  /** The path selectors, by node id. Only nodes whose link has had a problem have a selector. */
   readonly #selectors = new Map<string, PathSelector>()
-  /** Keyed by node id. */
+  /** The streams that use the direct path, by node id. */
   readonly #directStreams = new Map<string, Set<TLSSocket>>()
   #detouredStreams = 0
   /** The nodes without a link whose machine did not answer the last connection attempt. */
@@ -142,7 +142,10 @@ export class PeerPaths {
     }
   }
 
-  /** Streams have no pings, so the link to their node must not go idle. */
+  /**
+   * Monitors the direct streams to a node. Streams have no pings, so the link to their node must
+   * not go idle.
+   */
   #watchStreams(nodeId: string, state: PathState): void {
     const streams = this.#directStreams.get(nodeId)
     if (streams === undefined || streams.size === 0) return

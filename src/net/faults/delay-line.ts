@@ -105,7 +105,8 @@ export class DelayLine {
   push(bytes: Buffer | undefined): void {
     if (!bytes?.length || this.#plan.bytesPerSecond === 0) this.#add(bytes)
     else {
-      // On a slow link, the receiver sees the beginning of a large write long before its end.
+      // Split a large write into parts, because on a slow link the receiver sees its beginning long
+      // before its end.
       const partBytes = Math.max(segmentBytes, Math.floor(this.#plan.bytesPerSecond / 20))
       for (let at = 0; at < bytes.length; at += partBytes) {
         this.#add(bytes.subarray(at, at + partBytes))

@@ -20,7 +20,7 @@ export interface LinkFault extends LinePlan {
 type Stream = TransportOwner & { flush?(): void }
 
 interface Watched {
-  /** Empty until the peer is authenticated. */
+  /** The peer's id; empty until the peer is authenticated. */
   peer: string
   readonly address: string
   /**

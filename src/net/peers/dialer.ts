@@ -177,7 +177,7 @@ export class Dialer {
   }
 }
 
-/** A network's dialers, keyed by address. All endpoints of an address share one. */
+/** A network's dialers, keyed by address. All endpoints at an address share one dialer. */
 export class DialerBook {
   readonly #host: DialerHost
   readonly #byAddress = new Map<string, Dialer>()

@@ -93,7 +93,7 @@ const helloLimitBytes = 48 * 1024
 const welcomeLimitBytes = 256 * 1024
 /** The frame limit for instances, which fits the largest handler result. */
 const instanceFrameBytes = 512 * 1024
-/** The kernel probes an idle link after this time, so that firewalls keep it open. */
+/** The kernel probes an idle link after this time, so that firewalls do not drop it. */
 const keepAliveMs = 30_000
 /** How long a failed link has to send its ERROR. */
 const closingMs = 1_000
@@ -253,7 +253,7 @@ export class PeerLink implements StreamOwner, ProcessLink {
    */
   suspect(): void {
     this.#suspectedAtMs = this.#host.nowMs() + this.#progress.roundTripMs
-    // Only data from now on shows that the link works.
+    // Reset the baseline, because only data received from now on shows that the link works.
     this.#bytesRead = this.stream.transport.bytesRead
     this.isUsed = true
     this.sendBare(packet('LINK_PING', {}))
@@ -291,7 +291,8 @@ export class PeerLink implements StreamOwner, ProcessLink {
       this.destroy()
     } else {
       const lagMs = Math.max(this.#host.lagMs(), this.process?.lagMs ?? 0)
-      // After a stall of this process, the response may be waiting in the socket.
+      // Do not mark the link as stalled right after this process has stalled, because the response
+      // may be waiting in the socket.
       this.isStalled = graceMs === 0 && this.#progress.isStalled(nowMs, lagMs)
       this.stream.flush()
       this.#keepAlive(nowMs, limits)
@@ -299,7 +300,8 @@ export class PeerLink implements StreamOwner, ProcessLink {
   }
 
   #isSilent(nowMs: number, limits: PeerLimits): boolean {
-    // The peer may be on the same overloaded machine, and may not have measured the lag yet.
+    // Include this process's own lag. The peer may be on the same overloaded machine, and may not
+    // have measured the lag yet.
     const { process } = this
     const lagMs = Math.max(this.#host.lagMs(), process?.lagMs ?? 0, process?.queueMs ?? 0)
     const timeoutMs = this.isInstance ? limits.instanceTimeoutMs : limits.linkTimeoutMs
@@ -399,7 +401,10 @@ export class PeerLink implements StreamOwner, ProcessLink {
     this.sendBare(packet('LINK_PROBE', probe))
   }
 
-  /** A restored cluster admits no back end until its operator opens it. */
+  /**
+   * Fails a back end's link while the cluster is closed. A restored cluster admits no back ends
+   * until an operator opens it.
+   */
   #failIfClosed(): boolean {
     if (this.peer?.role !== 'backend' || !isClosed(this.#host.view().table)) return false
     this.fail('SET_UNAVAILABLE', refusalError('SET_UNAVAILABLE').message)

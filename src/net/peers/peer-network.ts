@@ -44,7 +44,7 @@ export interface PeerNetworkOptions extends Instruments {
   readonly nodeId: string
   /** A random number, generated at each process start. */
   readonly bootId: number
-  /** A process that listens needs a certificate. */
+  /** The credential of this process. A process that listens needs a certificate. */
   readonly credential: Current<Credential | KeyCredential>
   readonly purpose: LinkPurpose
   /** Where to listen; port 0 selects a free port. If omitted, the process only dials out. */
@@ -108,7 +108,7 @@ export class PeerNetwork implements LinkHost {
   readonly #local: LocalQueue
   readonly #dialers: DialerBook
   readonly #processes = new Map<string, PeerProcess>()
-  /** All connections in any state. Outgoing ones have a dialer, unless they were trials. */
+  /** All connections in any state. Outgoing connections have a dialer, unless they were trials. */
   readonly #links = new Map<PeerLink, Dialer | undefined>()
   readonly #receiver: PeerReceiver
   #keyLinks: KeyLinks | undefined
@@ -368,7 +368,7 @@ export class PeerNetwork implements LinkHost {
 
   /**
    * Stops accepting and connecting, sends the queued data within a second, and closes all links. No
-   * callbacks follow.
+   * callbacks are invoked afterwards.
    */
   close(): Promise<void> {
     this.#closing ??= this.#close()
@@ -559,7 +559,8 @@ export class PeerNetwork implements LinkHost {
     } else if (process.sending === link) {
       process.sending = next
       process.announce()
-      // Packets in transit are lost, although the process still runs.
+      // Report the endpoints as down and then up again, because packets in transit were lost even
+      // though the process is still running.
       for (const endpoint of this.#endpoints.at(process)) {
         this.#endpoints.down(endpoint, false)
         this.#endpoints.up(endpoint)
@@ -577,7 +578,8 @@ export class PeerNetwork implements LinkHost {
     for (const endpoint of endpoints) {
       endpoint.process = undefined
       if (process.key.startsWith(untrustedKey)) endpoint.wanted = false
-      // Roles send nothing to an endpoint that is down, so only a new link can report it up again.
+      // Keep dialing. Roles send nothing to an endpoint that is down, so only a new link can bring
+      // it back up.
       else if (endpoint.dialer !== undefined) endpoint.wanted = true
       if (replaced || endpoint.dialer === undefined) this.#endpoints.down(endpoint, replaced)
       else this.#endpoints.lost(endpoint, this.nowMs())

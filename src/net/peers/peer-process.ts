@@ -208,12 +208,18 @@ export class PeerProcess {
   }
 }
 
-/** Keepalives and round-trip probes do not prevent a link from going idle. */
+/**
+ * Whether a packet counts as use of the link. Keepalives and round-trip probes do not, so they do
+ * not prevent it from going idle.
+ */
 export function isUse({ kind, sequence }: Packet): boolean {
   return kind !== 'LINK_PONG' && (kind !== 'LINK_PING' || sequence === 0)
 }
 
-/** Urgent packets have a separate limit, so that a full queue does not cause an election. */
+/**
+ * Whether the send queue has room for a packet. Urgent packets have a separate limit, so that a
+ * full queue does not cause an election.
+ */
 function hasRoom(stream: PacketStream, sent: Packet, limits: PeerLimits): boolean {
   const share = sent.priority === priorities.low ? 1 / 4 : 1
   if (stream.backlogBytes <= limits.queueBytes * share) return true

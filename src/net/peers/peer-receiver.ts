@@ -77,8 +77,8 @@ export class PeerReceiver {
   }
 
   /**
-   * Replies with an error to a packet that could not be decoded. Never replies to a response: it
-   * could loop.
+   * Replies with an error to a packet that could not be decoded. Never replies to a response,
+   * because that could cause a loop.
    */
   refused(process: PeerProcess, link: PeerLink, error: RingsetError): void {
     const { kind, to, from, ...ids } = error.facts

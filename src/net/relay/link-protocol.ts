@@ -38,7 +38,8 @@ export const sessionOptions = {
     maxConcurrentStreams: streamsPerLink,
     enablePush: false
   } satisfies Settings,
-  // In megabytes. It includes the data for slow clients, which the gateway limits itself.
+  // The session's memory limit, in megabytes. It includes the data queued for slow clients, which
+  // the gateway limits separately.
   maxSessionMemory: 1_024
 }
 

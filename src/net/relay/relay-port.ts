@@ -78,7 +78,7 @@ export class RelayPort {
   readonly #links = new Set<Link>()
   /** The number of open client connections, keyed by the relay that accepted them. */
   readonly #connections = new Map<string, number>()
-  /** Runs only while there are links. */
+  /** The sweep timer, which runs only while there are links. */
   #sweeper: NodeJS.Timeout | undefined
 
   constructor(options: RelayPortOptions) {

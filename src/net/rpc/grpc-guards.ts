@@ -18,8 +18,8 @@ export const keepaliveOptions = {
 
 /**
  * Prepares a connection for a gRPC `Server` with `keepaliveOptions`, and returns it. The connection
- * is closed soon after its session has ended it, or when no data has been read for the time of a
- * ping and its response.
+ * is closed soon after its session has ended it, or when no data has been read for the ping
+ * interval plus the ping timeout.
  *
  * Node's HTTP/2 session cannot be relied on for this. It stops reading after some HTTP/2 errors and
  * during a write, so it misses a reset. Even its `destroy` waits for that write, which never ends

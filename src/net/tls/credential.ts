@@ -36,7 +36,7 @@ export interface KeyCredential {
 }
 
 /**
- * Combines an API key with the certificates of the trusted authorities. Throws BAD_CREDENTIAL.
+ * Combines an API key with the certificates of the trusted CAs. Throws BAD_CREDENTIAL.
  * @param source describes where `text` came from, for error messages.
  */
 export function keyCredential(apiKey: string, text: string, source = 'the CA'): KeyCredential {
@@ -73,8 +73,8 @@ interface TlsSettings {
 }
 
 /**
- * Parses PEM text with a private key, its certificate, and the certificates of the trusted
- * authorities, in any order. Throws BAD_CREDENTIAL.
+ * Parses PEM text with a private key, its certificate, and the certificates of the trusted CAs, in
+ * any order. Throws BAD_CREDENTIAL.
  *
  * @param source describes where `text` came from, for error messages.
  */

@@ -33,7 +33,7 @@ export function dialOptions(
   return {
     secureContext: credential.context,
     ALPNProtocols: ['apiKey' in credential ? keyProtocol : protocols[port]],
-    // Explicit, because NODE_TLS_REJECT_UNAUTHORIZED=0 would change the default.
+    // Set explicitly, because NODE_TLS_REJECT_UNAUTHORIZED=0 would change the default.
     rejectUnauthorized: true,
     checkServerIdentity: (_, { raw }) => {
       const peer = identityOf(new X509Certificate(raw))

@@ -228,7 +228,9 @@ export class TlsListener {
     return this.#options.nowMs() - acceptedAtMs
   }
 
-  /** The connection counts as unauthenticated until its key is accepted. */
+  /**
+   * Reads the client's API key. The connection counts as unauthenticated until the key is accepted.
+   */
   #readKey(socket: TLSSocket, connection: Connection): void {
     let head = Buffer.alloc(0)
     const onData = (data: Buffer): void => {

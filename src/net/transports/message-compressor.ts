@@ -39,7 +39,8 @@ export class MessageCompressor {
       done(result)
     }
     const skip = (): void => finish(copy)
-    // Disk operations use the same threads, so a slow disk may delay the result.
+    // Skip the compression after a timeout. Disk operations use the same threads, so a slow disk
+    // may delay the result.
     const timer = setTimeout(skip, this.#waitMs)
     const options = {
       level: constants.Z_BEST_SPEED,

@@ -5,8 +5,8 @@
 
 export const pollingContentType = 'application/octet-stream'
 /**
- * A GET carries its request in this header, in hexadecimal. Proxies such as Squid keep their
- * connection only for requests without a body, and they log URLs.
+ * A GET carries its request in this header, in hexadecimal. Proxies such as Squid keep the
+ * connection alive only for requests without a body, and they log URLs.
  */
 export const pollingHeader = 'ringset-polling'
 /** The query parameter that distinguishes a polling GET from a WebSocket upgrade. */

@@ -25,9 +25,10 @@ export class HttpReply implements PollingReply {
   }
 
   /**
-   * Any page may read the response, because the connection's secret is not a cookie. A refusal
-   * closes the socket if the request body has not fully arrived. Otherwise the socket stays open,
-   * because a proxy would replace it, and a TLS handshake costs much more than a refusal.
+   * Sends the response. Any page may read the response, because the connection's secret is not a
+   * cookie. A refusal closes the socket if the request body has not fully arrived. Otherwise the
+   * socket stays open, because a proxy would replace it, and a TLS handshake costs much more than a
+   * refusal.
    */
   send(status: number, body?: Buffer): void {
     if (this.#isOver) return
@@ -50,7 +51,10 @@ export class HttpReply implements PollingReply {
   }
 }
 
-/** A request without a body is not yet `complete` while its handler starts. */
+/**
+ * Whether part of the request body has not arrived. It checks the headers too, because a request
+ * without a body is not yet `complete` when its handler starts.
+ */
 function hasUnreceivedBody({ complete, headers }: IncomingMessage): boolean {
   return !complete && ('content-length' in headers || 'transfer-encoding' in headers)
 }

@@ -231,7 +231,8 @@ export class PollingTransport implements Transport {
   }
 
   #await(poll: Poll, offset: number, waitMs: number): void {
-    // A proxy may deliver a request that the client has abandoned and retried.
+    // Reject an offset that is out of range. A proxy may deliver an old request that the client has
+    // since abandoned and retried.
     if (offset < this.#confirmedBytes || offset > this.#answeredBytes) {
       poll.reply.send(pollingStatuses.invalid)
       return

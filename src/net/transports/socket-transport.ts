@@ -104,7 +104,7 @@ export function resetSocket(socket: Socket): void {
 const transportOf = Symbol('transport')
 type OwnedSocket = Socket & { [transportOf]: SocketTransport }
 
-// Shared by all sockets: a closure per connection costs memory.
+// This listener is shared by all sockets, because a closure per connection costs memory.
 function onData(this: Socket, chunk: Buffer): void {
   ;(this as OwnedSocket)[transportOf].owner.received(chunk)
 }

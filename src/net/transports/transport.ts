@@ -1,6 +1,9 @@
 import type { RingsetError } from '@ringset/core/base/errors.ts'
 
-/** Handles the events of a transport. Fault injection inserts itself between the two. */
+/**
+ * Handles the events of a transport. Fault injection inserts itself between a transport and its
+ * owner.
+ */
 export interface TransportOwner {
   transport: Transport
   /** Called with incoming data. An empty chunk stands for a transport control frame. */

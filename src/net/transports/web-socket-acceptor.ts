@@ -26,7 +26,7 @@ export interface WebSocketOptions {
   readonly messageBytes: number
   /** The limit on the total size of an unauthenticated client's messages. */
   readonly unauthenticatedBytes: number
-  /** Undefined if the origin is not checked. */
+  /** The pages that may connect; undefined if the origin is not checked. */
   readonly pages: AllowedPages | undefined
   readonly log: Log
   readonly metrics: Metrics
@@ -57,7 +57,7 @@ export class WebSocketAcceptor {
       clientTracking: false,
       maxPayload: options.messageBytes,
       maxFragments: fragmentsMin + Math.ceil(options.messageBytes / fragmentBytes),
-      // One frame per event loop turn: thousands of pings fit into one chunk.
+      // Handle one frame per event loop turn, because thousands of pings fit into one chunk.
       allowSynchronousEvents: false,
       autoPong: false
     })
@@ -142,7 +142,7 @@ export class WebSocketAcceptor {
     this.#webSockets.handleUpgrade(request, socket, head, webSocket =>
       transport.open(webSocket, earlyBytes, compressor)
     )
-    // The parser has read the socket in paused mode.
+    // Resume the socket, which the parser has read in paused mode.
     socket.resume()
   }
 }

@@ -66,7 +66,8 @@ export class WebSocketTransport implements Transport {
     this.#socket = socket
     this.#unauthenticatedBytes = unauthenticatedBytes
     ;(socket as OwnedSocket)[transportOf] = this
-    // The HTTP server removes its listener at the upgrade, even if the upgrade is then refused.
+    // Add an error listener, because the HTTP server removes its own at the upgrade, even if the
+    // upgrade is then refused.
     socket.on('error', ignoreError)
     socket.on('close', onClose)
   }
@@ -120,7 +121,10 @@ export class WebSocketTransport implements Transport {
     return webSocket === undefined || webSocket.readyState === webSocket.OPEN
   }
 
-  /** Excludes a message being compressed, since that is not waiting for the client. */
+  /**
+   * The unsent bytes. Excludes a message that is being compressed, because it is not waiting for
+   * the client.
+   */
   get pendingBytes(): number {
     return this.#socket.writableLength + (this.#queue?.bytes ?? 0)
   }
@@ -129,7 +133,7 @@ export class WebSocketTransport implements Transport {
     return this.#socket.writableLength > 0 && this.#socket.writableNeedDrain
   }
 
-  /** Excludes the HTTP request. */
+  /** The bytes received, excluding the HTTP request. */
   get bytesRead(): number {
     return this.#socket.bytesRead - this.#requestBytes
   }
@@ -167,7 +171,7 @@ export class WebSocketTransport implements Transport {
     if (this.#receiver !== undefined) this.#receiver.startLoop = () => {}
   }
 
-  /** Passes a message to the owner; an empty one stands for a control frame. */
+  /** Passes a message to the owner; an empty message stands for a control frame. */
   deliver(message: Buffer): void {
     this.owner.received(message)
     this.limitEarlyData()
@@ -213,7 +217,7 @@ const transportOf = Symbol('transport')
 type OwnedSocket = Socket & { [transportOf]: WebSocketTransport }
 type OwnedWebSocket = WebSocket & { [transportOf]: WebSocketTransport }
 
-// Shared by all connections: a closure per connection costs memory.
+// This listener is shared by all connections, because a closure per connection costs memory.
 function onMessage(this: WebSocket, message: RawData, isBinary: boolean): void {
   const transport = (this as OwnedWebSocket)[transportOf]
   if (!isBinary) {
