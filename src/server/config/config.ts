@@ -54,7 +54,7 @@ export function loadConfig(path: string): ClusterConfig {
 export function checkConfigFile(path: string, text: string): CheckedYaml<ClusterConfig> {
   const content = parsedCopyOf(path, text)
   const checked = content === undefined ? undefined : checkValue(content, rules())
-  // Reporting line numbers requires parsing the original text.
+  // If the copy is missing or invalid, parse the original text, so that errors have line numbers.
   return checked?.value === undefined ? checkYaml(text, rules()) : checked
 }
 

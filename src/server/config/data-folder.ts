@@ -55,7 +55,7 @@ export interface DataFolder {
   readonly pkiFolder: string
   /** The certificate authority with its private key. Nodes do not need it. */
   readonly authorityFile: string
-  /** The certificates of the trusted authorities, for standard tools. */
+  /** The trusted CA certificates, for use with standard tools. */
   readonly trustFile: string
   issuedFile(role: string, name: string): string
   /** The configuration of the processes that `up` started. */
@@ -141,12 +141,14 @@ export function dataFolder(directory: string): DataFolder {
   }
 }
 
-/** Ids are random, so the files spread over 256 subfolders. */
+/**
+ * The path of a stored file. Ids are random, so the files are spread evenly over 256 subfolders.
+ */
 export function storedFilePath(filesFolder: string, id: string): string {
   return join(filesFolder, id.slice(0, 2), id)
 }
 
-/** Resolves links, so that one folder has one path. The folder need not exist yet. */
+/** Resolves symbolic links to get a folder's canonical path. The folder need not exist yet. */
 function realPath(path: string): string {
   try {
     return realpathSync(path)

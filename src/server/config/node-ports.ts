@@ -50,7 +50,7 @@ export function listenHostOf({ host, listenHost }: NodeConfig): string {
   return listenHost ?? host
 }
 
-/** Whether only its own machine can reach a node's ports. */
+/** Whether a node's ports are reachable only from its own machine. */
 export function isLocalOnly(node: NodeConfig): boolean {
   return isLoopback(listenHostOf(node))
 }

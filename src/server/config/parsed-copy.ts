@@ -18,7 +18,7 @@ export function replaceConfigFile(configFile: string, text: string): void {
 export function parsedCopyOf(configFile: string, text: string): unknown {
   const path = copyPathOf(configFile)
   try {
-    // In a shared folder, another user could have written the copy.
+    // Ignore a copy with a different owner: in a shared folder, another user could have written it.
     if (statSync(path).uid !== statSync(configFile).uid) return undefined
     const copy = JSON.parse(readFileSync(path, 'utf8'))
     return copy.text === text ? copy.content : undefined

@@ -36,12 +36,15 @@ export function configuredPlacement({ nodes }: ClusterConfig, nodeId: string): P
   }
 }
 
-/** Undefined if the file is missing or damaged. */
+/** Reads the placement record. Returns undefined if the file is missing or damaged. */
 export function readPlacement(path: string): PlacementRecord | undefined {
   return schema.safeParse(parseJson(textOf(path))).data
 }
 
-/** Does not write an unchanged record, so that a node can start on a full disk. */
+/**
+ * Writes the placement record. The write is skipped if nothing has changed, so that a node can
+ * start on a full disk.
+ */
 export function writePlacement(path: string, record: PlacementRecord): void {
   const text = `${JSON.stringify(schema.parse(record), null, 2)}\n`
   if (textOf(path) !== text) replaceFile(path, text)

@@ -97,7 +97,10 @@ export function readKeyFile(path: string): string {
   }
 }
 
-/** The address of another system, which may be in a file because it contains a password. */
+/**
+ * Returns the URL of an external system. The URL may be kept in a separate file, because it can
+ * contain a password.
+ */
 export function addressOf(source: {
   readonly url?: string | undefined
   readonly urlFile?: string | undefined

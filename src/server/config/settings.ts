@@ -63,7 +63,7 @@ export function checkSettable(name: string): void {
   throw new RingsetError('SETTING_INVALID', text)
 }
 
-/** What the reference says about a field, without its links. */
+/** Returns a field's description from the configuration reference, with the links removed. */
 export function descriptionOf(name: string): string {
   return (fields().get(name)?.schema.meta()?.description ?? '').replace(
     /\[([^\]]*)\]\([^)]*\)/g,

@@ -91,8 +91,8 @@ export interface Translator {
   /** Translates a connection accepted on one of this node's ports. */
   readonly translate: Translate
   /**
-   * Translates a forwarded connection. Gateways with different tables must not pass it back and
-   * forth.
+   * Translates a connection forwarded by another node. It is not forwarded again, or gateways with
+   * different routing tables could pass it back and forth.
    */
   readonly translateForwarded: Translate
 }

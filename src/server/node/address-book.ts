@@ -73,7 +73,10 @@ export class AddressBook {
     } else this.#network.forget(endpoint)
   }
 
-  /** No connections are made to endpoints that have left the table. */
+  /**
+   * Updates the addresses from a routing table. Endpoints that have left the table are no longer
+   * dialed.
+   */
   #read({ table }: TableView): void {
     if (table === undefined) return
     const before = this.#listed

@@ -22,7 +22,9 @@ export class CpuWait {
   #readAtMs = Number.NEGATIVE_INFINITY
   #ranNs = 0
   #waitedNs = 0
-  /** Recent time on a CPU and in the queue. Older time has a lower weight. */
+  /**
+   * The recent time spent running and waiting in the run queue. Older samples have a lower weight.
+   */
   #ran = 0
   #waited = 0
 

@@ -32,8 +32,8 @@ const defaultCacheBytesMax = 512 * 1024 * 1024
  */
 const writeBufferBytes = 16 * 1024 * 1024
 /**
- * The indexes of all nodes on a machine may grow to this share of its memory. They take only what
- * the tables need, and an index cache miss costs as much as ten reads.
+ * The indexes of all nodes on a machine may grow to this share of its memory. The limit is generous
+ * because they take only what the tables need, and an index cache miss costs as much as ten reads.
  */
 const indexShare = 0.25
 

@@ -291,7 +291,7 @@ export class Node implements RunningNode {
     })
   }
 
-  /** A restored node knows its cluster before its first link, so it cannot join the original. */
+  /** Loads the table before any link opens, so a restored node cannot join the original. */
   #loadTable({ tokenKeys }: NodeSecrets): TableCache {
     const { dataDirectory, nodeId } = this.#options
     const restoredFile = dataFolder(dataDirectory).restoredTableFile(nodeId)
@@ -405,7 +405,8 @@ export class Node implements RunningNode {
 
   #followSettings(): void {
     const { config, settings, keeper, log, metrics } = this.#parts
-    // `status` and `doctor` need the values that are in effect, which may differ from the file.
+    // Publish the effective values for `status` and `doctor`, because they may differ from the
+    // file.
     settings.watch(() => {
       metrics.gauge('disk_reserve_bytes', config.storage.reserveBytes)
       metrics.gauge('disk_watermark_ratio', config.watermarks.diskPercent / 100)
@@ -502,7 +503,7 @@ export class Node implements RunningNode {
     })
   }
 
-  /** Opens before the database: a long recovery must not look like a dead process. */
+  /** Runs before the database opens, so that a long recovery does not look like a crash. */
   async #openMonitor(): Promise<MonitorPort | undefined> {
     const { node, clock, log } = this.#parts
     if (node.monitorPort === undefined) return undefined
@@ -586,8 +587,8 @@ export class Node implements RunningNode {
     const nowMs = performance.now()
     this.#lag.late(nowMs, lateMs)
     if (!this.#lagGuard.turn(nowMs, lateMs)) return
-    // An equally starved successor would only add an election. Both lag measurements take a few
-    // seconds.
+    // Hand over only to a node with much less lag, because an equally starved successor would just
+    // add an election. Both lag measurements take a few seconds.
     const ownLagMs = this.#lag.lagMs(nowMs)
     const isFaster = (_: unknown, to: EndpointId) => 2 * this.#network.peerLagMs(to) < ownLagMs
     const handed = this.#roles?.handOver(isFaster) ?? []
@@ -659,7 +660,7 @@ export class Node implements RunningNode {
     await this.#cache.close()
   }
 
-  /** After a broken invariant nothing is flushed or sent: a crash is better than wrong data. */
+  /** Stops without flushing or sending anything, because a crash is better than wrong data. */
   #fatal(error: unknown): void {
     this.#log.error('node_failed', { error })
     this.#runner.stop()
@@ -682,7 +683,7 @@ function certificateOf(
   const own = { certificate: credentialFile, key: credentialFile }
   const { certificate, key } = tls.useNodeCertificate ? own : tls
   if (certificate === undefined || key === undefined) return undefined
-  // Users never see the certificate of the node, which has its own metric.
+  // Skip the metric for the node certificate: users never see it, and it has its own metric.
   return new Certificate({ certificate, key }, log, tls.useNodeCertificate ? undefined : metrics)
 }
 

@@ -25,8 +25,8 @@ interface PlacementOptions {
 const formerSelf = 'former-self'
 
 /**
- * Distinguishes a node that has moved from a copy of a running node, and keeps both away from the
- * addresses in their old data (ADR 93).
+ * Distinguishes a node that has moved from a copy of a running node, and prevents both from dialing
+ * the stale addresses in their data (ADR 93).
  */
 export class Placement {
   /** Called when `mayDial` permits more addresses. */

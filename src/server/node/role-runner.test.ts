@@ -95,7 +95,7 @@ it('flushes a role after a delay, never early, and not after the end', async () 
     runner.wakeIn('router/s/2', 6)
     await pass(5)
     expect(flushes).toBe(0)
-    // The timer is early.
+    // Simulate a timer that fires early.
     nowMs -= 3
     await pass(1)
     await pass(1)

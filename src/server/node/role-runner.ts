@@ -35,7 +35,7 @@ export interface TurnLinks {
  * packets wait for the next turn.
  */
 const localRoundsMax = 8
-/** Timers have millisecond resolution and may fire early. */
+/** How early a timer may fire, given that timers have millisecond resolution. */
 const timerEarlyMs = 2
 
 interface RunnerOptions {
@@ -146,7 +146,7 @@ export class RoleRunner {
   wakeIn(endpoint: EndpointId, delayMs: number): void {
     const dueMs = performance.now() + delayMs
     const wake = (): void => {
-      // Timers have millisecond resolution and may fire more than one millisecond early.
+      // Check the remaining time, because a timer may fire more than one millisecond early.
       const leftMs = dueMs - performance.now()
       const role = this.#hosted.get(endpoint)?.role
       if (leftMs > 0) setTimeout(wake, leftMs).unref()
@@ -260,8 +260,8 @@ export class RoleRunner {
     this.#plan.ticked()
     this.#options.metrics.observe('event_loop_late_ms', Math.max(0, lateMs))
     this.#options.onLate(lateMs)
-    // libuv runs timers before sockets. After a stall, received data must be read before timeouts
-    // are checked.
+    // After a stall, defer the tick so that received data is read before timeouts are checked.
+    // libuv runs timers before it polls sockets.
     if (lateMs > tickMs) setImmediate(() => setImmediate(this.#tick))
     else this.#tick()
   }

@@ -136,7 +136,7 @@ export interface NodeRoles {
   readonly forwarder: Forwarder
   /** The leaders that are known to this node's groups. */
   hints(): LeaderHint[]
-  /** The logics and entry points of a node share one service. */
+  /** The hook service, which is shared by the node's logics and entry points. */
   hookService(): Promise<HookService | undefined>
   /**
    * Hands over the leadership of all groups that this node leads, if another voter is suitable.
@@ -282,7 +282,7 @@ class RoleBuilder implements NodeRoles {
   async #openArchive({ log, table: view }: RoleEnv, run: (event: () => void) => void) {
     const sink = archiveOf(this.#parts.config)
     if (sink === undefined) return undefined
-    // A node without an archive does not load the driver.
+    // Import lazily, so that a node without an archive does not load the driver.
     const { RouterArchive } = await import('#services/adapters/archive/router-archive.ts')
     const onReplaced = (knownEpoch: number): void => reportTakeover(this.#parts, knownEpoch)
     const archive = new RouterArchive(sink, { log, view, run, onReplaced })
@@ -610,7 +610,10 @@ function clientEventsOf(role: Transfer, runner: RoleRunner): ClientEvents {
   }
 }
 
-/** The gateways of a machine share its cores. A single gateway can use at most two. */
+/**
+ * The number of cores available to one gateway. The gateways on a machine share its cores, and each
+ * can use at most two.
+ */
 function coresOfGateway({ nodes }: ClusterConfig, host: string): number {
   const roles = nodes.flatMap(node => (node.host === host ? node.roles : []))
   const gateways = roles.filter(({ role }) => role === 'transfer').length

@@ -6,12 +6,12 @@ import { Node, type NodeOptions, type RunningNode } from './node.ts'
 import { createLog } from './observe/log.ts'
 
 /**
- * The maximum number of automatic restarts within an hour. Then the process exits, and its
- * supervisor decides.
+ * The maximum number of automatic restarts within an hour. Beyond it, the process exits and leaves
+ * any restart to its supervisor.
  */
 const restartsMax = 5
 const hourMs = 3_600_000
-/** Timeout for closing the node. Then the process exits. */
+/** The timeout for closing the node, after which the process exits anyway. */
 const closeMs = 10_000
 
 /**

@@ -30,7 +30,8 @@ export function soleGroups(
 export function databasePlace(config: ClusterConfig, nodeId: string, nodeFolder: string) {
   const directory = join(nodeFolder, 'db')
   const sole = soleGroups(config, nodeId)
-  // `ringset recover` can rebuild the arbiters from the tables of the nodes.
+  // The arbiter group does not count, because `ringset recover` can rebuild it from the nodes'
+  // routing tables.
   const isOnlyCopy = [...sole.keys()].some(group => group !== arbiterGroup)
   if (isOnlyCopy) refuseGoneDirectory(directory, existsSync(join(nodeFolder, tableFileName)))
   return { directory, soleGroups: sole, guard: { isOnlyCopy } }

@@ -23,7 +23,8 @@ export const tableFileName = 'table.bin'
  * Stores the newest table on disk, with a delay of up to a second, so that a restarted node can
  * route requests without the arbiters. This is only a cache: an older file is valid, and a damaged
  * file is ignored. A file of another cluster is also ignored, because the node would then reject
- * the tables of its own cluster: the table is preceded by an HMAC with the cluster secret.
+ * the tables of its own cluster. To detect such a file, the table is preceded by an HMAC keyed with
+ * the cluster secret.
  */
 export class TableCache {
   readonly #path: string
@@ -50,7 +51,8 @@ export class TableCache {
       if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
     }
     const store = ({ table, encoded }: TableView): void => {
-      // A table that is too old would stop the node even after the upgrade of its cluster.
+      // Do not cache a table that is too old: it would stop the node even after the cluster was
+      // upgraded.
       if (table === undefined || table.level < oldestLevel) return
       this.#pending = encoded
       this.#writing ??= this.#write()

@@ -47,7 +47,7 @@ export async function prepareFormat(
   }
 }
 
-/** Undefined for a directory without data. */
+/** Reads a directory's format number. Returns undefined if the directory has no data. */
 async function readFormat(directory: string): Promise<number | undefined> {
   const path = join(directory, fileName)
   const text = await readFile(path, 'utf8').catch(ignoreMissing)

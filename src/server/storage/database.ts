@@ -67,7 +67,10 @@ export interface DatabaseOptions {
   readonly watermarkIntervalMs?: number
   /** The period within which the scrubber verifies every file's checksums; disabled by default. */
   readonly scrubMs?: number
-  /** Optional files are kept open only with descriptors below this number. Default: none. */
+  /**
+   * Optional files are kept open only if their file descriptor is below this number. By default,
+   * none are kept open.
+   */
   readonly spareDescriptors?: number
   /**
    * Fails with DATA_GONE when the directory is deleted, replaced or unmounted. `isOnlyCopy` means
@@ -302,7 +305,7 @@ class LevelDatabase implements Database {
   async erase(groupId: string): Promise<void> {
     const store = this.#stores.get(groupId)
     if (store === undefined) return
-    // An empty snapshot replaces everything in one atomic write.
+    // Install an empty snapshot, which replaces everything in one atomic write.
     const membership = { voters: [], outgoing: [], learners: [] }
     store.beginInstall({ index: 0, term: 0, membership }, 1)
     const hardState = { ...store.recovered.hardState, commit: 0 }
@@ -394,7 +397,10 @@ class LevelDatabase implements Database {
     return this.#fatal !== undefined
   }
 
-  /** The process must not exit while its open files are the only copy of the data. */
+  /**
+   * Saves the open files, because the process must not exit while they are the only copy of the
+   * data.
+   */
   #rescue(guard: DirectoryGuard): void {
     const { log, metrics, directory, onFatal } = this.#options
     try {

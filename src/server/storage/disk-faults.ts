@@ -51,7 +51,7 @@ export class DiskFaults {
     if (failure === 'sync') throw ioError('Input/output error')
   }
 
-  /** Ends early when the fault changes. */
+  /** Waits for the injected delay, or until the fault changes. */
   #delay(ms: number): Promise<void> {
     return new Promise(resolve => {
       const proceed = (): void => {

@@ -189,7 +189,9 @@ export class DiskWriter {
     state.stateChecksum = stateChecksum
   }
 
-  /** The batch starts after the current code has queued all its writes. */
+  /**
+   * Schedules the next batch, to start once the currently running code has queued all its writes.
+   */
   #schedule(): void {
     if (this.#busy || this.#scheduled || this.#failed) return
     this.#scheduled = true

@@ -106,7 +106,10 @@ function newestFirst(a: string, b: string): number {
   return Number.parseInt(b, 10) - Number.parseInt(a, 10)
 }
 
-/** Does not block on the disk, because a directory in active use is cached. */
+/**
+ * Returns a directory's modification time. This does not block on the disk, because a directory in
+ * active use is cached.
+ */
 function modifiedAtMs(directory: string): number {
   try {
     return statSync(directory).mtimeMs

@@ -46,7 +46,7 @@ export interface LevelBatch {
   _write(options: { readonly sync: boolean }): Promise<void>
 }
 
-/** The batch need not be closed: the garbage collector frees it. */
+/** Creates a batch. It need not be closed, because the garbage collector frees it. */
 export function createBatch(level: Level): LevelBatch {
   const batch = level.batch()
   level.detachResource(batch)

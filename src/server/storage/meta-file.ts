@@ -113,7 +113,7 @@ export class MetaFile {
     return true
   }
 
-  /** Becomes durable with the next write. */
+  /** Sets a group's quarantine flag. The change becomes durable with the next write. */
   setQuarantined(group: string, quarantined: boolean): void {
     const known = this.state.groups.get(group)
     this.state.groups.set(group, { ...sound, ...known, quarantined })
@@ -126,7 +126,7 @@ export class MetaFile {
     this.writeNow()
   }
 
-  /** Durable on return, like `markRowsDamaged`. */
+  /** Marks the database as damaged. As with `markRowsDamaged`, the change is durable on return. */
   markDatabaseDamaged(): void {
     this.state.databaseDamaged = true
     this.writeNow()
@@ -153,7 +153,10 @@ export class MetaFile {
     fdatasyncSync(this.#file)
   }
 
-  /** Waits for the current write, because its descriptor might be reused for another file. */
+  /**
+   * Closes the file once the current write finishes. Otherwise its descriptor might be reused for
+   * another file.
+   */
   async close(): Promise<void> {
     this.#waiting = []
     if (this.#writing) await new Promise<void>(resolve => this.#idle.push(resolve))

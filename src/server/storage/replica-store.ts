@@ -44,7 +44,9 @@ export interface ReplicaStoreParts {
  * Dropped log records are deleted in groups of this size. Any remainder stays until the next start.
  */
 const sweepRecords = 256
-/** A prime, so that sampling does not align with a pattern in the deleted rows. */
+/**
+ * The sampling interval. It is prime, so that it does not align with a pattern in the deleted rows.
+ */
 const sampleEvery = 17
 /** Time slice for adding rows of a snapshot to a batch, so that the event loop is not blocked. */
 const installSliceMs = 1

@@ -39,9 +39,9 @@ export class WriteBatch {
     this.operations++
   }
 
-  /** The batch must not change until the promise settles. */
+  /** Writes the batch. It must not be modified until the promise settles. */
   write(sync: boolean): Promise<void> {
-    // The binding would use a closed database without a check.
+    // Check the status here, because the binding would use a closed database without checking.
     if (this.#level.status !== 'open') return Promise.reject(new Error('the database is closed'))
     return this.#batch._write(sync ? synced : unsynced)
   }

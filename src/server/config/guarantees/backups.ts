@@ -6,7 +6,10 @@ import { advice } from './supervisors.ts'
 
 /* The backup guarantee: a recent, restorable backup exists off the machines. */
 
-/** Where the repository is. For a `folder`, only its machine can tell whether it is mounted. */
+/**
+ * The location of the backup repository. Whether a `folder` is mounted can be determined only on
+ * the machine that uses it.
+ */
 export type BackupPlace = 'none' | 'machine' | 'folder' | 'remote'
 
 /** What the nodes know about the backups that were made. Times are in ms since 1970. */
@@ -29,7 +32,10 @@ export interface BackupFacts {
   readonly history?: BackupHistory | undefined
 }
 
-/** One day, plus slack for a late start and for the backup itself. */
+/**
+ * The maximum age of a recent backup: one day, plus slack for a late start and for the backup's
+ * duration.
+ */
 export const ageMaxMs = 26 * 3_600_000
 /** Ranks the locations. A folder ranks below a bucket, as a plan cannot tell if it is mounted. */
 const strengths = { none: 0, machine: 1, folder: 2, remote: 3 }
@@ -54,7 +60,8 @@ export function judgeBackups({ place, history }: BackupFacts): Judgement[] {
   if (fault) return [fault]
   const last = history?.lastMs ? `; the last is from ${new Date(history.lastMs).toISOString()}` : ''
   if (place === 'none') {
-    // An operator may call `backup create` from a scheduler of their own.
+    // Accept any recent backup, because an operator may run `backup create` from their own
+    // scheduler.
     if (history && isRecent(history.lastMs, history))
       return [kept(`backups are managed externally${last}`)]
     return [lacking(`no backups are scheduled${last}`, placeRemedy, strength)]
@@ -70,7 +77,7 @@ export function judgeBackups({ place, history }: BackupFacts): Judgement[] {
   return [kept(`the daily backups are kept ${where}${last}`, strength)]
 }
 
-/** A timestamp in the future indicates an incorrect clock. */
+/** Whether a backup is recent. A timestamp in the future indicates an incorrect clock. */
 const isRecent = (atMs: number, { nowMs }: BackupHistory): boolean =>
   Math.abs(nowMs - atMs) < ageMaxMs
 

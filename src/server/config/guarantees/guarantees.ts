@@ -59,7 +59,7 @@ export function isDeployment({ entry, tls }: ClusterConfig): boolean {
 }
 
 /**
- * What a deployment with this configuration guarantees while all its parts run.
+ * Returns the guarantees that this configuration provides while all components are running.
  * @param storeHosts the SeaweedFS machines.
  */
 export function plannedVerdicts(config: ClusterConfig, storeHosts?: readonly string[]): Verdict[] {

@@ -102,7 +102,10 @@ const siteOf = (machines: readonly Machine[], name: string): string =>
 const sitesIn = (machines: readonly Machine[]): number =>
   new Set(machines.flatMap(({ site }) => site ?? [])).size
 
-/** A majority needs three independent failure domains. */
+/**
+ * The largest failure that these machines can survive. A majority needs three independent failure
+ * domains.
+ */
 function possibleOn(machines: readonly Machine[]): number {
   if (sitesIn(machines) >= 3) return survives.site
   return machines.length >= 3 ? survives.machine : survives.nothing

@@ -3,14 +3,14 @@
  * sentence.
  */
 export interface Advice {
-  /** Runs a command where the nodes run. */
+  /** The prefix for running a ringset command in the nodes' environment. */
   readonly ringset: string
   readonly startNode: string
-  /** Restarts the nodes with a changed file. */
+  /** How to restart the nodes after the configuration file has changed. */
   readonly restart: string
-  /** Distributes the configuration to all machines. */
+  /** How to distribute the configuration to all machines. */
   readonly install: string
-  /** Spreads the users over more processes on the same machines. */
+  /** How to spread the users over more processes on the same machines. */
   readonly addProcesses: string
   readonly backupLog: string
   readonly proxyState: string

@@ -23,8 +23,8 @@ export const fileRules: Readonly<Record<string, Rule>> = {
 }
 
 /**
- * Why the cluster has no file store; undefined if it has one. It is not an error, because all
- * other features work without a store.
+ * Why the cluster has no file store; undefined if it has one. A missing store is not an error,
+ * because all other features work without a store.
  */
 export function missingFileStore({
   files,

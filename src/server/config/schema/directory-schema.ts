@@ -29,10 +29,7 @@ export const directory = z.strictObject({
   })
 })
 
-/**
- * With these methods, users may have obtained their tokens without a sign-in that creates a
- * profile.
- */
+/** The sign-in methods under which a user may hold a token without having a profile. */
 const openMethods = ['none', 'demo', 'jwt', 'webhook']
 
 /**

@@ -24,8 +24,8 @@ export const raft = z.strictObject({
 
 export const limits = z.strictObject({
   frameBytes: bytes({
-    // A client that catches up receives 256 KiB of messages at a time. With short messages, their
-    // names need more space.
+    // A client that is catching up receives 256 KiB of messages at a time. If the messages are
+    // short, the names in them add significant overhead.
     range: { initial: mib, min: 512 * kib, max: 16 * mib },
     about: 'Largest frame on a client connection. Links between nodes have a separate limit.',
     tradeOff: 'One client can occupy this much memory.'

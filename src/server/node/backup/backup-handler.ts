@@ -52,8 +52,8 @@ export class BackupHandler {
       return {}
     },
     recordBackup: async ({ atMs }) => {
-      // A cloned cluster shares the original's name, so its backups must not clear the original's
-      // alert.
+      // Ignore backups of a clone. It shares the original cluster's name, so its backups would
+      // clear the original's alert.
       if (!isProduction(this.#parts.keeper.view().table)) return {}
       this.#parts.log.info('backup_completed', { atMs })
       replaceFile(this.#lastBackupFile, `${atMs}\n`)
@@ -119,7 +119,7 @@ export class BackupHandler {
   }
 }
 
-/** The keys and secrets that the configuration names. */
+/** The key and secret files that the configuration refers to. */
 function namedFiles({ tls, entry, files: { s3 } }: ClusterConfig): string[] {
   const { jwt, webhook } = entry
   const files = [tls.certificate, tls.key, jwt.publicKeyFile, jwt.secretFile, webhook.secretFile]

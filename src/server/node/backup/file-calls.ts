@@ -75,7 +75,7 @@ async function openRecovery(parts: NodeParts, routes: RouteHandler): Promise<Fil
   return new FileRecovery(openFiles(parts, routes))
 }
 
-/** The stores hide the reason from users, but operators need it. */
+/** Rethrows a store error with its cause, which is hidden from users but useful to operators. */
 function throwWithCause(error: RingsetError): never {
   if (error.code !== 'FILE_STORE_FAILED' || error.cause === undefined) throw error
   throw new RingsetError(error.code, `the file store failed: ${reasonOf(error.cause)}`)

@@ -6,7 +6,7 @@ type Send = (to: EndpointId, packet: Packet) => boolean
 /** A hold is aborted after this long or this many packets, and the backup must then restart. */
 const holdMaxMs = 2_000
 const heldPacketsMax = 10_000
-/** After one of these responses, a service may write a record in another set. */
+/** The responses that may cause a service to write a record in another set. */
 const serviceAnswers = [
   'RECORDS_READ_OK',
   'RECORDS_WRITE_OK',

@@ -7,7 +7,7 @@ export interface ExportedRaftGroup {
   readonly replica: ReplicaApi
   /** Undefined for the arbiter group, which needs no gate because its snapshot is taken last. */
   readonly gate: OutputGate | undefined
-  /** The store of a router that is read for a recovery, whether it leads or not. */
+  /** The router's local store. A recovery reads it whether or not the router is the leader. */
   readonly localStore?: ReplicaStore | undefined
   /** Signals that the replica has work to do. */
   wake(): void

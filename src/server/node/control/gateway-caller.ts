@@ -7,7 +7,7 @@ import type { PayloadOf } from '@ringset/core/protocol/packets/kinds.ts'
 import { type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
 import type { RouteEnv } from '@ringset/core/roles/route'
 
-/** The gateway times out a request at its deadline. Its response may take this much longer. */
+/** How long to wait beyond a request's deadline for the gateway's timeout response to arrive. */
 const answerMs = 500
 /** A gateway that was lost or is stopping is avoided for this long. */
 const avoidMs = 2_000
@@ -92,9 +92,9 @@ export class GatewayCaller {
   }
 
   /**
-   * A user sticks to one gateway while it is healthy, so a single rate limit applies. A packet for
-   * a gateway without a link would be queued until the link is up, and its outcome would be
-   * unknown. Throws UNREACHABLE.
+   * Chooses a user's gateway. A user sticks to one gateway while it is healthy, so a single rate
+   * limit applies. Gateways without a link are skipped: the packet would be queued until the link
+   * is up, and its outcome would be unknown. Throws UNREACHABLE.
    */
   #gatewayOf(uid: string): EndpointId {
     const view = this.#env.table()

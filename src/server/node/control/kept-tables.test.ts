@@ -22,7 +22,7 @@ it('the table before an operation outlasts the many epochs of that operation', a
   for (const afterMs of [0, 10, 60_000, 1_000]) change(afterMs)
   for (let i = 0; i < 300; i++) change(10)
   expect(await stable()).toEqual([2])
-  // Epoch 3 was in effect for a second: a script may have seen it.
+  // Epoch 3 is kept because it was in effect for a second, so a script may have seen it.
   expect([(await read(2)).epoch, (await read(3)).epoch]).toEqual([2, 3])
   await expect(read(200)).rejects.toMatchObject({ code: 'EPOCH_NOT_KEPT' })
 

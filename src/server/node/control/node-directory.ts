@@ -13,9 +13,10 @@ type Description = PayloadOf<'DESCRIBE_OK'>
 
 /**
  * The control addresses of the nodes. This node's configuration may be older than the routing
- * table, so the directory asks nodes that the table has at another address, or that are missing in
- * the configuration. Arbiters ask all such nodes, other nodes only the arbiters: that needs no
- * additional links, and a client can find every node in two steps.
+ * table, so the directory queries any node that is missing from the configuration or has a
+ * different address in the table. An arbiter queries all such nodes, while other nodes query only
+ * the arbiters. This needs no additional links, and a client can still find every node in two
+ * steps.
  */
 export class NodeDirectory implements Role {
   readonly #env: RoleEnv

@@ -135,7 +135,7 @@ function commandRefusalText(
 
 function tenantCommandOf(request: RequestOf<'changeTenant'>): RoutingCommand {
   const { change, tenant, prefix, sets, isExclusive, changedEpoch } = request
-  // An oversized string could not be written to the log.
+  // Validate the prefix here, because an oversized string could not be written to the log.
   const hasPrefix = validPrefix(prefix) || change === 'place' || change === 'remove'
   if (![tenant, ...sets].every(validId) || sets.length > tableLimits.sets || !hasPrefix) {
     throw new RingsetError('USAGE', tenantRules)

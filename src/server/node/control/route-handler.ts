@@ -49,7 +49,7 @@ export class RouteHandler extends RouteRole {
   readonly gateways: GatewayCaller
   readonly #parts: NodeParts
   readonly #logics: LogicCallers
-  /** An epoch that the arbiter leader had after this process started. */
+  /** An epoch that the arbiter leader reported after this process started. */
   #newestEpoch = Number.POSITIVE_INFINITY
   #confirmation: Promise<void> | undefined
 

@@ -113,7 +113,10 @@ export class SettingsHandler {
   }
 }
 
-/** A deployment's nginx takes these limits from the file, and would keep enforcing them. */
+/**
+ * The limits that a deployment's nginx takes from the file. It would keep enforcing the old values
+ * after a runtime change.
+ */
 const proxyLimits = ['limits.connectionsPerAddress', 'presence.heartbeatMaxMs']
 
 /** Throws SETTING_INVALID for a change that has no effect, locks users out, or lets everyone in. */

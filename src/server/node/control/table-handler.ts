@@ -316,7 +316,7 @@ export class TableHandler {
     }
     if (kind === 'cutoff') {
       const tenant = tenants.find(({ prefix }) => prefix === name)?.id
-      // For a tenant that this history lacks, the plan signs all users out instead.
+      // Skip a tenant that does not exist in this history. The plan signs all users out instead.
       if (name !== '' && tenant === undefined) return
       await this.changeAccess({ change: 'signOut', sets: [], tenant, beforeMs: Number(subject) })
       return
@@ -341,8 +341,8 @@ export class TableHandler {
   }
 
   /**
-   * Resolves when the table has all changes. Throws the first error. The arbiter always responds or
-   * loses its leadership.
+   * Resolves when the routing table includes all the changes, or throws the first error. It cannot
+   * hang, because the arbiter either responds or loses leadership.
    */
   async #changed<T>(
     thing: T,

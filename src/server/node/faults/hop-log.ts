@@ -18,8 +18,8 @@ export class HopLog {
   #pending = ''
 
   /**
-   * Opens the hop log of a node. Undefined unless a drill has started this process, and has named a
-   * folder.
+   * Opens a node's hop log. Returns undefined unless a drill started this process and specified a
+   * folder for the log.
    */
   static open(node: string): HopLog | undefined {
     const folder = process.env[hopFolderVariable]

@@ -21,7 +21,7 @@ export class NodeFaults {
   readonly pressure: PressureFaults
   /** The wall clock offset. A positive value sets the clock ahead. */
   clockOffsetMs = 0
-  /** Prefixes of the endpoints that lose all packets. */
+  /** All packets are dropped for endpoints whose ids start with one of these prefixes. */
   #isolated: readonly string[] = []
   readonly #ports: NodeFaultPorts
   #cancelLease: (() => void) | undefined

@@ -13,7 +13,8 @@ const fileIn = (nodeFolder: string): string => join(nodeFolder, 'down-until')
 export function crash(nodeFolder: string, downMs: number): void {
   writeFileSync(fileIn(nodeFolder), `${Date.now() + downMs}`)
   process.kill(process.pid, 'SIGKILL')
-  // Linux ignores this signal if the first process of a container sends it to itself.
+  // Exit explicitly, because Linux ignores the signal if a container's first process sends it to
+  // itself.
   process.exit(killedExitCode)
 }
 

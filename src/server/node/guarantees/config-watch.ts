@@ -15,7 +15,7 @@ import type { ClusterConfig } from '#config/schema/schema.ts'
 export interface PresentFile {
   /** The configuration in the file, or the startup configuration if the file cannot be used. */
   readonly config: ClusterConfig
-  /** Identifies the content. Only deployments need it, and there it is always set. */
+  /** Identifies the file's content. Always set in deployments, which alone need it. */
   readonly id: string
   readonly unusable?: string
   /** The fields and files whose changes need a restart of this node. */
@@ -115,15 +115,18 @@ export class ConfigWatch {
 }
 
 /**
- * The entry of a node in the configuration, without `join`. `join` matters only until a replica is
- * added.
+ * The entry of a node in the configuration, without `join`. That field matters only until a replica
+ * is added.
  */
 function ownPart({ nodes }: ClusterConfig, nodeId: string): object | undefined {
   const node = nodes.find(({ id }) => id === nodeId)
   return node && { ...node, roles: node.roles.map(role => ({ ...role, join: false })) }
 }
 
-/** With systemd, the data directory has only links to the secrets. */
+/**
+ * The path of the environment file. Under systemd, the data directory contains only symbolic links
+ * to the secrets.
+ */
 function environmentFile(secretsDirectory: string): string {
   return join(
     secretsDirectory === installed.data ? installed.secrets : secretsDirectory,

@@ -72,7 +72,8 @@ export class RepositoryWatch {
   #findPlace(): BackupPlace {
     const place = backupPlaceOf(this.#config)
     if (place !== 'folder' || process.platform !== 'linux') return place
-    // Unlike `statfs`, this does not wait for the remote file server.
+    // Read the mount table instead of calling `statfs`, which would wait for the remote file
+    // server.
     const mounts = readFileSync('/proc/self/mounts', 'utf8')
     return isOnNetwork(this.#config.backup.to!, mounts) ? 'remote' : 'machine'
   }

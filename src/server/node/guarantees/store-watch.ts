@@ -62,7 +62,10 @@ export class StoreWatch {
     throw new RingsetError('FILE_STORE_FAILED', 'too few file store machines are responding')
   }
 
-  /** A write needs a majority of the masters, and volume servers in two data centres. */
+  /**
+   * Whether the store can accept writes, which requires a majority of the masters, and volume
+   * servers in two data centres.
+   */
   #canWrite(): boolean {
     const { members } = this
     if (members === undefined) return true
@@ -77,13 +80,13 @@ export class StoreWatch {
 
   async #askAll(): Promise<void> {
     if (!this.exists) return
-    // The store's machines can change without a node restart.
+    // Reread the file each time, because the store's machines can change without a node restart.
     const access = storeAccessSchema.parse(parseJson(textOf(installed.storeAccess) ?? ''))
     this.members = await Promise.all(access.hosts.map(host => this.#ask(access, host)))
   }
 
   async #ask(access: StoreAccess, host: string): Promise<StoreMember> {
-    // A machine may be unable to reach its own public address.
+    // Use loopback for the local machine, which may be unable to reach its own public address.
     const address = host === this.#node.host ? '127.0.0.1' : host
     const parts = Object.keys(paths) as (keyof typeof paths)[]
     const answers = await Promise.all(

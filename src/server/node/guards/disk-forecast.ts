@@ -184,7 +184,10 @@ function retentionMsOf({ maxAgeMs, tenants }: Retention): number {
   return Math.max(...ages.map(ageMs => ageMs || Number.POSITIVE_INFINITY))
 }
 
-/** Containers on one machine have different hostnames, but share the kernel's boot id. */
+/**
+ * Returns an id for the disk. It uses the kernel's boot id, because containers on one machine share
+ * that id but have different hostnames.
+ */
 async function diskIdOf(directory: string): Promise<number> {
   const machine = textOf('/proc/sys/kernel/random/boot_id') ?? hostname()
   return hashValue(extendHash(emptyHash, `${machine} ${(await stat(directory)).dev}`))

@@ -38,7 +38,7 @@ const dailyChanges = (samples: readonly DiskSample[], figure: Figure): number[] 
     .slice(1)
     .map((sample, i) => (sample[figure] - samples[i]![figure]) / (sample.day - samples[i]!.day))
 
-/** How a measurement grows, in bytes per day. */
+/** The growth rate of a measurement, in bytes per day. */
 interface Trend {
   /** The growth on a day without a cleanup. */
   readonly usual: number
@@ -95,7 +95,7 @@ export function daysUntilFull(samples: readonly DiskSample[], now: DiskState): n
   if (now.spareBytes <= 0) return 0
   const { usual = 0, net = 0, cleanupInDays = 0 } = trendOf(samples, 'usedBytes') ?? {}
   if (usual * cleanupInDays >= now.spareBytes) return now.spareBytes / usual
-  // A disk is fullest just before a cleanup.
+  // Subtract the temporary growth, because a disk is fullest just before a cleanup.
   const spareBytes = now.spareBytes - (usual - Math.max(net, 0)) * cleanupInDays
   return daysAtGrowth(net, samples, { ...now, spareBytes })
 }
@@ -109,7 +109,7 @@ function daysAtGrowth(growth: number, samples: readonly DiskSample[], now: DiskS
   const retainedGrowth = growthPerDay(samples, 'retainedBytes') ?? 0
   if (retainedGrowth <= 0) return unlimitedDays
   // With steady growth, the data's size equals its age times its growth rate. If that age exceeds
-  // the policy, messages expire already, and the measured growth is what remains despite that.
+  // the retention period, messages are already expiring, so the measured growth is the net growth.
   const ageDays = now.retainedBytes / retainedGrowth
   if (ageDays > plateauTolerance * now.retentionDays) {
     const recentGrowth = Math.max(0, ...dailyChanges(samples, 'usedBytes').slice(-recentChanges))

@@ -24,9 +24,9 @@ const restMs = 10_000
 const marginShare = 0.1
 
 /**
- * Monitors the free space of the data directory. A full disk would stop the process. Before that,
- * its routers reject messages and its leaders transfer leadership. Operations that free space or
- * need little of it continue.
+ * Monitors the free space of the data directory. A full disk would stop the process, so when space
+ * runs low, the node's routers reject messages and its leaders transfer leadership. Operations that
+ * free space, or need very little, continue.
  */
 export class DiskGuard {
   readonly #options: DiskGuardOptions

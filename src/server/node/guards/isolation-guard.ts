@@ -43,7 +43,8 @@ export class IsolationGuard {
       this.#aloneSinceMs = undefined
     } else if (this.#aloneSinceMs === undefined) {
       this.#aloneSinceMs = nowMs
-      // Links are opened on demand, so some of these nodes have never been tried.
+      // Request a link to each of these nodes. Links are opened on demand, so some have never been
+      // tried.
       for (const endpoint of needed) network.interest(endpoint)
     }
     const isIsolated = nowMs - (this.#aloneSinceMs ?? nowMs) > stretchedMs(graceMs, network.lagMs())

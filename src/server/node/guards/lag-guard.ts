@@ -16,9 +16,9 @@ const busyCommands = 128
 
 /** The load on a process. */
 export interface ProcessLoad {
-  /** The number of messages that its gateways have refused since its start. */
+  /** The number of messages that the node's gateways have refused since it started. */
   readonly shedMessages: number
-  /** The commands that its leading routers are working on, or have just finished. */
+  /** The number of commands that the node's router leaders are processing or have just finished. */
   readonly commands: number
 }
 
@@ -29,8 +29,8 @@ export function lagGuardOptions(electionMinMs: number): LagGuardOptions {
 
 /**
  * Monitors event loop lag. One long stall causes an election. Repeated shorter stalls do not, but
- * they delay the group each time. The leader then transfers leadership while it can, unless its
- * load explains the stalls: the load would follow the leadership.
+ * they delay the group each time. The leader then transfers leadership while it can, unless the
+ * stalls are caused by its own load, which would simply move to the new leader.
  */
 export class LagGuard {
   readonly #options: LagGuardOptions

@@ -55,7 +55,7 @@ export class RepairGuard {
   }
 }
 
-/** A replica that is no longer a member holds no needed data. */
+/** Whether the group can spare this replica. It always can if the replica is no longer a member. */
 function mayLeave({ id, membership, mayRepair, lastIndex }: RaftStatus): boolean {
   const { voters, outgoing, learners } = membership
   const member = [voters, outgoing, learners].some(ids => ids.includes(id))

@@ -9,9 +9,11 @@ export function retainedBytes({ config, keeper, metrics }: NodeParts, roles: Nod
   if (roles.routers.length === 0) return 0
   const tableBytes = metrics.values().gauges.get('storage_table_bytes') ?? 0
   const { table } = keeper.view()
-  // Attachments of archived messages are kept, and those in an S3 store may be on other disks.
+  // Leave out attachments if there is an archive, because they do not expire then, or an S3 store,
+  // which may use other disks.
   if (table === undefined || archiveOf(config) || config.files.s3.url) return tableBytes
-  // Several replicas of a set may share a disk, and with it a single attachment directory.
+  // Count attachments only for a set's first replica, because several replicas may share a disk and
+  // a single attachment directory.
   return roles.routers
     .filter(({ setId, replica }) => table.sets.some(isFirstReplica(setId, replica.status().id)))
     .flatMap(({ role }) => partitionsOf(table).map(role.figures().fileBytes))

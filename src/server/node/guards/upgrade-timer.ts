@@ -15,9 +15,9 @@ interface UpgradeTimerOptions {
 
 /**
  * Measures how long this node has been newer than the cluster version, across restarts. The start
- * is kept in a file, because the previous version could not read it in the replicated state.
+ * time is kept in a file, because the previous version could not read it in the replicated state.
  *
- * The previous version does not delete the file after a rollback. So the file is renewed every
+ * The previous version does not delete the file after a rollback. So the file is rewritten every
  * hour, and a file that is older than a day belongs to an earlier attempt.
  */
 export class UpgradeTimer {

@@ -8,7 +8,10 @@ import type { NodeParts } from '../node-parts.ts'
 
 /** Only this many nodes run the cluster-wide checks, because each of them queries all nodes. */
 const collectorsMax = 3
-/** The monitor port has no authentication, so these intervals bound the work that it can cause. */
+/**
+ * The minimum intervals between checks. They bound the work that requests to the unauthenticated
+ * monitor port can cause.
+ */
 const intervalsMs = { own: 250, cluster: 5_000 } as const
 /** The age at which findings become stale. Prometheus uses the same limit for its samples. */
 const staleMs = 300_000
@@ -64,7 +67,10 @@ export class HealthWatch {
     return findings
   }
 
-  /** Arbiters are preferred, because they are spread over the failure domains. */
+  /**
+   * Whether this node runs the cluster-wide checks. Arbiters are preferred, because they are spread
+   * over the failure domains.
+   */
   #isCollector(): boolean {
     const { config, node, keeper } = this.#parts
     const arbiters = new Set(keeper.view().table?.arbiters.map(({ nodeId }) => nodeId))

@@ -12,7 +12,9 @@ import type { NodeRoles } from '../roles.ts'
 type Point = ResponseOf<'readHistory'>['points'][number]
 type Figures = Record<string, number>
 
-/** The health checks use the mean load over two minutes. */
+/**
+ * The number of points in two minutes, the period over which the health checks average the load.
+ */
 const recentPoints = 24
 
 /** Maps each rate metric to its underlying counter. */
@@ -53,7 +55,7 @@ export class History {
       rates[name] = (total - (this.#before.totals[name] ?? 0)) / seconds
     }
     const { hostBusy = 0, hostIdle = 0, ...own } = rates
-    // A container may not be allowed to use all idle cores of its machine.
+    // Cap the idle cores, because a container may not be allowed to use all of its machine's cores.
     const idleCores = Math.min(hostIdle / 1_000, processors - own.cores!)
     const all = { ...own, ...levels, idleCores, cpuShare: hostBusy / (hostBusy + hostIdle) }
     const values = Object.fromEntries(Object.entries(all).filter(([, value]) => value > 0))

@@ -68,7 +68,7 @@ export async function openMonitorPort(options: MonitorPortOptions): Promise<Moni
     try {
       serve(request, response)
     } catch (error) {
-      // Monitoring must not stop the node.
+      // Only log the error, because a monitoring failure must not stop the node.
       log.error('monitor_failed', { error })
       send(response, 500, 'see the node log\n')
     }

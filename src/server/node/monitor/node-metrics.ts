@@ -173,7 +173,10 @@ function addReplica(out: Exposition, replica: ReplicaApi, labels: Labels): void 
   }
 }
 
-/** Lets an alert rule detect a set in which no node is responding. */
+/**
+ * Adds the series for each set, so that an alert rule can detect a set in which no node is
+ * responding.
+ */
 function addSets(out: Exposition, { sets, runs }: RoutingTable): void {
   const slots = new Map(sets.map(({ id }) => [id, 0]))
   for (const { setId, count } of runs) slots.set(setId, (slots.get(setId) ?? 0) + count)
@@ -193,7 +196,7 @@ function scopesOf({ routers, transfers, logics }: NodeRoles): Scope[] {
   ]
 }
 
-/** A value that a role has recorded gets the labels of that role. */
+/** Adds the recorded metrics. A value recorded by a role is labelled with that role. */
 function addRecorded(out: Exposition, whole: MetricValues, scopes: readonly Scope[]): void {
   for (const [name, total] of whole.counters) {
     const owners = scopes.filter(({ counters }) => counters.has(name))

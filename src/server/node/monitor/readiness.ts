@@ -6,7 +6,9 @@ import type { NodeRoles } from '../roles.ts'
 
 /** Decides whether load balancers should use a node, and whether a rolling restart may continue. */
 export class Readiness {
-  /** Sets whose replica has been in its group since the node started. */
+  /**
+   * The sets whose local replica has joined its Raft group at least once since the node started.
+   */
   readonly #joined = new Set<string>()
   readonly #parts: Pick<NodeParts, 'config' | 'node'>
 
@@ -15,8 +17,8 @@ export class Readiness {
   }
 
   /**
-   * Why a running node is not ready. A later loss of a leader does not count: all nodes of the set
-   * would be unready at once, even for their other sets (I-5).
+   * Why a running node is not ready. Losing a leader after startup does not make a node unready.
+   * Otherwise all nodes of the set would be unready at once, even for their other sets (I-5).
    *
    * @param gateway if set, only this gateway is considered. Used by its set's load balancer.
    */

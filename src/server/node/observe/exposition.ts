@@ -30,7 +30,9 @@ const divisorOf = (name: string): number => (/_ms(_total)?$/.test(name) ? 1_000 
 export class Exposition {
   readonly #common: Labels
   readonly #help: Readonly<Record<string, string>>
-  /** The format requires that the lines of one metric are adjacent. */
+  /**
+   * The lines grouped by metric, because the format requires each metric's lines to be adjacent.
+   */
   readonly #families = new Map<string, string[]>()
 
   /**

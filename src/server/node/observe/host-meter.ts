@@ -30,7 +30,7 @@ export function readHost(): HostReading {
     busyMs,
     idleMs,
     memoryBytes: isLimited ? limitBytes : totalmem(),
-    // The usage of a control group includes the page cache, which the system can reclaim.
+    // Use the RSS rather than the cgroup's usage, which includes reclaimable page cache.
     availableBytes: isLimited
       ? Math.max(0, Math.min(freemem(), limitBytes - process.memoryUsage.rss()))
       : freemem()

@@ -21,7 +21,10 @@ export class LineWriter {
     }
   }
 
-  /** Starts with a line break: part of the first dropped line may have been written. */
+  /**
+   * The log line that reports dropped lines. It starts with a line break, because part of the first
+   * dropped line may have been written.
+   */
   #gap(): string {
     const time = new Date().toISOString()
     const gap = { level: 'warn', time, event: 'log_lines_lost', lines: this.#lost }

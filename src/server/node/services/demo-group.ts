@@ -20,7 +20,10 @@ const creation: GroupChange = {
   }
 }
 
-/** Avoids Markdown lists, which would make every first visit load a library. */
+/**
+ * The welcome message. It avoids Markdown lists, which would make the page load a library on every
+ * first visit.
+ */
 const welcome = `Welcome to **ringset**! Some things to try:
 • *Switch user* opens a tab for a second name.
 • Type \`@\` to mention a member.

@@ -109,11 +109,13 @@ export class EntryPoints {
     if (roles.length === 0) return
     followArbiters(parts)
     const limits = parts.settings.derive(() => connectionLimits(config, roles.length))
-    // The HTTP libraries take several megabytes, which other nodes do not need.
+    // Import lazily, because the HTTP libraries take several megabytes and other nodes do not need
+    // them.
     const { startEntryServer } = await import('#services/entry/entry-server.ts')
     const { entryServices } = await import('./entry-services.ts')
     const context = await administration.context()
-    // A misconfigured hook must fail at startup, not on the first request.
+    // Load the hook now, so that a misconfiguration fails at startup rather than on the first
+    // request.
     await shared.hookService()
     const webConsole = await this.#startConsole?.(parts, routes, context.directory, administration)
     if (webConsole !== undefined) this.#servers.push(webConsole)
@@ -216,7 +218,10 @@ function connectionLimits({ limits, cluster, entry, nodes }: ClusterConfig, serv
 /** The maximum number of connections per API server port. */
 const apiConnections = 2_048
 
-/** Back ends have few addresses, and many connections from each. */
+/**
+ * The limits for an API server. They allow for back ends, which open many connections from a few
+ * addresses.
+ */
 function apiLimits(config: ClusterConfig, servers: number) {
   const limits = connectionLimits(config, 4 * servers)
   const connections = Math.min(limits.connections, apiConnections)

@@ -82,7 +82,8 @@ export class EventExports {
     this.#stopExcept(wanted)
     for (const config of wanted.filter(({ id }) => !this.records.has(id))) {
       const sink = await this.#open(config)
-      // A failure of the request log must not close the connection of the exporters.
+      // Give the request log its own connection, so that its failures cannot close the exporters'
+      // connection.
       const logSink = requestTypesOf(config).length > 0 ? await this.#open(config) : undefined
       const close = () => Promise.all([sink.close(), logSink?.close()])
       if (this.#isClosed) return void (await close())
@@ -136,7 +137,7 @@ export class EventExports {
     const sink = await this.#open({ ...sinkConfig, timeoutMs })
     try {
       const answer = sink.test(testEvent({ sink: id, node: node.id }))
-      // The check names the cause, so its error comes first.
+      // Prefer the error from the check, because it identifies the cause.
       await Promise.all([this.#check(sink), answer.catch(() => {})])
       return await answer
     } catch (error) {

@@ -69,7 +69,8 @@ describe('a request', () => {
   })
 
   it('cannot hide fields from the scan behind a wrong wire type', async () => {
-    // `until_ms` is a varint. The decoder would take the length for its value, and read on.
+    // `until_ms` is a varint, so the decoder would mistake the length prefix for its value and keep
+    // reading.
     const { untilMs, uids } = api.MuteGroupMembersRequestSchema.field
     const hidden = Buffer.from([(untilMs.number << 3) | 2, 3, (uids.number << 3) | 2, 1, 97])
     const admitted = binaryRequests(api.MuteGroupMembersRequestSchema, hidden, keyShape)

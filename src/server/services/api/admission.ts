@@ -48,7 +48,10 @@ export function checkItems(field: DescField, count: number): void {
   throw new RingsetError('BAD_REQUEST', `${field.jsonName} may have at most ${itemsMax} ${items}`)
 }
 
-/** Checks the lists of a parsed request. Other errors are left to its conversion. */
+/**
+ * Checks the lists in a parsed request. Other errors are detected later, when the request is
+ * converted.
+ */
 export function admitParsed(schema: DescMessage, json: unknown): void {
   if (typeof json !== 'object' || json === null) return
   for (const field of schema.fields) {
@@ -141,7 +144,7 @@ function isPacked(field: DescField, wireType: WireType): boolean {
   return hasNumbers && wireType === WireType.LengthDelimited
 }
 
-/** Requests have no fixed-width numbers except `double`. */
+/** The wire type that a field must have. The only fixed-width type in requests is `double`. */
 function wireTypeOf(field: DescField | undefined): WireType {
   if (field?.scalar === ScalarType.DOUBLE) return WireType.Bit64
   const hasLength = field?.scalar === ScalarType.STRING || field?.scalar === ScalarType.BYTES

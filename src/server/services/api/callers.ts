@@ -102,7 +102,7 @@ export class KeyCaller implements Caller {
   }
 
   hasScope(scope: string): boolean {
-    // A role in the console is not limited to a tenant.
+    // A tenant's key cannot manage roles, because a console role applies to all tenants.
     if (scope === rolesScope && this.key.tenant !== '') return false
     return this.key.scopes.includes(scope)
   }
@@ -131,7 +131,7 @@ export class KeyCaller implements Caller {
     this.callsOf('plain').charge(calls)
   }
 
-  /** Begins the work of a call; `end` must follow. Throws RATE_LIMITED. */
+  /** Starts tracking a call's work. The caller must call `end` afterwards. Throws RATE_LIMITED. */
   begin(_: CallClass): CallWork {
     const { budgets } = this.limits.context
     return budgets.admit(this.name, budgets.keyWork, this.payingTenant)
@@ -145,12 +145,18 @@ export class KeyCaller implements Caller {
     return this instanceof UserCaller ? undefined : this.key.tenant || `key ${this.name}`
   }
 
-  /** A call counts as several if it has stored several messages, or has sent many requests. */
+  /**
+   * Ends a call. It is charged as several calls if it stored several messages or sent many
+   * requests.
+   */
   end({ messages, requests }: CallWork): void {
     this.charge(Math.max(messages, Math.floor(requests / requestsPerCall), 1) - 1)
   }
 
-  /** Receives a call's body. A key pays for its bytes as work, so `read` gets no meter. */
+  /**
+   * Receives a call's body. For an API key, the bytes are charged as work, so no meter is passed to
+   * `read`.
+   */
   receive(_: CallClass, read: (meter?: InputMeter) => Promise<Buffer>): Promise<Buffer> {
     return read()
   }
@@ -205,7 +211,7 @@ export class UserCaller extends KeyCaller {
     return budgets.admit(this.name, callClass === 'sync' ? budgets.delivery : budgets.work)
   }
 
-  /** The call's requests were already charged against the work limit. */
+  /** Does nothing, because the call's requests were already charged against the work limit. */
   override end(): void {}
 
   override receive(
@@ -305,7 +311,7 @@ export class BotCallers {
     const hash = hashOfApiKey(secret)
     if (uid === undefined) throw new RingsetError('API_KEY_INVALID')
     requireOpen(this.#limits.context.table().table, uid)
-    // Guessed keys must not overload the routers.
+    // Rate-limit lookups of unknown keys, so that guessing cannot overload the routers.
     if (!this.#byHash.has(hash)) this.#newKeys.of('').take()
     if (!this.#validHashes.has(hash)) this.#validHashes.set(hash, keys.hashOf(uid))
     const validHash = await this.#validHashes.get(hash, { allowStale: true })
@@ -336,7 +342,8 @@ export class KeyCallers {
       throw new RingsetError('API_KEY_INVALID', 'the `Authorization: Bearer KEY` header is missing')
     }
     this.#refresh()
-    // The time of this lookup depends only on a hash, which reveals nothing about a key.
+    // This lookup need not be constant-time: its timing depends only on a hash, which reveals
+    // nothing about a key.
     const caller = this.#byHash.get(hashOfApiKey(secret))
     if (caller === undefined) throw new RingsetError('API_KEY_INVALID')
     const refusal = keyRefusal(caller.key, this.#table!, this.#limits.context.clock.wallMs())

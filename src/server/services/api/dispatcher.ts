@@ -103,8 +103,8 @@ export interface DispatcherOptions {
 }
 
 /**
- * Checks, executes and records calls from keys, tokens, the CLI and the console. No method can be
- * reached otherwise.
+ * Checks, executes and records calls from keys, tokens, the CLI and the console. Every method call
+ * goes through this class.
  */
 export class Dispatcher {
   readonly #ports: ApiPorts
@@ -159,7 +159,7 @@ export class Dispatcher {
     const found = uid === undefined ? undefined : await api.checkUser({ uid }).catch(() => {})
     const advice = found?.similarUid ? ` Did you mean ${found.similarUid}?` : ''
     const warnings = found?.unknown ? [`${uid} has no account and no profile.${advice}`] : []
-    // The operator has confirmed the plan with its warning.
+    // Set `exact`, because the operator confirms the plan after seeing its warning.
     const confirmed = found ? { ...request, exact: true } : request
     return {
       title: audit!.title(request)!,
@@ -260,7 +260,7 @@ export class Dispatcher {
       caller = await this.authenticate(incoming.header('authorization'), incoming.method)
       const outcome = await this.#charged(incoming, caller)
       this.#record(method, caller, startMs)
-      // The duration of `Sync` measures the wait for an event, and that of `Request` measures the
+      // Skip `Sync` and `Request`, whose durations mostly measure the wait for an event or a
       // handler.
       if (method !== 'Sync' && method !== 'Request')
         this.#metrics.observe('api_call_ms', this.#ports.clock.nowMs() - startMs)
@@ -300,7 +300,7 @@ export class Dispatcher {
         return { pieces, isReplayed }
       })
     } catch (error) {
-      // `Sync` stores only its own position.
+      // Do not report side effects for `Sync`, which stores only its own position.
       throw method === ServerApi.method.sync ? error : afterEffect(error, work.effect)
     } finally {
       leave()
@@ -331,7 +331,8 @@ export class Dispatcher {
     const authorization = incoming.header('authorization')
     const verify = async () =>
       requirePermission(await this.authenticate(authorization, described), described, users)
-    // The key may have been revoked, or have lost a scope, while a slow request arrived.
+    // Verify the key again, because it may have been revoked or lost a scope while a slow request
+    // was arriving.
     await verify()
     // `Sync` uses a connection to a gateway, which enforces the guest rules itself.
     const mayBeGuest = actsAs && principalOf(caller) === 'user' && classOf(described) !== 'sync'
@@ -357,7 +358,8 @@ export class Dispatcher {
     const request = method.resolve?.(given) ?? given
     refuseOwn(caller, method, request)
     const { actsAs } = caller
-    // User requests take the same path as device requests, where tenant isolation is enforced.
+    // Skip this check for users. Their requests take the same path as device requests, where tenant
+    // isolation is enforced.
     if (actsAs === undefined && !method.names(request).every(name => caller.owns(name))) {
       const text =
         caller.tenant && `the key may use only names that begin with ${caller.tenant.prefix}`
@@ -416,7 +418,8 @@ export class Dispatcher {
   }
 
   async #once(call: Call, { output }: DescMethod, run: () => Promise<object>): Promise<Answered> {
-    // Caching responses for users would evict those for back ends. Routers deduplicate users' keys.
+    // Do not cache responses for users, which would evict those for back ends. The routers
+    // deduplicate users' requests by key.
     const isUser = call.caller.actsAs !== undefined && call.caller.bot === undefined
     if (call.idempotency === undefined || isUser) return { answer: await run() }
     const { id, contentId } = call.idempotency
@@ -445,7 +448,7 @@ function idempotencyOf(
   request: object,
   header: string | undefined
 ): Idempotency | undefined {
-  // The IETF draft quotes the value, but most clients do not.
+  // Strip optional quotes: the IETF draft quotes the value, but most clients do not.
   const given = header?.replace(/^"(.*)"$/, '$1')
   if (given === undefined || !hasEffects(method)) return undefined
   if (!/^[ -~]{1,255}$/.test(given)) {

@@ -42,7 +42,7 @@ const unreadBytesPerAddress = 16 * 1024 * 1024
 /** Limits on the decoded headers: per call, and across all calls before a valid key or token. */
 const headerBytesPerCall = 16 * 1024
 const anonymousHeaderBytes = 128 * 1024
-/** The flag and the length before each message. */
+/** The size of the flag and length prefix that precedes each gRPC message. */
 const prefixBytes = 5
 
 interface Connection {
@@ -165,7 +165,8 @@ export class GrpcTransport {
     for (const method of ServerApi.methods) {
       const handler = (stream: Stream, done: sendUnaryData<Buffer>) =>
         this.#serve(connection, method, stream, done)
-      // The wire format is that of a unary call, but the key is checked before the message is read.
+      // Register a client stream, so that the key can be checked before the message is read. The
+      // wire format is the same as for a unary call.
       grpc.register(grpcPathOf(method), handler, same, same, 'clientStream')
     }
     for (const path of reflectionPaths) {

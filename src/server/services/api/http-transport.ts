@@ -100,7 +100,8 @@ function allowPage(
 ): boolean {
   if (headers.origin === undefined || !isAllowedPage(headers.origin, headers.host, pages))
     return false
-  // No response depends on cookies, and only an allowed page gets this header.
+  // The wildcard is safe, because no response depends on cookies and only an allowed page gets this
+  // header.
   response.setHeader('access-control-allow-origin', '*')
   response.setHeader('access-control-expose-headers', 'date, retry-after')
   return true
@@ -124,7 +125,10 @@ function queryOf({ url = '', headers }: IncomingMessage): string {
   return JSON.stringify({ ...fields, since: headers['last-event-id'] || fields.since })
 }
 
-/** Any content type is accepted: a browser cannot send the key without a preflight request. */
+/**
+ * Reads the request body. Accepting any content type is safe, because a browser cannot send the key
+ * without a preflight request.
+ */
 function readBody(request: IncomingMessage, meter: InputMeter | undefined): Promise<Buffer> {
   return new Promise((resolve, reject) => {
     const chunks: Buffer[] = []

@@ -12,7 +12,7 @@ export interface MessagePage {
   readonly next: number | undefined
 }
 
-/** Whether a page must end, even though it has only this many messages. */
+/** Returns true if a page must end early, after only `count` messages. */
 type IsFull = (count: number) => boolean
 
 /**
@@ -81,8 +81,8 @@ export async function contentAfter(
 
 /**
  * Finds the end of a run of non-content messages, searching from a message towards `bound`. Such
- * messages have the same ordinal, so a binary search finds it. A user can add any number of
- * reactions, and a large group any number of joins.
+ * messages have the same ordinal, so a binary search finds it. Runs can be long, because a user can
+ * add any number of reactions, and a large group any number of joins.
  */
 async function endOfRun(read: ReadPage, from: Message, bound: number): Promise<number> {
   const eraStart = from.msgid - (from.msgid % eraMessages)

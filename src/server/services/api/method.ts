@@ -125,7 +125,7 @@ export type Principal = 'user' | 'bot'
 export interface UserRule {
   /** Who may call the method at an API server. For entry points, `serveMethods` decides. */
   readonly principals: readonly Principal[]
-  /** The field of the request that names the acting user; empty if it has none. */
+  /** The request field that identifies the acting user; empty if there is no such field. */
   readonly ownField: 'from' | 'uid' | 'owner' | ''
   /**
    * Whether guests may call the method. The conversation that a request names must then be within

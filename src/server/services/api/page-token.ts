@@ -38,7 +38,7 @@ export function pageCursorOf(
       const text = [cipher.update(bytes.subarray(nonceBytes, -authTagLength)), cipher.final()]
       return Buffer.concat(text).toString()
     } catch {
-      // During a rotation, another secret may match.
+      // Try the next secret, which may match during a rotation.
     }
   }
   throw new RingsetError('BAD_REQUEST', 'pageToken must come from a previous response')

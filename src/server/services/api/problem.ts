@@ -90,7 +90,8 @@ export function problemOf(thrown: unknown): Plain<Problem> {
   const status = statusOf(code)
   const retry = errorCodes[code].retry || status === 503
   const retryAfterMs = Math.ceil(Number(error.facts.retryAfterMs)) || defaultRetryMs
-  // Cluster error messages can reveal process names and addresses.
+  // Use the generic summary for cluster errors, whose messages can reveal process names and
+  // addresses.
   const detail = status < 500 && code === error.code ? error.message : summary
   const text = { type: `urn:ringset:error:${code}`, title: summary, detail, remedy }
   const hasReason = code === 'HANDLER_REFUSED' || code === 'SYNC_INTERRUPTED'

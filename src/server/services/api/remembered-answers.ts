@@ -31,8 +31,8 @@ export class RememberedAnswers {
   }
 
   /**
-   * Returns the earlier response, or else marks the call as in progress; `end` must then follow.
-   * Throws IDEMPOTENCY_KEY_REUSED and IDEMPOTENCY_KEY_IN_USE.
+   * Returns the earlier response, or else marks the call as in progress; in that case, the caller
+   * must call `end` afterwards. Throws IDEMPOTENCY_KEY_REUSED and IDEMPOTENCY_KEY_IN_USE.
    */
   begin(owner: string, id: string, contentId: string, nowMs: number): string | undefined {
     const known = this.#shares.get(owner)?.entries.get(id)

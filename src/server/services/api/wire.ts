@@ -62,7 +62,8 @@ export function requestOfJson(schema: DescMessage, json: string, defaults?: Defa
     if (schema !== StreamMessageRequestSchema || typeof given?.text !== 'string') {
       return fromJson(schema, given)
     }
-    // A piece may begin or end with half of a surrogate pair, which `fromJson` refuses.
+    // Copy the text separately, because a piece may begin or end with half of a surrogate pair,
+    // which `fromJson` rejects.
     return Object.assign(fromJson(schema, { ...given, text: '' }), { text: given.text })
   })
 }
@@ -111,7 +112,10 @@ function plainMessage(schema: DescMessage, message: Message, path: string): Fiel
   return Object.fromEntries(entries)
 }
 
-/** A `Struct` holds doubles, so the sender's library may have rounded a 64-bit integer already. */
+/**
+ * Detects integers too large for a double. A `Struct` holds doubles, so the sender's library may
+ * already have rounded them.
+ */
 function hasLongInteger(struct: unknown): boolean {
   if (typeof struct === 'object') return Object.values(struct ?? {}).some(hasLongInteger)
   const size = typeof struct === 'number' ? Math.abs(struct) : 0
@@ -122,7 +126,8 @@ function plainValue(field: DescField, value: unknown, name: string): unknown {
   if (value === undefined) return value
   if (isStruct(field)) {
     const json = isValue(field) ? wellFormed(() => toJson(ValueSchema, value as Value)) : value
-    // Go and PostgreSQL's `jsonb` reorder keys. A retry must still have the same content.
+    // Sort the keys, so that a retry has the same content even if Go or PostgreSQL's `jsonb` has
+    // reordered them.
     if (!hasLongInteger(json)) return withSortedKeys(json)
     throw malformed(`${name} has an integer above 2^53 − 1; send it as a string`)
   }

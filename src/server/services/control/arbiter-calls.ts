@@ -125,7 +125,7 @@ export class ArbiterCalls<N> {
     return behind.map(({ id }) => id)
   }
 
-  /** Like `table`, with the status of all nodes at the same time. */
+  /** Like `table`, but also returns the status of all nodes from the same sample. */
   async look(epoch = 1): Promise<{ table: RoutingTable; status: ClusterStatus }> {
     const look = async (isLast: boolean) => {
       const sample = await this.#sample()

@@ -64,8 +64,8 @@ interface ClusterControlOptions {
  */
 const discoverMs = 2_000
 /**
- * Timeout for a node that has left the cluster. Configurations may list its dead machine for a long
- * time.
+ * A short timeout for a node that has left the cluster, because its dead machine may stay in
+ * configurations for a long time.
  */
 const absentMs = 100
 /** Stop after this many timeouts. If a set is down, trying every node would time out every time. */
@@ -270,7 +270,7 @@ export class ClusterControl {
 
   #sampleOrPrevious(id: string, isBrief: boolean): Promise<NodeSample> {
     if (this.#staleAfterMs === undefined) return this.#sampleNode(id, isBrief)
-    // Other callers reuse this result, so it is never brief.
+    // Always request the full status, because other callers reuse this result.
     const previous = this.#previous.get(id)
     const pending = this.#asking.get(id)
     if (pending !== undefined) return Promise.resolve(previous ?? pending)

@@ -99,8 +99,8 @@ const storeTimeoutMs = 30_000
 const apiTimeoutMs = 30_000
 const maxAnswerBytes = 16 * 1024 * 1024
 /**
- * gRPC has no timeout for a connection attempt. An attempt to reach a node's former address hangs
- * for minutes. So a channel is replaced after this long without a connection.
+ * How long a channel may stay unconnected before it is replaced. gRPC has no connect timeout, so an
+ * attempt to reach a node's former address hangs for minutes.
  */
 const renewChannelMs = 10_000
 
@@ -144,11 +144,12 @@ export class ControlClient {
   #newClient(): Client {
     return new Client(this.address, this.#credentials, {
       'grpc.max_receive_message_length': maxAnswerBytes,
-      // The default of 64 KiB would limit a backup to that amount per round trip.
+      // Raise the window, because the default would limit a backup to 64 KiB per round trip.
       'grpc-node.flow_control_window': 4 * 1024 * 1024,
       'grpc.initial_reconnect_backoff_ms': 50,
       'grpc.max_reconnect_backoff_ms': 500,
-      // A restarted container gets a new address. The default would hide that for 30 s.
+      // Resolve hostnames often. With the default, a restarted container's new address would go
+      // unnoticed for 30 s.
       'grpc.dns_min_time_between_resolutions_ms': 500,
       'grpc.use_local_subchannel_pool': 1,
       'grpc.service_config_disable_resolution': 1,

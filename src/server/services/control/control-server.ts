@@ -91,7 +91,7 @@ export async function startControlServer(options: ControlServerOptions): Promise
     )
   }
   addApi(server, options, operators)
-  // The listener has already completed the TLS handshake on the connections that gRPC receives.
+  // gRPC needs no credentials here, because the listener has already completed the TLS handshake.
   const injector = server.createConnectionInjector(ServerCredentials.createInsecure())
   const { credential, log, unauthenticatedConnections = unauthenticatedMax } = options
   const listener = new TlsListener({
@@ -194,7 +194,7 @@ function addApi(
         const method = await loadMethod(name)
         callback(null, await serveApi(operator, { method, request: call.request, idempotencyKey }))
       } catch (error) {
-        // The remedy text for BAD_REQUEST is specific to HTTP.
+        // Report BAD_REQUEST as USAGE, because its remedy text is specific to HTTP.
         const isUsage = error instanceof RingsetError && error.code === 'BAD_REQUEST'
         const shown = isUsage ? new RingsetError('USAGE', error.message) : error
         callback(refusal(log, name, shown))

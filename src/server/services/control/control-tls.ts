@@ -15,7 +15,10 @@ const goAwayBytes = 17
 const goAwayType = 7
 const inadequateSecurity = 0xc
 
-/** What a control port sends to a client that it refuses. gRPC tools show the text. */
+/**
+ * The HTTP/2 frames that a control port sends to a rejected client. gRPC tools display the error
+ * text.
+ */
 export function refusalFrames({ message }: RingsetError): Buffer {
   const text = Buffer.from(message)
   const goAway = Buffer.alloc(goAwayBytes)
@@ -87,10 +90,13 @@ export class NodeCredentials extends ChannelCredentials {
     }
   }
 
-  /** In TLS 1.3 only the first data from the server shows that it has accepted the client. */
+  /**
+   * Performs the TLS handshake and waits for the server's first data. In TLS 1.3, only that data
+   * shows that the server has accepted the client.
+   */
   #secure(tcp: Socket): Promise<TLSSocket> {
-    // gRPC would leak a connection that completes after `close`, which keeps the process from
-    // exiting.
+    // Destroy a connection that completes after `close`. gRPC would leak it, which keeps the
+    // process from exiting.
     if (this.#closed) {
       tcp.destroy()
       return Promise.reject(new RingsetError('UNREACHABLE'))

@@ -40,7 +40,10 @@ const fromStatus: Partial<Record<status, ErrorCode>> = {
   [status.UNAUTHENTICATED]: 'UNAUTHENTICATED'
 }
 
-/** The gRPC status for an error of the source. Messages of unexpected errors are not sent. */
+/**
+ * The gRPC status for an error thrown by the `ControlSource`. Messages of unexpected errors are not
+ * sent.
+ */
 export function toGrpcError(error: unknown): StatusObject {
   const known = error instanceof RingsetError ? error : new RingsetError('INTERNAL')
   const metadata = new Metadata()

@@ -28,7 +28,7 @@ it.each([
 })
 
 it('counts the messages of a history that began before a resumption', () => {
-  /** Both logs have two messages up to index 5, and then a branch of their own. */
+  /** Both logs contain the same two messages up to index 5, and then diverge. */
   const forked = (id: number, messages: number, refoundedAt: number) => {
     const branches = [
       { id: 1, term: 1, firstIndex: 1 },

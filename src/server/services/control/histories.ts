@@ -214,7 +214,10 @@ export function stoppedText(group: StoppedRaftGroup): string {
   return `${name}: the replicas have ${heads.length} histories, ${texts.join(', and ')}`
 }
 
-/** Replicas that rolled back to before a resumption may have accepted messages since. */
+/**
+ * Describes the surviving copy. Replicas that rolled back to before a resumption may have accepted
+ * messages since.
+ */
 function survivorText(head: Copy, copies: readonly Copy[]): string {
   const lacking = Math.max(...copies.map(other => messagesLacking(head, other)))
   return lacking === 0

@@ -20,8 +20,8 @@ export interface ClusterPoint {
 const lateMs = 1_500
 
 /**
- * The metrics of all nodes in the last hour. It fetches only new points, and keeps those of a node
- * that has stopped.
+ * The metrics of all nodes in the last hour. It fetches only new points, and keeps a node's points
+ * after the node has stopped.
  */
 export class ClusterHistory {
   readonly #points = new Map<number, Record<string, number>>()

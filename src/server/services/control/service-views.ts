@@ -61,8 +61,8 @@ export interface HandlerStatsView {
   /** Request counts by outcome, as defined in docs/build/handlers.md. */
   readonly outcomes: Readonly<Record<string, number>>
   /**
-   * Upper bounds of the latency percentiles, which are too high by a factor of at most two. They
-   * are 0 without requests.
+   * Upper bounds on the latency percentiles, at most twice the true values. Both are 0 if there
+   * were no requests.
    */
   readonly p50Ms: number
   readonly p99Ms: number

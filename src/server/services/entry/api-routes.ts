@@ -124,7 +124,10 @@ export function addApiRoutes(context: EntryContext, options: ApiOptions): void {
   if (settings.signIn === 'demo') addDemoGroup(app, options)
 }
 
-/** Unless second factors are required, a renewal continues if the set does not respond. */
+/**
+ * Checks the sign-in condition. If the set does not respond, the renewal proceeds, unless second
+ * factors are required.
+ */
 async function requireCondition(
   { callers }: EntryContext,
   { settings }: ApiOptions,

@@ -92,7 +92,7 @@ export class ChoiceRules {
     )
   }
 
-  /** A network has priority over a country. */
+  /** Locates a client by its address. A matching network takes priority over a country. */
   placeOf(address: string): ClientPlace | undefined {
     const network = this.#networkOf(address)
     if (network !== undefined) return { ...network, name: network.cidr }

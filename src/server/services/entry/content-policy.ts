@@ -1,6 +1,6 @@
 import type { TableView } from '@ringset/core/protocol/table/table-view.ts'
 
-/** Beyond this many hosts, the header would be too large. */
+/** The maximum number of hosts listed in the policy. More would make the header too large. */
 const hostsMax = 50
 
 /**

@@ -41,12 +41,12 @@ export class CountryDatabase {
       const found = this.#reader.get(address)
       return (found?.country ?? found?.registered_country)?.iso_code
     } catch {
-      // A damaged database must not prevent a sign-in.
+      // Treat the country as unknown, so that a damaged database does not prevent a sign-in.
       return undefined
     }
   }
 
-  /** While the file is invalid or missing, the previously loaded data remains in use. */
+  /** Reloads the database. If the file is invalid or missing, the previous data remains in use. */
   async reload(): Promise<void> {
     this.#checkedAtMs = performance.now()
     try {

@@ -24,7 +24,8 @@ beforeAll(async () => {
 afterAll(() => test.close())
 
 it('requests on a connection that was reset are not logged as failures', async () => {
-  // This process is blocked meanwhile, so it accepts the connection after the reset.
+  // This process is blocked while the client runs, so it accepts the connection only after the
+  // reset.
   const client = `const socket = net.connect(${new URL(base).port}, '127.0.0.1', () => {
     socket.write('GET /v1/sign-in HTTP/1.1\\r\\nhost: localhost\\r\\n\\r\\n', () => socket.resetAndDestroy())
   })`

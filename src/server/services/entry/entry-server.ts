@@ -79,7 +79,7 @@ export async function startEntryServer(options: EntryServerOptions): Promise<Ent
     }
   })
   compileSerializersLazily(app)
-  // Browsers send other content types cross-origin without a preflight request.
+  // Accept only JSON, because browsers send plain text cross-origin without a preflight request.
   app.removeContentTypeParser('text/plain')
   readJsonBodies(app)
   handleErrors(app, log, metrics)
@@ -210,7 +210,10 @@ function operationIdOf(method: string, url: string): string {
   return method.toLowerCase() + path.replaceAll(/\W+(\w?)/g, (_, first) => first.toUpperCase())
 }
 
-/** By default, Fastify compiles a serializer for every status of every route before it listens. */
+/**
+ * Compiles serializers on first use. By default, Fastify compiles one for every status of every
+ * route before it listens.
+ */
 function compileSerializersLazily(app: FastifyInstance): void {
   app.setSerializerCompiler<Schema>(({ schema }) => {
     let serialize: ((value: unknown) => string) | undefined

@@ -36,7 +36,7 @@ export interface ChosenRelay {
   readonly selectedBy: 'rule' | 'network'
 }
 
-/** The gateways for a client, and what decided their order. */
+/** The gateways chosen for a client, and the factors that determined their order. */
 export interface GatewayChoice {
   readonly set: string
   readonly tenant: string | undefined

@@ -58,10 +58,11 @@ export class FileCatalog {
       for (const id of value.ids) await this.delete({ session, id })
     })
     records.onDue(this.#sweeps, ({ key, value }, signal) => this.#sweep(key, value.before, signal))
-    // Recalling an erased user's messages covers neither the archive nor unattached uploads.
+    // Delete an erased user's files here, because recalling their messages covers neither the
+    // archive nor unattached uploads.
     records.onErase(async uid => {
       for await (const { key: id, value } of this.quota.ownFiles.all(uid)) {
-        // Each file becomes a task, so that the erasure does not wait for the store.
+        // Schedule each file's deletion as a task, so that the erasure does not wait for the store.
         const ref = { session: value.session, id }
         await this.#end(ref, file => this.change(file, { state: 'deleting' }, 0))
       }

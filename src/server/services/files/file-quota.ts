@@ -8,7 +8,7 @@ import type { Records } from '../foundation/records/records.ts'
 /** Each file is charged at least this size, so that the quota also limits the number of files. */
 const chargedBytesMin = 16 * 1024
 
-/** The files of each user and the sum of their sizes. Both change in one write. */
+/** Tracks each user's files and their total size. Both are updated in a single write. */
 export class FileQuota {
   readonly ownFiles: Collection<ValueOfCollection<typeof fileRecords.own>>
   readonly #records: Records

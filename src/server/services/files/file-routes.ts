@@ -83,7 +83,7 @@ export function fileService(
 }
 
 function watchOwner({ routes }: EntryContext, store: OwnedStore): void {
-  // Failures are reported by uploads, tasks and `ringset doctor`.
+  // Ignore failures here, because uploads, tasks and `ringset doctor` report them.
   const timer = setInterval(() => store.check().catch(() => {}), ownerPollMs).unref()
   routes.app.addHook('onClose', async () => clearInterval(timer))
 }
@@ -159,7 +159,8 @@ function addContents(
     }
     const sizeBytes = Number(headers['content-length'])
     const upload = { content, sizeBytes, onProgress: () => extendDeadline(request) }
-    // Browsers read an error response only after sending the whole request body.
+    // Drain the rest of the body, because browsers read an error response only after sending the
+    // whole request.
     await files.receive(uid, ref, upload).finally(() => content.unpipe().resume())
     return reply.code(204).send()
   }
@@ -277,7 +278,7 @@ function addDownloads(context: EntryContext, files: Files): void {
         onProgress: () => extendDeadline(request)
       })
       content.once('close', () => stream.destroy())
-      // Fastify does not close a stream whose connection closed before the response began.
+      // Destroy the stream: Fastify leaks it if the connection closed before the response began.
       onEnd(request, reply, () => content.destroy())
       return reply.send(content)
     }
@@ -285,7 +286,8 @@ function addDownloads(context: EntryContext, files: Files): void {
 }
 
 /**
- * Calls `done` once. A pipelined response that is still queued is not closed with its connection.
+ * Calls `done` once, when the response or its connection closes. A pipelined response that is still
+ * queued is not closed along with its connection.
  */
 function onEnd({ raw: { socket } }: FastifyRequest, reply: FastifyReply, done: () => void): void {
   let isOpen = true

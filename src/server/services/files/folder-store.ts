@@ -81,7 +81,10 @@ export class FolderStore implements RawStore {
     }
   }
 
-  /** A hard link needs no space, and keeps the bytes until both files are deleted. */
+  /**
+   * Copies a file by creating a hard link, which takes no space and keeps the content until both
+   * files are deleted.
+   */
   copy(fromId: string, toId: string): Promise<void> {
     const source = storedFilePath(this.directory, fromId)
     return this.#create(toId, path =>

@@ -66,8 +66,8 @@ export class OwnedStore implements FileStore {
   }
 
   /**
-   * An upload can take a long time, so it succeeds only if the store has the same owner when it
-   * finishes.
+   * Stores a file. An upload can take a long time, so ownership of the store is checked again when
+   * it finishes.
    */
   async put(id: string, content: Readable, sizeBytes: number): Promise<void> {
     await this.check()
@@ -115,7 +115,7 @@ export class OwnedStore implements FileStore {
       throw notOwned('belongs to another copy of this cluster')
     }
     if (ownTerm === undefined) return await this.#adopt()
-    // Another node may have claimed it just now.
+    // Check again, because another node may have just claimed the store.
     if ((await this.ownership()).relation === 'own') return
     throw notOwned(`is missing ${markerName}: it is not mounted, or was emptied`)
   }
@@ -129,7 +129,8 @@ export class OwnedStore implements FileStore {
     const owner = family.at(-1)!
     if (owner === table.clusterId) return { relation: 'own', owner, term }
     if (familyOf(table).some(id => family.includes(id))) return { relation: 'related', owner, term }
-    // A data directory may have served another cluster before.
+    // An unshared store counts as unowned, because its data directory may have served another
+    // cluster before.
     return this.isShared ? { relation: 'unrelated', owner, term } : none
   }
 
@@ -144,8 +145,8 @@ export class OwnedStore implements FileStore {
   }
 
   /**
-   * If the cluster already has files, a new store must contain them: it could be an empty mount
-   * point.
+   * Claims a new store. If the cluster already has files, the store must contain them; otherwise it
+   * could be an empty mount point.
    */
   async #adopt(): Promise<void> {
     const { someFiles = async () => [] } = this.#options

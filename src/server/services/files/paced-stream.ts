@@ -40,7 +40,7 @@ export function paced(source: Readable, { totalMs, onProgress, onBytes }: Pace):
     if (!source.readableEnded)
       meter.destroy(new RingsetError('BAD_REQUEST', 'the content is truncated'))
   }
-  // The consumer may attach after a failure, and sees the error then.
+  // Ignore the error event. A consumer that attaches after a failure still sees the error.
   meter.on('error', () => {})
   meter.once('close', () => {
     clearTimeout(window)
@@ -53,7 +53,7 @@ export function paced(source: Readable, { totalMs, onProgress, onBytes }: Pace):
   return meter
 }
 
-/** The first bytes of a stream, and a stream of all its bytes. */
+/** Returns the first bytes of a stream, along with a new stream that yields the entire content. */
 export async function peek(
   source: Readable,
   headBytes: number

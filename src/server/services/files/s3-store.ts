@@ -24,7 +24,7 @@ export class S3Store implements RawStore {
   readonly location: string
   readonly #settings: S3Settings
   readonly #client: S3Client
-  /** The last response that had the marker. */
+  /** The most recent response that contained the ownership marker. */
   #marker: HttpAnswer | undefined
 
   constructor(settings: S3Settings) {
@@ -78,7 +78,10 @@ export class S3Store implements RawStore {
     throw new RingsetError('FILE_STORE_FAILED', 'the store ignored the Range header')
   }
 
-  /** A store can confirm the ETag without contacting the machines that hold the data. */
+  /**
+   * Reads the ownership marker. A cached copy is validated by its ETag, because a store can confirm
+   * the ETag without contacting the machines that hold the data.
+   */
   async readMarker(): Promise<string | undefined> {
     const ask = (method: string) => this.#request(markerName, { method }).catch(unlessAbsent)
     const known = this.#marker
@@ -116,7 +119,10 @@ export class S3Store implements RawStore {
   }
 }
 
-/** AWS reports a missing object as access denied if the key may not list the bucket. */
+/**
+ * Whether a failure means that the object does not exist. AWS reports a missing object as access
+ * denied if the key may not list the bucket.
+ */
 const isAbsent = (method: string, { status, code }: S3Failure): boolean =>
   code === 'NoSuchKey' ||
   (method === 'GET' && code === 'AccessDenied') ||

@@ -129,7 +129,7 @@ const replicas = topic('replicas', {
     scope: 'node',
     remedy: 'check its node and the network to its leader, and search their logs for `link_failed`',
     find: perReplica(({ id, node, role }, { set, view }, facts) => {
-      // NodeDown or ReplicaNotConfigured reports the cause.
+      // Skip this replica, because NodeDown or ReplicaNotConfigured already reports the cause.
       if (role === 'unreachable' && facts.nodes.some(other => other.id === node)) return false
       const peers = raftOf(facts, view.leader, set).flatMap(({ peers }) => peers)
       if (!peers.some(({ replica, active }) => replica === id && !active)) return false

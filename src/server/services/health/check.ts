@@ -33,7 +33,7 @@ export interface Check {
   readonly severity: Severity
   /** Defaults to no user impact. */
   readonly impact?: Impact
-  /** An alert fires when a case has lasted this long. Default: no alert. */
+  /** How long a case must persist before an alert fires. Default: no alert. */
   readonly alertMinutes?: number
   /**
    * Makes a finding fail the node's `/readyz`. With `gateways`, the per-gateway readiness checks

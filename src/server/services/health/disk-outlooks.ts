@@ -20,7 +20,7 @@ export function diskOutlooks({ nodes }: ClusterSample): DiskOutlook[] {
     ms / timeUnits.d
   const outlooks = [...disks.values()].map(sharing => {
     const [node, ...others] = sharing.map(({ id }) => id).sort() as [string, ...string[]]
-    // A node that was added later has no forecast yet.
+    // Skip recently added nodes, which have no forecast yet.
     const measured = sharing.filter(one => one.metrics.disk_growth_bytes_per_day !== undefined)
     const { metrics } =
       measured.sort((a, b) => daysOf(a.metrics) - daysOf(b.metrics))[0] ?? sharing[0]!

@@ -156,7 +156,7 @@ const instanceTexts = {
   silent: ['does not respond', 'look for a handler that blocks it, and for a frozen machine']
 } as const
 
-/** All checks share one pass over the handlers. */
+/** Caches the problems, so that all checks share one pass over the handlers. */
 const problemsByFacts = new WeakMap<Facts, HandlerProblem[]>()
 
 function problems(

@@ -2,7 +2,9 @@ import { counted } from '@ringset/core/base/counted.ts'
 import type { SinkView } from '../control/service-views.ts'
 import { type Check, type CheckBody, ofCluster, topic } from './check.ts'
 
-/** A refill can end before anyone notices, so its cause is reported for this long. */
+/**
+ * How long a refill's cause is reported, since the refill itself may finish before anyone notices.
+ */
 const reportsRefillMs = 3_600_000
 
 /**

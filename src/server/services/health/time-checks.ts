@@ -4,8 +4,8 @@ import { type Case, type Check, type Facts, ofCluster, topic } from './check.ts'
 const skewWarnMs = 1_000
 const skewFailMs = 60_000
 /**
- * A leader reports clock skew of a minute or more. Half of that is still too large to be
- * measurement error.
+ * The skew at which a clock is considered wrong. It is half of the one minute at which a leader
+ * reports skew, but still too large to be measurement error.
  */
 const wrongClockMs = 30_000
 const useNtp = 'use NTP: messages and tokens contain the wall-clock time'
@@ -75,7 +75,10 @@ const deletion = topic('deletion', {
   }
 })
 
-/** A leader cannot tell an outage from a wrong clock, so this compares its clock with others. */
+/**
+ * Reports postponed deletions. A leader cannot tell an outage from a wrong clock, so this compares
+ * its clock with those of other nodes.
+ */
 function postponedDeletions(facts: Facts): Case[] {
   const wrong = skews(facts).filter(({ byMs }) => byMs >= wrongClockMs)
   return facts.reports.flatMap(({ nodeId, routers }) =>

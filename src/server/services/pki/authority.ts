@@ -28,7 +28,7 @@ export async function createAuthority(): Promise<KeyPair> {
   const keys = await createKeys()
   const certificate = await x509.X509CertificateGenerator.createSelfSigned({
     ...validity(authorityDays),
-    // Two authorities that are trusted at the same time need different names.
+    // Add a random suffix, because two CAs that are trusted at the same time need different names.
     name: [{ CN: [`ringset CA ${randomBytes(4).toString('hex')}`] }],
     signingAlgorithm: algorithm,
     keys,
@@ -81,7 +81,7 @@ function createKeys(): Promise<webcrypto.CryptoKeyPair> {
   return webcrypto.subtle.generateKey(algorithm, true, ['sign', 'verify'])
 }
 
-/** Backdated by a day, to tolerate slow clocks. */
+/** A certificate's validity period. It is backdated by a day, to tolerate slow clocks. */
 function validity(days: number): { notBefore: Date; notAfter: Date } {
   const nowMs = Date.now()
   return { notBefore: new Date(nowMs - dayMs), notAfter: new Date(nowMs + days * dayMs) }

@@ -49,8 +49,8 @@ export class Pki {
   }
 
   /**
-   * Creates the authority and the CLI credential. If several processes do so at once, all use the
-   * first authority.
+   * Creates the CA and the CLI credential. If several processes do this concurrently, they all use
+   * the CA that was created first.
    */
   async createAuthority(): Promise<void> {
     const { pkiFolder, authorityFile, trustFile, credentialFile } = this.folder
@@ -78,8 +78,8 @@ export class Pki {
   }
 
   /**
-   * Stores the authorities, and updates all credentials: each trusts these authorities, and has a
-   * certificate from the current authority. After a crash, retry the call.
+   * Stores the CAs, and updates every credential so that it trusts these CAs and has a certificate
+   * from the current CA. After a crash, retry the call.
    */
   async setAuthorities(authorities: Rotating<KeyPair>): Promise<StoredCredential[]> {
     const credentials = this.credentials()

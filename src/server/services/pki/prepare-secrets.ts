@@ -6,7 +6,7 @@ import type { ClusterConfig } from '#config/schema/schema.ts'
 import { defaultDays, loadCredential, Pki } from './pki.ts'
 
 export interface PrepareOptions {
-  /** The node that starts. Default: all nodes start from this folder. */
+  /** The node that is starting. By default, all nodes are assumed to start from this folder. */
   readonly nodeId?: string
   /** The folder of the secrets, if it is not the data directory. Nothing is created there. */
   readonly secretsDirectory?: string | undefined
@@ -17,13 +17,13 @@ const renewBeforeMs = 90 * 86_400_000
 
 /**
  * Ensures that nodes can start from a data directory. A new cluster on one machine gets a secret
- * and an authority. If the folder has the CA key, missing certificates are issued and old ones
- * renewed. Several processes may do this at once.
+ * and a CA. If the folder has the CA key, missing certificates are issued and old ones renewed.
+ * Several processes may do this at once.
  *
- * Throws SECRET_MISSING where a new secret or authority would differ from that of other nodes, or
- * would sign all users out.
+ * Throws SECRET_MISSING where a new secret or CA would differ from that of other nodes, or would
+ * sign all users out.
  *
- * @returns whether it has created an authority.
+ * @returns whether a CA was created.
  */
 export async function prepareSecrets(
   dataDirectory: string,

@@ -24,7 +24,10 @@ export interface Route {
   readonly link: RelayLink
 }
 
-/** A lost TCP segment delays all clients of its link, so each upstream has several links. */
+/**
+ * The number of links per upstream. There are several, because a lost TCP segment delays all
+ * clients on its link.
+ */
 const linksPerUpstream = 2
 const retryMinMs = 250
 const retryMaxMs = 4_000
@@ -167,7 +170,8 @@ export class Upstreams {
       upstream.failures++
     }
     if (link.roundTripMs === 0 || this.links().length > 0) return
-    // The cluster may return with other gateways, or from a backup with an earlier epoch.
+    // Reset the epoch, because the cluster may come back with different gateways, or from a backup
+    // with an earlier epoch.
     this.#ofGateways.directory = { ...this.#ofGateways.directory, epoch: 0 }
     this.#ofGateways.etag = ''
     for (const first of this.#options.upstreams) this.#add(first)

@@ -8,7 +8,7 @@ import { taskRetryMs } from '../foundation/records/records.ts'
 
 /** A sign-in waits this long for the groups, whose sets may be down. */
 const waitMs = 300
-/** A full group is retried after this long. Many users may wait for it. */
+/** The retry delay for a full group. It is long, because many users may be waiting to join. */
 export const fullRetryMs = 3_600_000
 
 /** Returns the function that adds a new user who is not a guest to `directory.defaultGroups`. */
@@ -37,7 +37,8 @@ export function defaultGroups({
   }
   const isGuest = (uid: string) => records.collection(teamRecords.guest).get(uid, uid)
   records.onDue(tasks, async ({ owner, key, value }) => {
-    // The user may have been demoted while the group was full or its set was down.
+    // Check again, because the user may have been demoted while the group was full or its set was
+    // down.
     if (!config.directory.defaultGroups.includes(key) || (await isGuest(owner))) return
     await add(owner, key, value.id)
   })

@@ -22,7 +22,7 @@ const turnLength = 4_096
 
 /**
  * Caches the words of each group's text, each preceded by a space. A text is split once for all
- * searches, and its author has paid for that (ADR 310).
+ * searches, and its author was already charged for this work (ADR 310).
  */
 const wordsByText = new LRUCache<string, string>({
   maxSize: 8 * 1024 * 1024,

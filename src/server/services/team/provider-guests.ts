@@ -15,7 +15,8 @@ export function invitedUid(
   { config, directory }: ServiceContext,
   address: string
 ): string | undefined {
-  // `accountUid` would turn some other letters into ASCII, and so merge different mailboxes.
+  // Require an ASCII local part, because `accountUid` would map some other letters to ASCII and so
+  // merge different mailboxes.
   if (!/^[!-~]+@[^@]+$/.test(address)) return undefined
   return accountUid(directory.prefixOf(config.entry.oidc.uidPrefix) + address)
 }
@@ -59,7 +60,7 @@ export async function applyGuestRole(context: ServiceContext, user: ProviderUser
       if (!isFinalRefusal(error)) throw error
     })
   }
-  // This deletes the record of the address, so that the invitation works once.
+  // Promoting the address deletes its record, so that the invitation can be used only once.
   await guests.promote(address!)
 }
 

@@ -37,7 +37,7 @@ export class TeamLinks {
     this.#links = context.records.collection(teamRecords.link)
   }
 
-  /** Only the hash of the code is stored. */
+  /** Creates a team link. Only the hash of its code is stored. */
   async create(
     facts: Pick<
       StoredTeamLink,
@@ -76,7 +76,10 @@ export class TeamLinks {
       yield placedId(view.table!.slotCount, id => setOf(view.slotOf(nameOf(id))) === setId) + suffix
   }
 
-  /** A removed tenant keeps its slots, so its links can be found until they are deleted. */
+  /**
+   * The record owner for a link. A removed tenant keeps its slots, so its links can still be found
+   * until they are deleted.
+   */
   #ownerOf(id: string): string {
     const firstSlot = Number.parseInt(id.slice(12), 16)
     const { tenants = [], splits = [], slotCount = 1 } = this.#context.table().table ?? {}
@@ -123,7 +126,7 @@ export class TeamLinks {
     await this.#links.delete(this.#ownerOf(id), id)
   }
 
-  /** Rejects with INVITATION_INVALID unless the link admits another person. */
+  /** Looks up a link. Rejects with INVITATION_INVALID unless it can still be used. */
   async open(code: string): Promise<{ id: string; link: StoredTeamLink }> {
     const { id, link } = await this.#find(code)
     return { id, link: usable(link, code) }

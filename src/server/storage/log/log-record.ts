@@ -59,7 +59,9 @@ export function chainOf(value: Buffer): number {
   return getU32(value, value.length - trailerBytes)
 }
 
-/** Undefined when the record is damaged. The entries' data are views of `value`. */
+/**
+ * Decodes a record, or returns undefined if it is damaged. The entries' data are views of `value`.
+ */
 export function decodeRecord(value: Buffer): LogRecord | undefined {
   const end = value.length - trailerBytes
   if (end < headerBytes || value[0] !== format) return undefined

@@ -11,7 +11,7 @@ describe('the newest entries of a log', () => {
     const start = { index: 0, term: 0, chain: 0 }
     const log = new RaftGroupLog(start, 1 << 20, () => expect.unreachable())
     for (let index = 1; index <= count; index++) {
-      // Like data from a packet: a part of a larger buffer that is otherwise unused.
+      // Mimic data from a packet, which is a slice of a larger, otherwise unused buffer.
       const data = Buffer.alloc(8_192)
         .subarray(0, dataBytes)
         .fill(index % 256)

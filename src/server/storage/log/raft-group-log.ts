@@ -223,8 +223,8 @@ export class RaftGroupLog {
   }
 
   /**
-   * The staged records are in the database. Entries that were truncated since then have to be
-   * packed again, so they are not included.
+   * Called once the staged records are in the database. Entries that were truncated since then have
+   * to be packed again, so they are not included.
    */
   wrote(): void {
     this.#written = this.#packFrom - 1

@@ -223,7 +223,7 @@ class MemoryGroupStore implements ReplicaStore {
     this.#change(image => image.write(write), write.sync, done)
   }
 
-  /** This store has no remains and no damaged rows. */
+  /** Does nothing, because this store never has damaged data to salvage. */
   salvage(): undefined {}
 
   openSnapshot(): SnapshotSource {

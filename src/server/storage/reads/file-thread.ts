@@ -59,7 +59,8 @@ export class FileThread {
   read(path: string, extent: Extent): Promise<Buffer> {
     return new Promise((resolve, reject) => {
       if (this.#collected.push({ path, extent, resolve, reject }) === 1) {
-        // A `nextTick` callback queued from a microtask runs after all other microtasks.
+        // Send after all other microtasks, which is when a `nextTick` callback queued from a
+        // microtask runs.
         queueMicrotask(() => process.nextTick(() => this.#send()))
       }
       this.#collectedBytes += extent.sizeBytes

@@ -35,9 +35,9 @@ export interface PointReadsOptions {
 const scratch = Buffer.allocUnsafeSlow(16 * 1024)
 
 /**
- * Reads single keys from the tables of LevelDB, without LevelDB (ADR 260). Its own `Get` causes a
- * compaction after about 100 reads, so that each flush of the write buffer would rewrite the
- * database. This class writes nothing.
+ * Reads single keys from the tables of LevelDB, without LevelDB (ADR 260). LevelDB's own `Get`
+ * causes a compaction after about 100 reads, so that each flush of the write buffer would rewrite
+ * the database. This class writes nothing.
  *
  * Invariant: each key that was written after `#levels` was captured is in `#recent`. For any other
  * key, the version with the highest sequence number in `#levels` is the current one, however old

@@ -9,14 +9,17 @@ interface Run {
   sizeBytes: number
 }
 
-/** A run is dropped as a whole, so each covers only part of a write buffer. */
+/**
+ * The number of runs per write buffer. There are several, because a run can only be dropped as a
+ * whole.
+ */
 const runsPerBuffer = 4
 /**
  * The maximum number of runs that keep their hashes. Two write buffers hold fewer. More runs remain
  * only while the manifest cannot be read.
  */
 const runsMax = 8 * runsPerBuffer
-/** V8 stores 30-bit integers without allocating. */
+/** Truncates hashes to 30 bits, which V8 stores without allocating. */
 const hashMask = 0x3fff_ffff
 
 /**

@@ -27,7 +27,10 @@ export interface Version {
 const filterName = 'filter.leveldb.BuiltinBloomFilter2'
 const hashSeed = 0xbc9f1d34
 const hashFactor = 0xc6a4a793
-/** LevelDB reserves higher numbers for other kinds of filters. */
+/**
+ * The maximum probe count in a Bloom filter. LevelDB reserves higher values for other kinds of
+ * filters.
+ */
 const probesMax = 30
 
 /** The key hash used by LevelDB's Bloom filters, as a signed 32-bit integer. */

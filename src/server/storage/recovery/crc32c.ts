@@ -37,8 +37,8 @@ export function crc32c(bytes: Uint8Array, from = 0, to = bytes.length): number {
 }
 
 /**
- * LevelDB stores checksums rotated and shifted, because a checksum over bytes that contain
- * checksums is weak.
+ * Reverses LevelDB's checksum masking. LevelDB stores checksums rotated and shifted, because a
+ * checksum over bytes that contain checksums is weak.
  */
 export function unmasked(stored: number): number {
   const rotated = (stored - 0xa282ead8) >>> 0

@@ -22,7 +22,10 @@ import {
 import { basename, dirname, join, relative } from 'node:path'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 
-/** These files stay open and are never replaced, so their inode numbers cannot be reused. */
+/**
+ * The files that identify the directory. They stay open and are never replaced, so their inode
+ * numbers cannot be reused.
+ */
 const witnesses = ['meta', 'level/LOCK']
 /** This delay lets a running `rm -r` finish, which would otherwise delete the copy too. */
 const settleMs = 500
@@ -65,7 +68,10 @@ export class DirectoryGuard {
     this.#copy = `${directory}.rescued-${Date.now()}`
   }
 
-  /** Costs three system calls, which the kernel answers from its cache. */
+  /**
+   * Whether the directory was deleted or replaced. This costs three system calls, which the kernel
+   * serves from its cache.
+   */
   isGone(): boolean {
     try {
       return this.#readIdentity() !== this.#identity || !this.#hasLog()
@@ -103,7 +109,7 @@ export class DirectoryGuard {
       mkdirSync(dirname(directory), { recursive: true, mode: 0o700 })
       writeFileSync(markerOf(directory), `${remedy}\n`)
     } catch {
-      // If no marker can be written, no new database can be created either.
+      // Ignoring this is safe: if no marker can be written, no new database can be created either.
     }
     return goneError(directory, remedy)
   }
@@ -121,13 +127,15 @@ export class DirectoryGuard {
     const level = join(this.#directory, 'level')
     if (existsSync(join(level, this.#logName))) return true
     const find = () => readdirSync(level).find(name => name.endsWith('.log'))
-    // One listing can miss both logs if LevelDB rotates them meanwhile.
+    // Try twice, because a single listing can miss both logs if LevelDB is rotating them.
     const name = find() ?? find()
     this.#logName = name ?? this.#logName
     return name !== undefined
   }
 
-  /** Returns false if no open file was deleted, or if the system has no /proc. */
+  /**
+   * Saves the open files. Returns false if none of them was deleted, or if the system has no /proc.
+   */
   #copyOpenFiles(): boolean {
     const open = openFiles().filter(({ path }) => path.startsWith(`${this.#realDirectory}/`))
     if (!open.some(({ path }) => path.endsWith(deletedSuffix))) return false

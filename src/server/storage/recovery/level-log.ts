@@ -35,7 +35,7 @@ export function readLogBlock(block: Buffer): LogBlock {
     const from = at + headerBytes
     const to = from + block.readUInt16LE(at + 4)
     const kind = block[at + 6]!
-    // LevelDB skips space that was reserved and not written.
+    // Skip preallocated space that was never written, as LevelDB does.
     if (kind === 0 && to === from) break
     if (to > block.length && block.length < logBlockBytes) break
     const sound =

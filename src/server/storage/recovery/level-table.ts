@@ -33,7 +33,7 @@ export interface TableRow {
   readonly value: Buffer | undefined
 }
 
-/** What follows the data blocks. */
+/** The metadata stored after a table's data blocks. */
 export interface TableFrame {
   /**
    * The index block, which maps a key at or after each data block's last key to the block's extent.
@@ -122,7 +122,7 @@ export function* readBlock(table: LiveTable, extent: Extent): TableRead<Buffer> 
   return contentOf(yield* readExtent(table, extent), table, extent.offset)
 }
 
-/** LevelDB refers to a block by its offset and the size of its content. */
+/** Reads a block handle, which consists of the block's offset and content size. */
 export function readHandle(reader: ByteReader): Extent {
   return { offset: reader.varint(), sizeBytes: reader.varint() + trailerBytes }
 }
@@ -208,7 +208,10 @@ function entriesOf(block: Buffer, table: LiveTable, offset: number): [Buffer, Bu
   })
 }
 
-/** Unparsable bytes with a valid checksum must have been written that way. */
+/**
+ * Runs a parser on verified bytes. If they are unparsable despite a valid checksum, they were
+ * written that way.
+ */
 function parsed<T>(table: LiveTable, offset: number, parse: () => T): T {
   try {
     return parse()

@@ -63,7 +63,7 @@ export async function mustBeOpenable(place: LevelPlace): Promise<void> {
     return
   }
   if (names.includes('CURRENT')) {
-    // LevelDB checks its manifest itself, and accepts a truncated tail.
+    // Ignore errors here, because LevelDB checks its manifest itself and accepts a truncated tail.
     const live = await readManifest(directory).catch(() => undefined)
     if (live === undefined) return
     // A sole replica starts anyway, because its intact rows may be the last copy.

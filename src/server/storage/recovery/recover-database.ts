@@ -127,8 +127,8 @@ function findLoss(
 }
 
 /**
- * Returns nothing when a single group is damaged: the state checksum cannot match then, and the
- * verdict on that group already reports the damage.
+ * Describes a state checksum mismatch. Returns nothing if a group is damaged: the state checksum
+ * cannot match then, and the verdict on that group already reports the damage.
  */
 function checksumMismatch(
   supers: FoundSupers,

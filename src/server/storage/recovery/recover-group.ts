@@ -227,8 +227,8 @@ export function randomId(): number {
 }
 
 /**
- * The meta file is written before the database, so it may be newer. After the loss of the meta file
- * the database is newer.
+ * Returns the newer of the two votes. The meta file is written first, so it may be ahead of the
+ * database, but it is behind if it was lost.
  */
 function newerVote(stored: HardState, meta: RaftGroupMeta): HardState {
   if (meta.term < stored.term) return stored

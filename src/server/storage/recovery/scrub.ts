@@ -58,7 +58,10 @@ interface ScrubbedFile {
 const minBytesPerSecond = 64 * 1024
 const saveEveryMs = 10_000
 const retryMs = 10_000
-/** A small database is read in seconds; the next pass may begin after this share of the period. */
+/**
+ * The minimum interval between passes, as a fraction of the period. It matters for a small
+ * database, which is read in seconds.
+ */
 const restShare = 1 / 1_000
 const restMinMs = 1_000
 
@@ -160,7 +163,7 @@ export class Scrub {
     const ofTables = [...tables].map(([number, table]) => ({ number, ...table, table }))
     const ofLogs = await Promise.all(
       logs.map(async path => {
-        // LevelDB deletes a log after writing its rows to a table.
+        // The log may be missing, because LevelDB deletes it after writing its rows to a table.
         const sizeBytes = await stat(path).then(({ size }) => size, ignoreMissing)
         const number = Number.parseInt(basename(path), 10)
         return { number, path, sizeBytes: sizeBytes ?? 0, table: undefined }
@@ -174,7 +177,8 @@ export class Scrub {
       if (file.table === undefined) await this.#checkLog(file)
       else await this.#checkTable(file.table)
     } catch (error) {
-      // A compaction deletes its input; a live file must exist.
+      // A missing file is damage only if it is still live, because a compaction deletes its input
+      // files.
       const gone = (error as NodeJS.ErrnoException).code === 'ENOENT' || file.table === undefined
       if (gone && !(await this.#files()).some(({ path }) => path === file.path)) return
       throw error
@@ -200,8 +204,8 @@ export class Scrub {
   }
 
   /**
-   * A pass's rate is based on the file sizes when it starts, so later writes are left for the next
-   * pass.
+   * Verifies a log up to the size that it had when the pass started. The pass's rate is based on
+   * that size, so later writes are left for the next pass.
    */
   async #checkLog({ path, sizeBytes }: ScrubbedFile): Promise<void> {
     const file = await open(path, 'r')

@@ -113,8 +113,8 @@ async function* slicesOf(
 }
 
 /**
- * LevelDB skips an unreadable block, and reports it only at the end of an iteration. So the keys up
- * to `last` are reread.
+ * Verifies that no block was skipped, by rereading the keys up to `last`. LevelDB reports an
+ * unreadable block only at the end of an iteration.
  */
 async function mustBeWhole(
   { level, prefix, passesOver }: RangeReadParts,

@@ -10,7 +10,7 @@ const slicesToCompact = 10
 
 /** Reclaiming less than this is not worth a compaction. */
 const reclaimMinBytes = 8 * 1024 * 1024
-/** Deleted log records may take this much space. */
+/** The space that deleted log records may occupy before they are compacted. */
 const deletedLogBytes = 32 * 1024 * 1024
 
 /**

@@ -119,7 +119,10 @@ async function repliesTo({ sql }: Snapshot, session: string, roots: readonly num
   return { replies, covered: roots.filter((root, i) => i === 0 || root < cut) }
 }
 
-/** A break has the time of the message after it, so that times increase with msgids. */
+/**
+ * Builds a break for each gap. A break takes the timestamp of the next message, so that timestamps
+ * increase with msgids.
+ */
 async function breaksFor({ sql }: Snapshot, gaps: readonly Gap[]) {
   if (gaps.length === 0) return []
   const times = await sql<{ at: Date }>(

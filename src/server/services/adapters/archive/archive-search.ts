@@ -13,7 +13,10 @@ interface CandidateRow {
 /** Candidate collection stops once the messages and amendments exceed this size. */
 const candidateBytesMax = 1024 * 1024
 
-/** Finds the messages that have all keys, in any version. Throws UnrecordedGaps. */
+/**
+ * Finds the messages that contain all the search keys in any of their versions. Throws
+ * UnrecordedGaps.
+ */
 export async function searchArchive(
   snapshot: Snapshot,
   query: CandidateQuery

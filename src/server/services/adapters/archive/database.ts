@@ -89,7 +89,8 @@ export class Database {
   #open(): pg.Pool {
     const { timeoutMs } = this.#options
     const types = new pg.TypeOverrides()
-    // Msgids, positions and counts are below 2⁵³.
+    // Parse 64-bit integers as numbers. This is safe because msgids, positions and counts are below
+    // 2⁵³.
     types.setTypeParser(pg.types.builtins.INT8, Number)
     const pool = new pg.Pool({
       connectionString: addressOf(this.#options),
@@ -101,7 +102,8 @@ export class Database {
       max: this.#options.connections ?? connectionsMax,
       types
     })
-    // The next statement on a failed connection reports the error, and the pool replaces it.
+    // Ignore connection errors here. The next statement reports the error, and the pool then
+    // replaces the connection.
     return pool.on('error', () => {}).on('connect', client => client.on('error', () => {}))
   }
 }

@@ -7,14 +7,16 @@ import { arraysOf, type Sql } from './database.ts'
 /**
  * Messages that are neither on the routers nor in the archive.
  * - `missing`: the archive has lost them. A backup may have them.
- * - `accepted`: the same, and the operator has accepted the loss.
+ * - `accepted`: the archive has lost them, and the operator has accepted the loss.
  * - `deleted`: they have disappeared under their conversation's retention policy.
  */
 export interface Gap extends SessionRange {
   readonly state: 'missing' | 'accepted' | 'deleted'
 }
 
-/** The archive lacks rows of these sessions, and no refill has recorded that yet. */
+/**
+ * Thrown if the archive is missing rows of these sessions, and no refill has recorded the gaps yet.
+ */
 export class UnrecordedGaps extends RingsetError {
   readonly sessions: readonly string[]
 
@@ -53,7 +55,8 @@ export async function findHoles(
   const holes: SessionRange[] = []
   for (let open = ranges; open.length > 0; ) {
     const limit = Math.ceil(examinedRows / open.length)
-    // The last row of each page, and each row that does not follow its predecessor.
+    // Select the last row of each page, and each row whose msgid is not consecutive with the
+    // previous row's.
     const rows = await sql<{ n: number; msgid: number; previous: number; encoded: Buffer | null }>(
       `SELECT n, msgid, previous, (SELECT encoded FROM messages m WHERE conversation = id
          AND m.msgid = linked.msgid AND linked.msgid % ${eraMessages} = 0) AS encoded

@@ -136,7 +136,8 @@ export function deleteSome(sql: Sql, ranges: readonly SessionRange[]): Promise<b
 }
 
 /**
- * Like `deleteSome`, for messages that the cluster does not have. They may be the only copy.
+ * Like `deleteSome`, for messages that the cluster does not have. The rows are moved rather than
+ * deleted, because they may be the only copy.
  * @param formerOwner the cluster that has these messages, or an empty string if a break ended their
  * timeline.
  */

@@ -43,7 +43,7 @@ export function timelineOf(cluster: Identity, known: readonly Branch[] = []): st
   return JSON.stringify([...earlier, { id: cluster.clusterId, era: cluster.origin?.era ?? 0 }])
 }
 
-/** Makes the cluster the owner of an archive that has none. */
+/** Makes the cluster the archive's owner, unless the archive already has an owner. */
 export async function claim(sql: Sql, cluster: Identity): Promise<void> {
   await sql('INSERT INTO cluster VALUES (true, $1, $2, $3) ON CONFLICT DO NOTHING', [
     cluster.clusterId,

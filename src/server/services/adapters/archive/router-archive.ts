@@ -26,7 +26,7 @@ interface ArchiveHost {
 
 type Done<T> = (result: T | undefined) => void
 
-/** Slightly shorter than a gateway's timeout for a history page. */
+/** The read timeout, which is slightly shorter than a gateway's timeout for a history page. */
 const readTimeoutMs = 1_500
 const logEveryMs = 10_000
 

@@ -116,7 +116,10 @@ export function afterErasure(row: Decoded, erasedAtMs: number): Decoded {
   return erased === undefined ? row : rowOf(session, erased)
 }
 
-/** The routers may have deleted the targets, so the archive erases its own rows. */
+/**
+ * Erases the target messages in the archive itself, because the routers may already have deleted
+ * them.
+ */
 async function eraseTargets(sql: Sql, rows: readonly Decoded[]): Promise<void> {
   const causes = rows.filter(
     ({ message }) => message.header?.kind === recall || erasesReactions(message)

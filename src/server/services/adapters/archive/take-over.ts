@@ -28,14 +28,15 @@ export function fence(archive: Archive): Promise<void> {
   return archive.prepare(async sql => {
     await sql('LOCK TABLE cluster IN EXCLUSIVE MODE')
     const ancestors = ancestorsOf(cluster)
-    // The rows of an archive without an owner can only be from this cluster's own history.
+    // If the archive has no owner, assume that its rows come from this cluster's own history.
     const assumed = ancestors.at(-1) ?? cluster.clusterId
     await sql('INSERT INTO cluster VALUES (true, $1) ON CONFLICT DO NOTHING', [assumed])
     const owner = (await readOwner(sql))!
     foreignFrom(owner, cluster)
     const replaced = new Set([...owner.replaced, ...ancestors, owner.id])
     replaced.delete(cluster.clusterId)
-    // Another takeover was interrupted, and may have moved rows of this cluster.
+    // True if another takeover was interrupted, in which case it may have moved this cluster's
+    // rows.
     const isDisturbed =
       owner.id !== cluster.clusterId && owner.timeline.at(-1)!.id === cluster.clusterId
     const timeline = [...owner.timeline, ...(isDisturbed ? [{ id: owner.id, era: unusedEra }] : [])]
@@ -109,7 +110,10 @@ async function nextSessions(sql: Sql, after: string): Promise<string[]> {
   return rows.map(({ id }) => id)
 }
 
-/** Lets the exporters write. The leaders find no positions, and refill the archive. */
+/**
+ * Completes the takeover, so that the exporters can write. The leaders then find no delivery
+ * positions, and refill the archive.
+ */
 export function finish(archive: Archive): Promise<void> {
   return whileFenced(archive, async (sql, owner) => {
     await sql('UPDATE cluster SET timeline = $1', [timelineOf(archive.cluster, owner.timeline)])

@@ -46,7 +46,7 @@ const errorCharacters = 150
 /**
  * Delivers the events of one set to one sink, while it holds the lease from the set's leader. Each
  * lane serves its own slots, one batch at a time. A failed batch is reread before the next attempt,
- * so that it has no message that was recalled in between.
+ * so that it excludes messages that were recalled in the meantime.
  */
 export class Exporter {
   readonly #options: ExporterOptions
@@ -85,7 +85,10 @@ export class Exporter {
     } while (await this.#wait(renewMs))
   }
 
-  /** Deliveries do not wait for the check: most events may get through even if it fails. */
+  /**
+   * Checks the receiver. Deliveries do not wait for the result, because most events may get through
+   * even if the check fails.
+   */
   async #check(): Promise<void> {
     const { config, log, check, isPaused } = this.#options
     if (isPaused() || this.#stop.signal.aborted) return
@@ -115,7 +118,8 @@ export class Exporter {
       if (batch === undefined || this.#stop.signal.aborted) continue
       delivered = []
       outcomes = []
-      // A replay may have skipped the events that failed.
+      // Clear the error if nothing is pending, because a replay may have skipped the events that
+      // failed.
       if (batch.progress.length === 0) this.#errors[lane] = ''
       if (batch.progress.length === 0 || isPaused()) continue
       const result = await this.#deliver(lane, batch)

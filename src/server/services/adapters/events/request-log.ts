@@ -41,7 +41,8 @@ interface Output {
 /**
  * Passes the finished requests of one node to the sinks that ask for them. The records wait in
  * memory, in a bounded queue for each sink, so a request never waits for a sink. The replicated
- * journal would turn each read into a write, and could not log a request to an unavailable set.
+ * journal is not used, because it would turn each read into a write, and could not log a request to
+ * an unavailable set.
  */
 export class RequestLog {
   readonly #ports: RequestLogPorts
@@ -64,7 +65,7 @@ export class RequestLog {
       timestamp: new Date(clock.wallMs()).toISOString(),
       data: { ...facts, durationMs: Math.round(durationMs * 10) / 10, node }
     } as PublicEvent
-    // A tenant's key has no uid. Its calls belong to the prefix of that tenant.
+    // A tenant's API key has no uid, so attribute its calls to the tenant's prefix.
     const owner = facts.uid ?? this.#ports.tenants().find(({ id }) => id === facts.tenant)?.prefix
     for (const { config, types, waiting } of this.#outputs) {
       const { prefixes } = config

@@ -76,7 +76,8 @@ export class HttpHandler {
     }
     try {
       const result = await resultOf(answer)
-      // With a health path, a service can take itself out of rotation while it still answers.
+      // A response counts as a sign of health only if there is no health path. With one, a service
+      // can take itself out of rotation while it is still responding.
       if (result.outcome !== 'busy' && !this.#endpoint.healthPath) this.health.confirm()
       return result
     } catch (error) {
@@ -110,7 +111,8 @@ export class HttpHandler {
       timeoutMs: reachTimeoutMs,
       answerBytes: 'ignored'
     })
-    // A service that expects only signed POSTs may answer HEAD with any error of its own.
+    // Without a health path, only proxy errors count as failures, because a service that expects
+    // signed POSTs may reject HEAD with any status.
     const isHealthy = healthPath ? status >= 200 && status < 300 : !proxyFailures.includes(status)
     if (!isHealthy) throw new Error(`status ${status}`)
   }
@@ -127,7 +129,7 @@ function idOf({ uid, name, mode, id }: Handle): string {
   return createHash('sha256').update(identity).digest('base64url')
 }
 
-/** The data is already validated and is embedded verbatim. */
+/** Builds the request body. The data is already validated, so it is embedded verbatim. */
 function bodyOf({ name, uid, deviceId, tenant, mode, id, timeoutMs, data }: Handle): Buffer {
   const key = mode === 'keyed' ? id : null
   const fields = JSON.stringify({ name, uid, deviceId, tenant: tenant || null, key, timeoutMs })
@@ -137,7 +139,8 @@ function bodyOf({ name, uid, deviceId, tenant, mode, id, timeoutMs, data }: Hand
 
 /** Rejects if the response indicates a failure. */
 async function resultOf({ status, headers, body }: HttpAnswer): Promise<RunResult> {
-  // A proxy may answer 503 after the request has had an effect, but it then omits `Retry-After`.
+  // Require `Retry-After`: a proxy may return 503 after the request has taken effect, but it omits
+  // the header in that case.
   if ((status === 429 || status === 503) && headers['retry-after'] !== undefined) {
     const afterMs = Math.min(retryAfterMsOf(headers['retry-after']), handlerLimits.timeoutMs)
     return plainResult('busy', 'later', Math.max(afterMs, 0))
@@ -153,7 +156,7 @@ async function resultOf({ status, headers, body }: HttpAnswer): Promise<RunResul
     throw new Error(`the response exceeds ${handlerLimits.resultBytes} bytes`)
   }
   if (status === 409) return refusalOf(json!)
-  // The parser's error would quote the response in the log.
+  // Throw a generic error, because the parser's error would leak the response body into the log.
   if (parseJson(json) === undefined) throw new Error('the response is not JSON')
   exactValue(data, resultShape)
   return { outcome: 'done', reason: '', data }

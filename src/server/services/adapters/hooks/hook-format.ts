@@ -12,7 +12,7 @@ import { groupLimits } from '@ringset/core/protocol/packets/group-layouts.ts'
 import { hardLimits } from '@ringset/core/protocol/packets/layouts.ts'
 import { parseSession, peerOf } from '@ringset/core/protocol/session.ts'
 
-/** What a hook gets: see docs/build/hooks.md. */
+/** The request that a hook receives: see docs/build/hooks.md. */
 export interface HookRequest {
   readonly kind: HookedMessage['kind']
   readonly field?: HookedField
@@ -77,7 +77,7 @@ function placeOf({ kind, place, uid, deviceId }: HookedMessage): Partial<HookReq
 
 /**
  * Converts a hook response to a verdict. Throws if it has no known action. A rewrite that cannot be
- * applied is a refusal: the hook does not want the original.
+ * applied is treated as a rejection, because the hook did not approve the original.
  */
 export function verdictOf(
   answer: unknown,

@@ -75,7 +75,7 @@ export class HookService {
 
   /** See `UserCalls.examine`. */
   async examine(given: FieldText): Promise<string> {
-    // The call's id must differ for each message.
+    // Use a random clientMsgId, so that each message's hook call has a different id.
     const message = { ...messageOfField(given), clientMsgId: given.field ? 0 : randomInt(2 ** 47) }
     const refusal = this.#fieldCalls.enter(message.uid, this.#config.concurrency)
     if (refusal !== undefined) throw refusal

@@ -101,7 +101,7 @@ class HookThread {
 
 /**
  * Calls a hook implemented as a JavaScript module. It runs in a thread of its own, so that an
- * endless loop or an uncaught error does not stop the node's roles.
+ * infinite loop or an uncaught error does not stop the node's roles.
  */
 export class ModuleHook {
   readonly #path: string

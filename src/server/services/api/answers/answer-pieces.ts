@@ -29,13 +29,17 @@ export const jsonAnswers: AnswerFormat = {
   part(schema, { field, value, isFirst, isLast, opens, closes }) {
     const json = JSON.stringify(jsonOf(schema, { [field.localName]: value })[field.jsonName])
     const head = `${opens ? '{' : ','}${isFirst ? `"${field.jsonName}":` : ''}`
-    // The parts of a list share its brackets.
+    // Keep the opening bracket only in a list's first part, and the closing bracket only in its
+    // last.
     const body = json.slice(isFirst ? 0 : 1, isLast ? undefined : -1)
     return Buffer.from(head + body + (closes ? '}\n' : ''))
   }
 }
 
-/** A protobuf decoder merges concatenated messages and appends their repeated fields. */
+/**
+ * The protobuf format. Parts can simply be concatenated, because a decoder merges the messages and
+ * appends their repeated fields.
+ */
 export const binaryAnswers: AnswerFormat = {
   whole: (schema, answer) => binaryOf(schema, jsonOf(schema, answer)),
   part: (schema, { field, value }) => binaryOf(schema, jsonOf(schema, { [field.localName]: value }))

@@ -7,8 +7,9 @@ import Negotiator from 'negotiator'
 import type { Outcome } from '../dispatcher.ts'
 
 /**
- * The methods whose responses carry a client's messages. They have no keys or tokens, which an
- * observer could guess from the size of a compressed response.
+ * The methods whose responses carry a client's messages. These responses are safe to compress,
+ * because they contain no keys or tokens that an observer could guess from the size of a compressed
+ * response.
  */
 const compressedMethods: ReadonlySet<DescMethod> = new Set([
   ServerApi.method.sync,

@@ -14,7 +14,10 @@ import { shownMessage } from './shown-message.ts'
 /** An entry of the conversation list, as a router returns it. */
 export type Listed = PayloadOf<'CONVERSATIONS_OK'>['conversations'][number]
 
-/** A hash of a JSON value. It has 40 bits, so that the sum of thousands is a safe integer. */
+/**
+ * A hash of a JSON value. It has 40 bits, so that the sum of thousands of hashes is still a safe
+ * integer.
+ */
 export const checksumOf = (json: unknown): number =>
   createHash('sha256').update(JSON.stringify(json)).digest().readUIntBE(0, 5)
 

@@ -60,7 +60,10 @@ export function hasRole({ config: { entry } }: Call, uid: string, role = 'none')
 export const isNarrowKey = ({ caller }: Call): true | undefined =>
   !caller.hasScope(rolesScope) || undefined
 
-/** Whether the caller manages this name. On the chat page, that is only its own tenant. */
+/**
+ * Whether the caller manages this name. A caller on the chat page manages only names in their own
+ * tenant.
+ */
 export function manages({ caller, directory }: Call, name: string): boolean {
   return caller.isOnChatPage
     ? directory.prefixOf(name) === directory.prefixOf(caller.uid!)
@@ -125,7 +128,10 @@ export function mailerOf(call: Call, email: string | undefined, isReset: boolean
 
 export const mailText = (email?: string): string => (email ? `, by mail to ${email}` : '')
 
-/** Throws FORBIDDEN for a guest. The console would show that user all names. */
+/**
+ * Throws FORBIDDEN if a role is given to a guest, because the console would show the guest all
+ * names.
+ */
 async function checkRole(call: Call, uid: string, role = 'none'): Promise<void> {
   if (role === 'none' || !(await new Guests(call).has(uid))) return
   throw new RingsetError('FORBIDDEN', 'a guest cannot have a role: make the guest a member first')
@@ -177,7 +183,7 @@ export const accountMethods = {
         creator: creatorOf(call)
       }
       const link = await call.accounts.invite(uid, invitation, lifetimeMs, guard)
-      // With a profile, other users can find the person and add them to groups.
+      // Create a profile, so that other users can find this person and add them to groups.
       await call.directory.ensure(
         { uid, name: name || undefined, userName: preferredHandle(uid) },
         true
@@ -205,7 +211,8 @@ export const accountMethods = {
       // Sign out beforehand too, so that a crash cannot leave the old sign-ins valid.
       if (before?.passwordHash) await asBackend().signOut(uid)
       const link = await accounts.reset(uid, lifetimeMs, secondFactors, guard, creatorOf(call))
-      // A restore has voided all sign-ins. A sign-out would only wipe the user's devices.
+      // Skip the sign-out if a restore has already invalidated all sign-ins: it would only wipe the
+      // user's devices.
       if (before?.link?.hash !== voidLink.hash) await asBackend().signOut(uid)
       return mail({ uid, ...link })
     }

@@ -21,7 +21,8 @@ async function readList(
   { actor }: Call,
   { uid, limit, after }: { uid: string; limit: number; after: string }
 ): Promise<{ listed: Listed[]; next: string }> {
-  // A conversation can be in two pages while its user moves to another set.
+  // Deduplicate, because a conversation can appear in two pages while its user is moving to another
+  // set.
   const found = new Map<string, Listed>()
   let next = after
   for (let bytes = 0; ; ) {

@@ -17,7 +17,10 @@ interface OfGroup {
 type OfUsers = OfGroup & { readonly uids: readonly string[] }
 type OfUser = OfGroup & { readonly uid: string }
 
-/** A tenant may restrict any user in its own groups, so those uids are not among the names. */
+/**
+ * Returns only the group's name for the ownership check, because a tenant may restrict any user in
+ * its own groups.
+ */
 const groupName = ({ group }: OfGroup): string[] => [group]
 const withUsers = ({ group, uids }: OfUsers): string[] => [group, ...uids]
 const withUser = ({ group, uid }: OfUser): string[] => [group, uid]

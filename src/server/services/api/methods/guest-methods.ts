@@ -87,7 +87,10 @@ async function checkGroup(call: Call, uid: string, name: string, by: string): Pr
   if (status === 'archived') throw new RingsetError('GROUP_ARCHIVED')
 }
 
-/** With an identity provider, an invitation has no secret: the provider verifies the address. */
+/**
+ * Invites a guest by e-mail address. The invitation needs no secret, because the identity provider
+ * verifies the address.
+ */
 async function inviteAddress(call: Call, request: ApiRequest<'inviteGuest'>) {
   const { uid, groups, untilMs = 0 } = request
   requireIsolation(call)
@@ -112,7 +115,7 @@ async function inviteAddress(call: Call, request: ApiRequest<'inviteGuest'>) {
   return await mail({ uid, code: '', expiresAtMs: untilMs })
 }
 
-/** A demotion ends memberships and roles, so the caller needs the permissions for both. */
+/** Checks the caller's permissions for a demotion, which removes both memberships and roles. */
 async function checkDemotion(call: Call, uid: string): Promise<void> {
   const { accounts, caller } = call
   if (!caller.hasScope('groups:write')) {

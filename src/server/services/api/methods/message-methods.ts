@@ -176,7 +176,7 @@ export const messageMethods = {
     }
   },
   recallMessage: {
-    // A tenant may clean up after a banned user.
+    // List no authors, so that a tenant can clean up after a banned user.
     authors: () => [],
     audit: {
       of: 'people',
@@ -308,7 +308,8 @@ export const messageMethods = {
         limit: inRange('limit', limit, 1, searchLimits.results),
         after: pageCursorOf(call, pageToken) || undefined
       }
-      // The router skips other tenants: a page that was filtered here would reveal their matches.
+      // Let the router filter by tenant. Filtering the page here would reveal that other tenants
+      // have matches.
       const prefix = call.caller.tenant?.prefix
       const read: ReadResults = query => call.actor.request(uid, 'SEARCH', { ...query, prefix })
       const { results, next, partial } = await searchResults(read, uid, words, range, () =>

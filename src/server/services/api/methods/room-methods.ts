@@ -28,7 +28,7 @@ export const roomMethods = {
   },
   updateRoom: {
     audit: { of: 'people', title: ({ room }) => `Change room ${room}` },
-    // A tenant may ban any user from its own rooms.
+    // Check ownership only of the room, because a tenant may ban any user from its own rooms.
     names: ({ room }) => [room],
     // A longer list is refused anyway.
     targets: ({ ban }) => ban,

@@ -25,8 +25,8 @@ function checkDevice(device: string, field = 'device'): void {
 }
 
 /**
- * A gateway forwards an API server's request without checking the user. Rejects with BANNED, and
- * with FORBIDDEN for a guest.
+ * Checks that the user may call handlers, because a gateway forwards an API server's request
+ * unchecked. Rejects with BANNED, and with FORBIDDEN for a guest.
  */
 async function requireHandlerAccess({ asBackend }: Call, uid: string): Promise<void> {
   const { users } = await asBackend().request(uid, 'LOOKUP', { uids: [uid] })

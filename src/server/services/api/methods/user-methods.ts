@@ -122,7 +122,8 @@ function activating(change: 'deactivate' | 'reactivate', verb: string): Methods[
 
 async function usersOf({ asBackend }: Call, uids: readonly string[], allowsPartial = false) {
   return (await asBackend().lookup(uids)).map(({ uid, routes = [], bannedSinceMs, error }) => {
-    // A caller that does not expect `problem` would assume that the user is offline and not banned.
+    // Throw unless partial results are allowed. A caller that ignores `problem` would assume that
+    // the user is offline and not banned.
     if (error && !allowsPartial) throw error
     return {
       uid,
@@ -135,8 +136,8 @@ async function usersOf({ asBackend }: Call, uids: readonly string[], allowsParti
 }
 
 /**
- * The fields of an exported user. Each collection can add a list, so all lists are filtered by the
- * conversations that their items name.
+ * Removes the items that the caller may not see from a user's export. Each collection can add a
+ * list, so all lists are filtered by the conversations that their items name.
  */
 function withoutForeignItems(call: Call, user: object): object {
   if (!call.caller.key?.tenant) return user
@@ -169,8 +170,8 @@ export const userMethods = {
     async run({ uid, ttlSeconds = 3_600 }, call) {
       const { caller, clock } = call
       requireIsolation(call)
-      // Tokens are also issued while the user's set is down. A token for a retired uid grants no
-      // access.
+      // Issue the token even if the user's set is down. This is safe, because a token for a retired
+      // uid grants no access.
       if (
         await within(
           retirementCheckMs,
@@ -234,7 +235,8 @@ export const userMethods = {
     async run({ uid, pageToken }, call) {
       const owns = (name: string): boolean => call.caller.owns(name)
       const inTenant = (item: { session: string }): boolean => ownsItem(call, item)
-      // Only the first page is audited, so the token must not be valid for another user's export.
+      // Bind the page token to this user. Only the first page is audited, so the token must not
+      // work for another user's export.
       const list = `export ${uid}`
       const page = await call
         .asBackend()

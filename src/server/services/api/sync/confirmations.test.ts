@@ -26,7 +26,7 @@ function positionAt(stored: StoredSession, msgid: number): SyncPosition {
 it('a restored session keeps its backlog if it has all that the client has confirmed', () => {
   const stored = backedUp()
   const position = positionAt(stored, 2)
-  // The first response with the reset may be lost.
+  // Call twice, because the first response that carries the reset may be lost.
   for (let call = 0; call < 2; call++) expect(resume(stored, position, restored)).toBe(false)
   expect([stored.cursorOf(session), stored.history.skipToMs]).toEqual([2, undefined])
 })

@@ -56,8 +56,8 @@ export function resume(
   const { basis } = presented
   const isOtherHistory = isRolledBack || (basis ? basis.clusterId !== clusterId : isRestored)
   if (!isOtherHistory && confirm(stored, presented, clusterId)) return true
-  // If the position follows the session in the backup, the backup has everything that the client
-  // had acknowledged. The client gets a reset, but no backlog is skipped.
+  // If the position is based on the session stored in the backup, the backup has everything that
+  // the client had acknowledged. The client gets a reset, but no backlog is skipped.
   const isOfOriginal = basis !== undefined && basis.clusterId === stored.history.clusterId
   if (isOfOriginal && !isRolledBack && confirm(stored, presented, basis.clusterId)) return false
   const { count } = revisionOf(stored)

@@ -115,9 +115,9 @@ export class ConversationChanges {
     return { events, sizeBytes }
   }
 
-  /** The events that end a response. Rejects with the set's errors. */
+  /** Returns the events to append at the end of a response. Rejects with the set's errors. */
   async take(): Promise<SyncEvent[]> {
-    // Changes that arrive during the reads come after this log position.
+    // Capture the log position first, so that changes that arrive during the reads come after it.
     const log = this.#position.current
     const events = this.#isOutdated ? [eventAt(this.#context.clock.wallMs(), 'outdated')] : []
     this.#isOutdated = false
@@ -168,7 +168,10 @@ export class ConversationChanges {
     }
   }
 
-  /** The events for the state of a conversation; none if the client has this state. */
+  /**
+   * Returns the events that report a conversation's state; empty if the client already has this
+   * state.
+   */
   #eventsOf(session: string, listed: Listed | undefined): SyncEvent[] {
     const known = this.#remembered.get(session)
     const peerDeliveredTo = Math.max(

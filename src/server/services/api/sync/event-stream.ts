@@ -46,8 +46,7 @@ export class EventStream {
     this.#response.write(`id: ${position}\n${data ?? ''}\n`)
     const work = currentWork()
     work?.debit(prices.streamedEvent + Math.max(workOfValue(event), data?.length ?? 0))
-    // The call's memory is released, because a stream keeps nothing of what it has read for earlier
-    // events.
+    // Release the call's memory, because a stream does not retain the data of earlier events.
     work?.release()
   }
 

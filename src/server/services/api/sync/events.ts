@@ -21,7 +21,7 @@ export function eventAt(atMs: number, type: string, fields: Partial<SyncEvent> =
   return { type, session: '', msgid: 0, from: '', atMs: Math.floor(atMs), uids: [], ...fields }
 }
 
-/** The fields with which an event names its conversation. */
+/** The event fields that identify a conversation. */
 export function placeOf(
   uid: string,
   session: string

@@ -76,7 +76,9 @@ export const takenOver = (): RingsetError =>
     reason: 'replaced'
   })
 
-/** A conversation's next step. Without a message, it only moves the cursor. */
+/**
+ * The next item to deliver in a conversation. A step without a message only advances the cursor.
+ */
 interface Step {
   readonly session: string
   readonly msgid: number
@@ -89,9 +91,9 @@ interface Step {
  *
  * A message passes through three stages. It waits in the inbox. Then `take` returns it as an event,
  * and its cursor enters `#given` and the next `position`. When a later call presents that position,
- * the cursor is confirmed, and moves into the stored session. The device returns each event once,
- * so a client that has lost a response needs a new device, which begins at the stored session again
- * (ADR 222).
+ * the cursor is acknowledged, and moves into the stored session. The device returns each event
+ * once, so a client that has lost a response needs a new device, which begins at the stored session
+ * again (ADR 222).
  */
 export class SyncDevice {
   /** Why the device has no connection; undefined while it has one. */
@@ -139,7 +141,8 @@ export class SyncDevice {
       this.#waiting.set(session, message)
       return 'pending'
     }
-    // `#readSkipped` finds the missed messages, because the archive may have them.
+    // Do not let the inbox report missed messages. `#readSkipped` looks for them, because the
+    // archive may have them.
     const options = { ...defaultInboxOptions, reportsMissed: false }
     this.#inbox = new Inbox(deliver, stored.cursors, options)
     if (typeof presented !== 'string') {
@@ -324,7 +327,10 @@ export class SyncDevice {
     return await this.#orClose(this.#states.take())
   }
 
-  /** Whether `take` and `takeStates` have returned all that the set had at the last heartbeat. */
+  /**
+   * Whether `take` and `takeStates` have returned everything that the set had stored as of the last
+   * heartbeat.
+   */
   get isDrained(): boolean {
     const waits = this.#waiting.size + this.#missed.length > 0 || this.#findSkipped() !== undefined
     return this.isCurrent && !waits && !this.#states?.conversations?.hasChanges
@@ -381,7 +387,7 @@ export class SyncDevice {
       context.asUser(uid).request(uid, 'HISTORY_READ', { ...range, from, limit })
     const { messages, to } = await readMissed(read, after, last + 1, skipToMs, nowMs).catch(
       error => {
-        // The other conversations must not wait for the archive.
+        // Tolerate an unavailable archive, so that it does not block the other conversations.
         if (error.code !== 'ARCHIVE_UNAVAILABLE') throw error
         return { messages: [breakAt(last, after, nowMs)], to: last }
       }
@@ -449,7 +455,8 @@ export class SyncDevice {
   }
 
   /**
-   * Devices kicked by their class's device limit would keep evicting each other if they retried.
+   * The error to report after a kick. Devices kicked by their class's device limit must not retry,
+   * or they would keep evicting each other.
    */
   #errorAfterKick(error: RingsetError | undefined): RingsetError {
     if (error?.code === 'DEVICE_REPLACED' && this.#subscription.deviceClass !== 'bot') return error

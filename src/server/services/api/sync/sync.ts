@@ -250,7 +250,7 @@ export class SyncDevices {
     const wasDrained = this.#context.isDrained()
     const mayStay = (): boolean =>
       clock.nowMs() < endMs && (wasDrained || !this.#context.isDrained())
-    // The first id shows the client that its device exists.
+    // Send the first id without waiting, so that the client knows that its device exists.
     for (let waitMs = 0; mayStay() && !device.isFull; waitMs = keepAliveMs) {
       hold(waitMs)
       const [event] = await this.#collect(device, turn, { ...call, waitMs, limit: 1 })

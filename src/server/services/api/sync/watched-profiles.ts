@@ -67,7 +67,7 @@ export class WatchedProfiles {
     })
   }
 
-  /** A profile whose set is down is left for the next interval. */
+  /** Reads these profiles. If a profile's set is down, the read is retried in the next interval. */
   async #read(entries: readonly (readonly [string, Watched])[]): Promise<void> {
     const { directory, clock } = this.#context
     await Promise.allSettled(

@@ -105,7 +105,7 @@ export const preferredHandle = (uid: string): string => userNameOf(uid).split('@
 
 export const newAccountId = (): string => randomBytes(9).toString('base64url')
 
-/** What follows `#invitation=` in an account's link. */
+/** The code that appears after `#invitation=` in an account's link. */
 export function linkCode(uid: string, secret: Buffer): string {
   return [Buffer.from(uid), secret].map(part => part.toString('base64url')).join('.')
 }
@@ -234,7 +234,10 @@ export class Accounts {
     })
   }
 
-  /** The account itself is deleted with the other records of the user. */
+  /**
+   * Removes the user from the account list. The account itself is deleted with the user's other
+   * records.
+   */
   async erase(uid: string): Promise<void> {
     await this.#listed.write(uid, { owner: listOwner, key: uid })
   }
@@ -287,7 +290,7 @@ export class Accounts {
     })
   }
 
-  /** Only the hash is stored, so a backup contains no usable link. */
+  /** Creates a link. Only its hash is stored, so a backup contains no usable link. */
   #newLink(uid: string, lifetimeMs: number, secret: Buffer = randomBytes(24)) {
     const code = linkCode(uid, secret)
     const expiresAtMs = this.#wallMs() + lifetimeMs

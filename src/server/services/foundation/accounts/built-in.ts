@@ -243,7 +243,8 @@ function addTicketRoutes(parts: Parts): void {
           throw new RingsetError('FORBIDDEN', 'the ticket is not valid for sign-in')
         if (epoch !== account.factorSecrets?.epoch) throw new RingsetError('SECOND_FACTOR_REQUIRED')
         const user = userOf(parts, uid, account, issuedAtMs)
-        // The ticket is consumed after the device is listed, so a sign-out finds one of the two.
+        // Consume the ticket only after the device is listed, so that a concurrent sign-out finds
+        // either the ticket or the device.
         const isStillValid = async (id: number) =>
           (await factors.tickets.end(ticket, id, clock.wallMs(), body.attempt)) &&
           user.isStillValid!(id)
@@ -298,7 +299,8 @@ function userOf(
   account: Account,
   issuedAtMs: number
 ): VerifiedUser {
-  // Changing the password or adding a first factor signs out only devices that are already listed.
+  // Recheck the account once the device is listed, because a password change or a first factor
+  // signs out only listed devices.
   const isStillValid = async (): Promise<boolean> => {
     const now = await accounts.get(uid)
     return (

@@ -9,8 +9,8 @@ const sequences = ['1234567890', 'abcdefghijklmnopqrstuvwxyz', 'qwertyuiopasdfgh
 const decorationMax = 6
 
 /**
- * Few passwords on the list meet the minimum length, so this also detects common ways of padding
- * them.
+ * Whether a password is common. Few entries on the list meet the minimum length, so this also
+ * detects the usual ways of padding them.
  */
 export function isCommon(text: string, uid: string): boolean {
   const isListed = (part: string): boolean =>

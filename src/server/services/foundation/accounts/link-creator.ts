@@ -3,7 +3,8 @@ import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 
 /**
  * The creator of an invitation, a reset link or a team link, who therefore knows its code. The link
- * works only while they could create it again. An operator's certificate has neither field.
+ * works only while they could create it again. Neither field is set if the link was created with an
+ * operator's certificate.
  */
 export interface LinkCreator {
   /** Set if an administrator created the link. */

@@ -148,7 +148,8 @@ export class OidcProvider {
     })
     if (!tokens) return undefined
     const refreshToken = tokens.refresh_token ?? given
-    // A failure to read the claims must not end a sign-in, and the new token must not be lost.
+    // Always return the new refresh token, because a failure to read the claims must not revoke the
+    // sign-in.
     if (tokens.id_token === undefined) return { refreshToken }
     try {
       const claims = await claimsOf(client, tokens, decidingClaims(this.#settings))
@@ -232,7 +233,8 @@ async function exchange(
   const issuer = callback.searchParams.get('iss')
   const server = client.serverMetadata()
   const needsIssuer = server.authorization_response_iss_parameter_supported === true
-  // Anyone can send an invalid callback, which must not look like a provider failure.
+  // Validate the callback first: anyone can send an invalid one, and it must not look like a
+  // provider failure.
   const isWellFormed =
     [...callback.searchParams.keys()].every(
       name => callback.searchParams.getAll(name).length < 2

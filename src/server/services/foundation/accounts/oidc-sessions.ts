@@ -21,7 +21,10 @@ export type OnConfirmed = (user: ProviderUser) => Promise<void>
 
 interface Users {
   readonly onConfirmed: OnConfirmed
-  /** The provider's subject determines only the first uid, which an erasure may have retired. */
+  /**
+   * Returns the user's current uid. The provider's subject determines only the first uid, which an
+   * erasure may have retired.
+   */
   currentUid(firstUid: string): Promise<string>
 }
 
@@ -80,7 +83,10 @@ export class OidcSessions {
     return claim
   }
 
-  /** Also checks the copies: after an outage, the entry may not be written yet. */
+  /**
+   * Finds the user of a provider session. It also checks the copies, because the index entry may
+   * not have been written yet after an outage.
+   */
   async #userOf(session: string): Promise<string | undefined> {
     return (
       firstValue(await this.#users.list(session)) ?? firstValue(await this.#users.copies(session))
@@ -97,11 +103,12 @@ export class OidcSessions {
       if (user) await this.#onConfirmed({ ...user, uid })
     } catch (error) {
       if ((error as RingsetError).code === 'NOT_ADMITTED') return undefined
-      // The new refresh token must be stored even after a failure. The next recheck retries.
+      // Only log the failure, because the new refresh token must still be stored. The next recheck
+      // tries again.
       this.#failures.warn('', { reason: reasonOf(error) })
     }
     const next = await this.#encrypt(uid, refreshToken)
-    // Without a proof, the sign-in would never be checked again.
+    // Revoke a sign-in that has no proof, because it could never be rechecked.
     return next === undefined ? undefined : { ...(user && { role: user.role }), proof: next }
   }
 
@@ -141,7 +148,8 @@ export class OidcSessions {
           uid: named
         } = await this.#provider.verifyLogout(body.logout_token)
         const uid = await (named === undefined ? this.#userOf(session!) : currentUid(named))
-        // A replayed token must not revoke later sign-ins.
+        // Revoke only sign-ins that predate the token, so that replaying it cannot affect later
+        // sign-ins.
         if (uid !== undefined) await devices.endSession(uid, session, issuedAtMs + clockLagMs)
         return {}
       }

@@ -16,7 +16,10 @@ type Cost = typeof cost
 export class Passwords {
   readonly #scheduler = new PrefixScheduler(1)
 
-  /** The hash contains its salt and its cost, so a later version can raise the cost. */
+  /**
+   * Hashes a password. The result includes the salt and the cost, so a later version can raise the
+   * cost.
+   */
   async hash(path: QueuePath, password: string): Promise<string> {
     const salt = randomBytes(16).toString('base64url')
     const key = await this.#derive(path, password, salt, cost)
@@ -42,7 +45,7 @@ export class Passwords {
     const options = { N: 2 ** logN, r, p, maxmem: 256 * r * 2 ** logN }
     const derive = (): Promise<Buffer> =>
       new Promise((resolve, reject) => {
-        // Keyboards encode the same text in several ways.
+        // Normalize the password, because keyboards can encode the same text in different ways.
         scrypt(password.normalize('NFKC'), salt, keyBytes, options, (error, key) =>
           error ? reject(error) : resolve(key)
         )

@@ -84,10 +84,12 @@ export class AuditLog {
       throw new RingsetError('OVERLOADED', 'the audit log cannot be written')
     }
     const isKey = facts.via === 'api'
-    // A key that is being refused must not fill the log of the node either.
+    // Skip `begin` for a key whose calls are being refused, so that it cannot flood the node's log
+    // either.
     const begun = isKey && this.#refusals.has(facts.actor) ? undefined : this.begin(facts)
     const finish = async (state: AuditEntry['state'], text = ''): Promise<void> => {
-      // A backlog suggests that the audit log's set is down.
+      // Wait for the write only if there is no backlog, which would suggest that the audit log's
+      // set is down.
       const isIdle = this.#storing === undefined
       const stored = this.write({ ...(begun ?? this.begin(facts)), state, text })
       if (isIdle) await within(storeWaitMs, stored)

@@ -59,7 +59,9 @@ export interface BudgetRates {
   readonly sendBytesPerSecondPerUser: number
 }
 
-/** Called with the request size so far, before it is parsed. Throws to refuse the request. */
+/**
+ * Called with the request size so far, before the request is parsed. Throws to refuse the request.
+ */
 export type InputMeter = (totalBytes: number) => void
 
 function schedule(run: () => void, afterMs: number): void {
@@ -71,7 +73,7 @@ function schedule(run: () => void, afterMs: number): void {
 export class Budgets {
   /** The environment for the node's other limiters. */
   readonly env: LimiterEnv
-  /** The limiter for the work that a user asks for. */
+  /** The limiter for work done on behalf of users. */
   readonly work: Limiter
   /**
    * The limiter for what others send to a user. It is separate, so that other users cannot use up

@@ -20,7 +20,7 @@ export const stepBytes = 4 * 1024
  */
 const stepTurnBytes = 8 * 1024
 
-/** Who pays for a call. */
+/** The user or key that a call is charged to. */
 export interface Payer {
   readonly limiter: Limiter
   /** The name of the user's or key's budget in `limiter`. */
@@ -63,7 +63,7 @@ export class CallWork implements Waiter {
    */
   requests = 0
   messages = 0
-  /** What the call has changed so far: see `afterEffect`. */
+  /** The call's side effects so far: see `afterEffect`. */
   effect: Effect | undefined
   readonly #payer: Payer
   readonly #steps = new Queue<Step>()
@@ -86,7 +86,8 @@ export class CallWork implements Waiter {
   }
 
   /**
-   * Accepts the call: from now on, the limit only delays it. This must precede its first effect.
+   * Accepts the call, after which the rate limit can delay it but not reject it. Must be called
+   * before the call's first side effect.
    */
   accept(): void {
     this.#isRefusable = false
@@ -257,8 +258,9 @@ export function currentWork(): CallWork | undefined {
 }
 
 /**
- * Runs code that serves several callers, such as filling a shared cache, or role code. Otherwise
- * the debt of the current caller would delay the others.
+ * Runs code without charging the current caller. Use it for role code, and for work that serves
+ * several callers, such as filling a shared cache. Otherwise the debt of the current caller would
+ * delay the others.
  */
 export function uncharged<T>(run: () => T): T {
   return current.getStore() === undefined ? run() : current.run(undefined, run)

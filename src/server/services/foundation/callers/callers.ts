@@ -115,8 +115,9 @@ export class Callers {
   }
 
   /**
-   * Rejects with BANNED or TOKEN_REVOKED, within a second of a ban or a sign-out. While the user's
-   * set does not respond, its last response is used; without one, rejects with its error.
+   * Rejects with BANNED or TOKEN_REVOKED, within a second of a ban or a sign-out. If the user's set
+   * is not responding, its last response is used. If no response is cached, this rejects with the
+   * set's error.
    */
   check({ uid, signInId }: Caller): Promise<void> {
     return this.#tokens.check({ uid, issuedAtMs: signInId })

@@ -43,11 +43,12 @@ export class ConnectTokens {
   }
 
   /**
-   * Why a sign-in's tokens are no longer valid. While the user's set does not respond, its last
-   * response is used; without one, this rejects with the set's error.
+   * Why a sign-in's tokens are no longer valid. If the user's set is not responding, its last
+   * response is used. If no response is cached, this rejects with the set's error.
    */
   async refusalOf(credential: UserCredential): Promise<CredentialRefusal | undefined> {
-    // A response from before revocation replay must not stay in the cache.
+    // Do not query a closed set, so that no response is cached before revocations have been
+    // replayed.
     if (isClosedTo(this.#options.table().table, credential.uid)) return 'SET_UNAVAILABLE'
     const access = await this.#accessOf(credential.uid)
     return credentialRefusal(credential, this.#options.table().table, access)

@@ -24,7 +24,10 @@ export class RecentAnswers<T> {
     this.#nowMs = nowMs
   }
 
-  /** Rejects with the error of `request`, unless there is an earlier response. */
+  /**
+   * Returns a cached or new response. If `request` fails and nothing is cached, rejects with its
+   * error.
+   */
   get(key: string, request: () => Promise<T>): Promise<T> {
     const known = this.#entries.get(key)
     if (known !== undefined && this.#nowMs() < known.freshUntilMs) return known.answer

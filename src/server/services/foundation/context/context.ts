@@ -28,9 +28,15 @@ export interface ServiceContext extends Instruments {
   userKeys(): Promise<UserKeys | undefined>
   /** Whether this node is in a drained zone. It should then release its leases. */
   isDrained(): boolean
-  /** Calls with a user's permissions. Bans, blocks, quotas, tenants, guests and the hook apply. */
+  /**
+   * Returns an interface that acts with a user's permissions. Bans, blocks, quotas, tenants, guests
+   * and the hook apply.
+   */
   asUser(uid: string): UserCalls
-  /** Calls with all permissions. Use them only for what an operator or the cluster itself does. */
+  /**
+   * Returns an interface that acts with full permissions. Use it only for actions of an operator or
+   * of the cluster itself.
+   */
   asBackend(): NodeBackend
   /** Copies a file that the user may read to a new upload in its conversation. Returns the id. */
   copyFile(uid: string, file: { session: string; id: string }): Promise<string>

@@ -46,7 +46,7 @@ export class NodeBackend extends BackendCalls {
     return allAnswered(await this.latest([session]))[0]!.msgid
   }
 
-  /** Deactivated and erased users are banned too. */
+  /** Whether a user is banned. Deactivated and erased users count as banned. */
   async isBanned(uid: string): Promise<boolean> {
     const { users } = await this.request(uid, 'LOOKUP', { uids: [uid] })
     return users[0]!.bannedSinceMs > 0

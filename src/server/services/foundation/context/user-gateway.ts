@@ -98,8 +98,8 @@ export class UserGateway {
       throw new RingsetError('OUTSIDE_TENANT')
     }
     const lookup = backend.request(uid, 'LOOKUP', { uids: [uid] })
-    // While the set is down, the user could be a guest. But a check has no side effects, and a bot
-    // is never a guest.
+    // While the set is down, it is unknown whether the user is a guest. Allow only requests that
+    // are safe anyway: checks, which have no side effects, and requests from bots or known members.
     const isHarmless = request.kind === 'APPEND_CHECK' || isBotUid(uid) || this.#members.has(uid)
     const [user] =
       (await (isHarmless ? lookup.catch(ignoring('SET_UNAVAILABLE')) : lookup))?.users ?? []

@@ -10,12 +10,17 @@ import type { PeerNetwork } from '@ringset/net/peers/peer-network.ts'
 import { forwardProtocol } from '@ringset/net/tls/tls-dial.ts'
 import { ignoreError } from '@ringset/net/transports/socket-transport.ts'
 
-/** The maximum number of simultaneous handshakes: the links between nodes need the same ports. */
+/**
+ * The maximum number of simultaneous handshakes. It is low because the links between nodes use the
+ * same ports.
+ */
 const dialsMax = 8
 const waitingDialsMax = 1_000
 const dialTimeoutMs = 2_000
 const attemptsMax = 3
-/** Detects a machine that has failed without closing its connections. */
+/**
+ * The TCP keep-alive delay, for detecting a machine that failed without closing its connections.
+ */
 const keepAliveMs = 30_000
 
 /**
@@ -146,7 +151,7 @@ export class Forwarder {
 
   async #dial(gateway: TransferEntry, protocol: ForwardedProtocol): Promise<Duplex | undefined> {
     const { network } = this.#options
-    // The link to the node detects a broken path.
+    // Keep a peer link to the node, because that link detects a broken network path.
     network.interest(transferEndpoint(gateway.id))
     const socket = await network.paths.openStream(gateway, forwardProtocol).catch(() => undefined)
     const line = protocol === 'translated' ? gateway.id : `${protocol}\t${gateway.id}`

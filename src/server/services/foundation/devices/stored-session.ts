@@ -22,7 +22,9 @@ export const httpPrefix = 'http:'
 export const sessionSecondsMax = 30 * 86_400
 /** The maximum number of stored sessions of one user, for each protocol. */
 const sessionsMax = 100
-/** Cursors share records of about this size. Changing a cursor rewrites its record. */
+/**
+ * Cursors are packed into records of about this size. Changing a cursor rewrites its whole record.
+ */
 const chunkBytes = 1024
 /**
  * A connected session renews its expiry after a tenth of its lifetime, but not more often than
@@ -90,7 +92,7 @@ export class SessionStore {
   }
 
   /**
-   * Enforces the session limit after a new session's first write. A count before the write would
+   * Enforces the session limit after a new session's first write. Counting before the write would
    * miss the sessions that other connections are creating. Rejects with TOO_MANY_MQTT_SESSIONS and
    * record store errors.
    */
@@ -118,7 +120,8 @@ export class SessionStore {
       if (own) await this.#discard(own)
       throw new RingsetError('TOO_MANY_MQTT_SESSIONS')
     }
-    // An HTTP client cannot delete its session, but it is notified if the session is lost.
+    // Evict the sessions that expire first. An HTTP client cannot delete its own session, but it is
+    // notified if the session is lost.
     all.sort((a, b) => b.value.expiresAtMs - a.value.expiresAtMs)
     for (const session of all.slice(sessionsMax)) await this.#discard(session)
   }
@@ -154,7 +157,10 @@ interface Chunk {
   sizeBytes: number
 }
 
-/** The fields of a session that say which history and which program its cursors belong to. */
+/**
+ * The session fields that identify the cluster history and the client program to which the cursors
+ * belong.
+ */
 type SessionHistory = Pick<SessionValue, 'clusterId' | 'revision' | 'skipToMs' | 'pollers'>
 
 /** A persistent session, held by one connection. */
@@ -206,8 +212,8 @@ export class StoredSession {
   }
 
   /**
-   * The next save stores these fields, before or together with any cursor. No save may be in
-   * progress.
+   * Stages these fields for the next save, which stores them no later than any cursor. Must not be
+   * called during a save.
    */
   setHistory(fields: SessionHistory): void {
     const value = { ...this.#value, ...fields }
@@ -222,7 +228,8 @@ export class StoredSession {
   isRestored({ clusterId, restoredEra }: ConnectedCluster): boolean {
     if (!this.isResumed) return false
     if (this.#value.clusterId !== undefined) return this.#value.clusterId !== clusterId
-    // Versions before 2.1.0 store no id. Only a restored cluster has the msgids of its era.
+    // Versions before 2.1.0 store no cluster id, so use the cursors: only the restored cluster has
+    // msgids in the restored era.
     return restoredEra > 0 && this.cursors.every(({ msgid }) => msgid < restoredEra * eraMessages)
   }
 
@@ -262,7 +269,7 @@ export class StoredSession {
     }
   }
 
-  /** The next save stores these cursors. */
+  /** Stages these cursors for the next save. */
   advance(cursors: readonly Cursor[]): void {
     for (const { session, msgid } of cursors) {
       if (msgid <= this.cursorOf(session)) continue
@@ -305,7 +312,10 @@ export class StoredSession {
     }
   }
 
-  /** The session must outlast a crash of the gateway at any time before the next renewal. */
+  /**
+   * The expiry time to store while connected. It is late enough for the session to survive a
+   * gateway crash at any time before the next renewal.
+   */
   #expiryWhileConnected(): number {
     const lifetimeMs = this.seconds * 1_000
     this.#renewAtMs = this.#store.wallMs() + Math.max(renewMs, lifetimeMs / 10)
@@ -314,7 +324,8 @@ export class StoredSession {
 
   async #write(changes: RecordChange[], expiresAtMs: number): Promise<void> {
     while (!(await this.#tryWrite(changes, expiresAtMs))) {
-      // An earlier write with an unknown outcome may have changed the version.
+      // Reread the record, because an earlier write with an unknown outcome may have changed its
+      // version.
       const found = await this.#store.sessions.get(this.#uid, this.#deviceId)
       if (found?.value.writer !== this.#value.writer) throw new RingsetError('DEVICE_REPLACED')
       this.#version = found.version

@@ -5,10 +5,7 @@ import type { Inbox } from '@ringset/sdk/client/receiving/inbox.ts'
 /** The size limit for pages queued for a slow client. Further messages are reread later. */
 const waitingBytesMax = 256 * 1024
 
-/**
- * The next message of each conversation that waits for its client. Conversations are served
- * round-robin.
- */
+/** The next undelivered message in each conversation. Conversations are served round-robin. */
 export class WaitingMessages extends Map<string, Message> {
   #waitingBytes = 0
 

@@ -30,7 +30,10 @@ import { checkedPicture, type Picture, pictureLimits } from './pictures.ts'
 export const serviceLimits = {
   /** The rate limit for a user's profile changes. Each takes several writes across sets. */
   changesPerMinute: 20,
-  /** A sign-in waits this long for its profile, which is then completed in the background. */
+  /**
+   * How long a sign-in waits for the profile update. After that, the update continues in the
+   * background.
+   */
   signInWaitMs: 1_000,
   /** The concurrency limit and timeout for fetching pictures from identity providers. */
   fetches: 8,
@@ -140,7 +143,7 @@ async function examined(
     const given = parse(profileText, change[name], name)
     if (given === undefined || given === before?.[name]) continue
     const text = checks[name](given)
-    // HANDLE_TAKEN would reveal which handles exist.
+    // Guests may not change their handle, because HANDLE_TAKEN would reveal which handles exist.
     if (isGuest && name === 'handle' && text !== before?.handle) {
       throw new RingsetError('FORBIDDEN', 'a guest cannot change their handle')
     }

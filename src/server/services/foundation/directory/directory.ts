@@ -50,7 +50,7 @@ export interface DirectoryOptions {
   tenants(): readonly Tenant[] | undefined
   /** False if the viewer is a guest who must not see this user. */
   isVisible(viewer: string, uid: string): Promise<boolean>
-  /** Undefined if the viewer is not a guest. */
+  /** Returns a guest's contacts, or undefined if the viewer is not a guest. */
   guestContacts(viewer: string): Promise<Contacts | undefined>
   /** The tenant splits of the routing table, if it has any. */
   splits?(): readonly TenantSplit[] | undefined
@@ -136,7 +136,7 @@ export class Directory {
   }
 
   /**
-   * The user with a handle: `ann` in the tenant of the viewer, or `ann@TENANT`. Rejects with
+   * Finds a user by handle: `ann` in the tenant of the viewer, or `ann@TENANT`. Rejects with
    * USER_UNKNOWN.
    */
   async resolve(given: string, viewer?: Viewer): Promise<Profile> {
@@ -159,12 +159,14 @@ export class Directory {
   async #holderOf(prefix: string, handle: string, viewer: Viewer) {
     const contacts = viewer === undefined ? undefined : await this.#options.guestContacts(viewer)
     if (contacts === undefined) return await this.#store.holderOf(prefix, handle)
-    // Many handles equal user names, so this also finds people beyond the contact limit.
+    // Also try the handle as a uid. Many handles equal user names, so this finds people beyond the
+    // contact limit.
     const uids = [...new Set([prefix + handle, ...contacts.uids])]
     const { found, hasGaps } = await readAvailable(uids, async owner => {
       if (this.prefixOf(owner) !== prefix || !(await this.#maySee(viewer, owner))) return undefined
       if ((await this.#cached(owner))?.handle !== handle) return undefined
-      // The cached handle may have been reassigned to another user.
+      // Check the stored profile, because the cached handle may have been reassigned to another
+      // user.
       const value = await this.#store.get(owner)
       return value?.handle === handle ? { owner, value } : undefined
     })
@@ -248,7 +250,10 @@ export class Directory {
     return await this.ensure(hints)
   }
 
-  /** A handle whose claim is in an unavailable set is skipped, and a task tries it again. */
+  /**
+   * Assigns a handle. A candidate is skipped if the set that stores its claim is unavailable, and a
+   * task retries it later.
+   */
   async #giveHandle(hints: NameHints, old = ''): Promise<StoredProfile> {
     const { wallMs } = this.#options
     let wanted: string | undefined
@@ -399,7 +404,10 @@ export class Directory {
     return await this.#options.isVisible(viewer, uid)
   }
 
-  /** A handle is unique only within its tenant, so users of other tenants also see the tenant. */
+  /**
+   * The profile as a viewer sees it. Handles are unique only within a tenant, so viewers from other
+   * tenants also see the tenant.
+   */
   #shown(uid: string, stored: StoredProfile, viewer: Viewer): Profile {
     const profile = profileOf(uid, stored)
     if (viewer === undefined || this.prefixOf(viewer) === this.prefixOf(uid)) return profile

@@ -12,7 +12,7 @@ const unseen =
 const stackedMarks = /(\p{M}{4})\p{M}+/gu
 const word = '(?:[\\p{L}\\p{Nd}]\\p{M}{0,3})+'
 const handlePattern = new RegExp(`^${word}(?:[._-]${word})*$`, 'u')
-/** Many letters of these scripts look alike, beyond what confusable skeletons detect. */
+/** Scripts that share many look-alike letters, more than confusable skeletons detect. */
 const similarScripts = ['Latin', 'Cyrillic', 'Greek', 'Armenian', 'Cherokee', 'Coptic'].map(
   script => new RegExp(`\\p{sc=${script}}`, 'u')
 )
@@ -44,7 +44,7 @@ export function checkedName(given: string): string {
   if (!/[\p{L}\p{N}\p{S}]/u.test(name) || lengthOf(name) > nameLimits.name) {
     throw refused(`a name must have 1 to ${nameLimits.name} characters`)
   }
-  // `Ann @ann` would look like a name with its handle.
+  // Reject `@`, because `Ann @ann` would look like a name followed by its handle.
   if (name.normalize('NFKC').includes('@')) throw refused('a name must not contain @')
   return name
 }
@@ -100,7 +100,7 @@ export function skeletonOf(handle: string): string {
     .replace(/(?<=[ij])\u0307/g, '')
 }
 
-/** What a sign-in knows about a user. */
+/** The naming information that a sign-in provides about a user. */
 export interface NameHints {
   readonly uid: string
   readonly name?: string | undefined
@@ -127,7 +127,7 @@ export function handlesFor({ uid, name, userName }: NameHints): string[] {
       .map(text => cut(text.replace(/([._-])[._-]+/g, '$1'), nameLimits.handle - suffixLength))
       .map(text => text.replace(/^[._-]|[._-]$/g, ''))
       .find(text => handleFault(text) === undefined) ?? 'user'
-  // Extra candidates are needed, because most may belong to unavailable sets.
+  // Generate many candidates, because most of them may belong to unavailable sets.
   const digits = [2, 3, 4, ...Array<number>(32).fill(suffixLength)]
   const numbers = [2, 3, ...digits.map(n => randomInt(10 ** (n - 1), 10 ** n))]
   return [stem, ...numbers.map(number => `${stem}${number}`)]

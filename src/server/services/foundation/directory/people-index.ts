@@ -30,7 +30,7 @@ export function termsOf({ name, handle }: { name: string; handle: string }): str
   return [...[...new Set(terms)].slice(0, 2 * wordsMax), listTermOf({ name, handle })]
 }
 
-/** Chinese family names that differ from the usual reading of their character. */
+/** Chinese family names whose pronunciation differs from the character's usual reading. */
 const familyNames = new Map(
   '曾zeng 单shan 單shan 解xie 仇qiu 区ou 區ou 朴piao 查zha 乐yue 樂yue 沈shen 翟zhai 覃qin 缪miao'
     .split(' ')
@@ -45,7 +45,8 @@ export function spellingsOf({ name, handle }: { name: string; handle: string }):
     .filter(word => word !== '')
   const spellings = [words, nameWords(handle), latin]
   if (latin.length < 2 || !/^[\p{sc=Han}\p{sc=Hangul}]/u.test(name)) return spellings
-  // Each syllable is a word, but people type `chen meiling` and `chenmeiling`.
+  // Each syllable is a separate word, so add the joined forms that people type: `chen meiling` and
+  // `chenmeiling`.
   return [...spellings, [latin[0]!, latin.slice(1).join('')], [latin.join('')]]
 }
 

@@ -6,8 +6,8 @@ import { imageSize } from 'image-size'
 export const pictureLimits = { bytes: 32 * 1024, sidePixels: 1_024 } as const
 
 /**
- * These formats cannot contain scripts. The bytes are given as Latin-1. With a shorter signature,
- * `imageSize` could try its parsers of other formats.
+ * The signatures of the accepted formats, as Latin-1. These formats cannot contain scripts. With
+ * shorter signatures, `imageSize` could try its parsers for other formats.
  */
 const signatures = {
   'image/png': /^\x89PNG\r\n.{6}IHDR/s,

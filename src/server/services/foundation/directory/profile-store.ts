@@ -166,7 +166,7 @@ export class ProfileStore {
     changes.push(...this.#copyChanges(this.#options.prefixOf(uid), uid, before, profile))
     changes.push(this.#tasks.putting(key, names, { dueAtMs: wallMs() + taskRetryMs }))
     if (!(await records.write(uid, changes))) return false
-    // After a failure, an entry point runs the task.
+    // If this fails, the task remains and an entry point runs it later.
     await this.#reconcile(uid, names)
       .then(() => this.#tasks.delete(uid, key))
       .catch(() => undefined)

@@ -46,8 +46,8 @@ interface EventData {
 }
 
 /**
- * An upper bound on the events in one slot. Positions repeat after the loss of a set, but ids must
- * not.
+ * An upper bound on a slot's events per era. It keeps event ids unique, although positions repeat
+ * after the loss of a set.
  */
 const eraEvents = 2 ** 40
 
@@ -74,7 +74,10 @@ export function eventId(event: Placed): string {
   return `${event.slot}-${versionOf(event)}${branch === undefined ? '' : `-${branch}`}`
 }
 
-/** Undefined for a message that only routers use, and for an amendment without an effect. */
+/**
+ * Converts a journal event to its public form. Returns undefined for a router-internal message, or
+ * an amendment that had no effect.
+ */
 export function publicEvent({
   slot,
   position,

@@ -78,7 +78,8 @@ export class ParserThread<P extends ParserTable> {
   ): Promise<Awaited<ReturnType<P[N]>>> {
     const queue = this.#queue
     const costBytes = input.length + jobBytes
-    // A dynamic threshold (Choudhury, Hahne 1998): large inputs leave room for small ones.
+    // Use a dynamic threshold (Choudhury, Hahne 1998), so that large inputs leave room for small
+    // ones.
     if (queue.costOf(uid) + costBytes > (this.#limits.queueBytes - queue.cost) / 4)
       throw this.#debts.of(uid).refuse(this.#limits.timeoutMs)
     const result = await new Promise((resolve, reject) => {
@@ -120,7 +121,8 @@ export class ParserThread<P extends ParserTable> {
   async #start(): Promise<Worker> {
     this.#closing.signal.throwIfAborted()
     if (this.#worker !== undefined) return this.#worker
-    // This flag would override the limit of each new thread. The main thread keeps its own limit.
+    // Reset this flag, which would override each new thread's heap limit. The main thread keeps its
+    // own limit.
     if (/max.old.space.size/.test(`${process.execArgv} ${process.env.NODE_OPTIONS}`))
       setFlagsFromString('--max-old-space-size=0')
     const resourceLimits = {

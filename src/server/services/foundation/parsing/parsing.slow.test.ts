@@ -37,7 +37,7 @@ describe('the thread', () => {
   })
 
   it('charges the pause after a long job to its user', async () => {
-    // The pause for this job would last more than an hour.
+    // With these limits, the pause after the job would last more than an hour.
     const thread = threadWith({ timeoutMs: 1_000, busyPercent: 0.01, pauseMs: 1 })
     const users = ['eve', 'eve', 'ann'] as const
     const jobs = users.map(uid => thread.parse(uid, uid === 'eve' ? 'loop' : 'thread', none))

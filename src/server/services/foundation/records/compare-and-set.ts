@@ -5,7 +5,7 @@ import pRetry from 'p-retry'
 export const conflict = Symbol('conflict')
 
 const attemptsMax = 16
-/** Jittered backoff separates conflicting writers. */
+/** The jittered backoff that keeps conflicting writers from colliding again. */
 const backoff = { minTimeout: 1, maxTimeout: 200, randomize: true } as const
 
 /**

@@ -12,7 +12,8 @@ export async function asHousekeeping<T>(work: () => Promise<T>): Promise<T> {
   try {
     return await current.run(scope, work)
   } finally {
-    // Timers and sockets that the work has created keep its context, and may serve users later.
+    // End the scope explicitly, because timers and sockets created by the work inherit its context
+    // and may serve users later.
     scope.isRunning = false
   }
 }

@@ -30,14 +30,17 @@ export interface DueSource {
 
 /** A task that has not succeeded runs again after this long. */
 export const taskRetryMs = 30_000
-/** A run is aborted after this long, so that it finishes before the next one begins. */
+/** The timeout for one run of a task, which ensures that it ends before the task is retried. */
 export const taskTimeoutMs = 25_000
 /** The interval at which an entry point polls each set for due records. */
 export const duePollMs = 2_000
 /** On average a poll reads at most this many records: a larger backlog is read less often. */
 const duePerPoll = 10_000
 
-/** `signal` aborts after `taskTimeoutMs`. A handler with many steps checks it between them. */
+/**
+ * A task handler. `signal` aborts after `taskTimeoutMs`, and a handler with many steps should check
+ * it between steps.
+ */
 type Handler<Task> = (task: Task, signal: AbortSignal) => Promise<void>
 type FindDue = (after: string) => Promise<PayloadOf<'RECORDS_DUE_OK'>>
 
@@ -93,23 +96,26 @@ export class Records {
   }
 
   /**
-   * Sets the handler of a collection with tasks. It runs at least once for each due record, on any
-   * entry point. If it resolves, the record is deleted, unless it was written in the meantime. If
-   * it rejects or takes longer than `taskTimeoutMs`, it runs again.
+   * Sets the task handler for a collection. The handler runs at least once for each due record, on
+   * any entry point. If it resolves, the record is deleted, unless it was written in the meantime.
+   * If it rejects or takes longer than `taskTimeoutMs`, it runs again.
    */
   onDue<T>(collection: Collection<T>, handler: Handler<Item<T>>): void {
     this.#handlers.set(collection.name, (task, signal) => handler(collection.decode(task), signal))
   }
 
   /**
-   * `handler` runs at least once after the erasure of a user, before the user's records of the
-   * scope `user` are deleted. It removes references to the user elsewhere.
+   * Registers a handler that runs at least once after the erasure of a user, before the user's
+   * records of the scope `user` are deleted. It removes references to the user elsewhere.
    */
   onErase(handler: (uid: string) => Promise<void>): void {
     this.#erasers.push(handler)
   }
 
-  /** `handler` runs after `start` and after slot moves, until it succeeds. */
+  /**
+   * Registers a handler that runs after `start` and after slot moves, and is retried until it
+   * succeeds.
+   */
   onLayout(handler: (sets: Sets) => Promise<unknown>): void {
     this.#layoutHandlers.set(handler, undefined)
   }
@@ -171,7 +177,7 @@ export class Records {
     for (const failure of failures) onFailure(...failure)
   }
 
-  /** Each handler has a lane for each set. Returns the number of due records. */
+  /** Queues the due records, in one lane per handler and set. Returns the number of due records. */
   async #queueDue(
     find: FindDue,
     lanes: TaskLanes,
@@ -196,7 +202,10 @@ export class Records {
     return found
   }
 
-  /** Rejects with TIMEOUT, even if the handler ignores its signal: its lane must continue. */
+  /**
+   * Runs a record's handler. Rejects with TIMEOUT even if the handler ignores its signal, so that
+   * the lane is not blocked.
+   */
   #handle(collection: string, record: StoredRecord): Promise<void> {
     return new Promise((resolve, reject) => {
       const deadline = new AbortController()
@@ -214,7 +223,8 @@ export class Records {
     const { owner, key, value, isTask } = record
     let { version } = record
     if (isTask) {
-      // Postponing the task keeps other entry points from running it, and retries it after a crash.
+      // Postpone the task first, so that other entry points do not run it, and so that it is
+      // retried after a crash.
       const content = { value, isTask, dueAtMs: this.#port.wallMs() + taskRetryMs }
       const id = randomInt(1, 2 ** 48)
       if (!(await writeRecords(this.#port, owner, [{ key, version, content }], id))) return

@@ -45,7 +45,10 @@ export class SharedIndex<T> {
     records.onDue(this.#changes, ({ owner, key, value }) => this.#complete(owner, key, value))
   }
 
-  /** Needs only the user's set. If the entry's set is down, a task writes it later. */
+  /**
+   * Writes an entry. Only the user's set must be available: if the entry's set is down, a task
+   * writes the entry later.
+   */
   async write(uid: string, entry: IndexEntry<T>): Promise<void> {
     const records = this.#records
     const { owner, key = '' } = entry
@@ -133,7 +136,10 @@ export class SharedIndex<T> {
   }
 }
 
-/** Undefined if no value exists. Throws SET_UNAVAILABLE if a missing set may have it. */
+/**
+ * Returns the page's first value, or undefined if there is none. Throws SET_UNAVAILABLE if an
+ * unavailable set may hold the value.
+ */
 export function firstValue<T>({ items, isPartial }: FoundPage<T>): T | undefined {
   if (items.length === 0 && isPartial) throw new RingsetError('SET_UNAVAILABLE')
   return items[0]?.value

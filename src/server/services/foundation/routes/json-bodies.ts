@@ -19,7 +19,7 @@ const sizes = new WeakMap<FastifyRequest, JsonSize>()
  * whose strings or numbers the parser would alter.
  */
 export function readJsonBodies(scope: FastifyInstance, valuesMax = bodyShape.values): void {
-  // Fastify's parser also refuses keys such as `__proto__`.
+  // Use Fastify's parser, because it also rejects keys such as `__proto__`.
   const parse = scope.getDefaultJsonParser('error', 'error')
   const read = async (request: FastifyRequest, body: Buffer): Promise<unknown> => {
     const json = await textOfBody(body, request.headers['content-type'])

@@ -73,8 +73,8 @@ export class ServiceRoutes {
   }
 
   /**
-   * The caller is checked before and after the body is read. A `RingsetError` of the handler
-   * becomes the response, with the status that http-errors.ts lists for its code.
+   * Adds a route. The caller is checked before and after the body is read. A `RingsetError` thrown
+   * by the handler becomes the response, with the status that http-errors.ts lists for its code.
    */
   add<
     A extends Access,
@@ -104,7 +104,8 @@ export class ServiceRoutes {
         ...(!isOpen && { security: [{ token: [] }] }),
         response: answers(answer, route.statuses)
       },
-      // The schemas above only describe the route: zod also applies refinements and conversions.
+      // Disable Fastify's validation. The schemas above are only documentation; zod validates,
+      // because it also applies refinements and conversions.
       validatorCompiler: () => () => true,
       onRequest: async request => {
         admitted.set(request, await this.#admit(request, access, route.isRecovery))

@@ -121,15 +121,15 @@ export class Devices {
 
   /**
    * Begins a sign-in. Rejects with BANNED, TOKEN_REVOKED, SIGN_IN_REFUSED and the errors of the
-   * hooks. It continues if the set does not respond, unless the role would be lost or the
-   * credentials can change. That is safe: the tokens carry the credentials' timestamp, and the set
-   * checks it for each connection.
+   * hooks. The sign-in proceeds even if the set does not respond, unless the role would be lost or
+   * the credentials can change. That is safe: the tokens carry the credentials' timestamp, and the
+   * set checks it for each connection.
    * @param name the device's name. By default, it is derived from the user agent.
    */
   async signIn(user: VerifiedUser, request: DeviceRequest, name?: string): Promise<SignInClaim> {
     const claim = await this.#begin(user, request, name)
     const { uid, signInId } = claim
-    // The set's cached response may be older than the account.
+    // Invalidate the set's cached response, which may be older than the account.
     this.#onChange(uid)
     this.#options.log.info('signed_in', { uid, signInId, address: request.ip })
     return claim
@@ -146,7 +146,8 @@ export class Devices {
       if (role !== 'none' || (isStillValid ?? session) !== undefined) throw error
     }
     const access = await this.#options.accessOf(uid).catch(tolerate)
-    // One credential can start several sign-ins, so signing one out does not revoke the credential.
+    // Ignore revoked sign-ins here. One credential can start several sign-ins, and revoking one of
+    // them does not revoke the credential.
     requireCredential({ uid, issuedAtMs }, this.#table, access && { ...access, endedSignIns: [] })
     await this.#hooks.begin({ uid, ...user.claims })
     if (access === undefined) return unlisted
@@ -175,8 +176,8 @@ export class Devices {
   }
 
   /**
-   * Rejects with BAD_TOKEN, TOKEN_EXPIRED, TOKEN_REVOKED and BANNED. Like `signIn`, it continues if
-   * the set does not respond, unless the secret has expired.
+   * Renews a sign-in. Rejects with BAD_TOKEN, TOKEN_EXPIRED, TOKEN_REVOKED and BANNED. Like
+   * `signIn`, it continues if the set does not respond, unless the secret has expired.
    * @param rotates true if the client supports rotation, and will store the next secret.
    */
   async renew(renewal: string, request: DeviceRequest, rotates = false): Promise<SignInClaim> {
@@ -214,7 +215,8 @@ export class Devices {
     const noteUse = () => this.#list.put(uid, `${signInId}`, value, write)
     const isWritten = await asHousekeeping(noteUse).catch(() => false)
     if (!isWritten) return unchecked
-    // Only one request gets here: a provider may accept its refresh token only once.
+    // Only one concurrent request reaches this point, which matters because a provider may accept a
+    // refresh token only once.
     if (isDue && before.proof) await this.#confirm(claim, before.proof, request)
     return { ...claim, untilMs, generation: next }
   }
@@ -243,7 +245,8 @@ export class Devices {
   async replaceSecret(caller: Caller, proof: string): Promise<string | undefined> {
     const { uid, signInId, isSignedIn } = caller
     const { clock } = this.#options
-    // The current time exceeds every step issued so far, even before a restore.
+    // Use the current time as the step, because it exceeds every step issued so far, even before a
+    // restore.
     const generation = newGeneration(Math.floor(clock.wallMs()), clock.wallMs())
     const change = { proof, used: generation }
     await this.#list.update(uid, `${signInId}`, before => before && { ...before, ...change })
@@ -264,7 +267,10 @@ export class Devices {
     await this.end(uid, ids)
   }
 
-  /** Throws BAD_TOKEN and TOKEN_EXPIRED. It does not check whether the sign-in has ended. */
+  /**
+   * Decodes a renewal secret, without checking for a revocation. Throws BAD_TOKEN and
+   * TOKEN_EXPIRED.
+   */
   claimOf(renewal: string): SignInClaim & { readonly generation: Generation } {
     const claim = this.#readRenewal(renewal)
     if (this.#options.clock.wallMs() >= claim.untilMs) throw new RingsetError('TOKEN_EXPIRED')
@@ -280,8 +286,8 @@ export class Devices {
     const claim = this.#readRenewal(renewal)
     if (this.#options.clock.wallMs() < claim.untilMs) return claim
     const access = await this.#options.accessOf(claim.uid)
-    // The abandoned history may have given the name to someone whom no revocation in this history
-    // covers.
+    // In the abandoned history, the name may have been reassigned to another person, whom this
+    // history's revocations do not cover.
     const mayBeSuccessor =
       claim.untilMs === 0 && (claim.accountId ?? access.accountId) !== access.accountId
     if (!mayBeSuccessor) this.#requireValid(claim, access)
@@ -319,7 +325,7 @@ export class Devices {
     await this.#list.update(uid, `${signInId}`, now => now && { ...now, isRoleWithdrawn: true })
   }
 
-  /** Undefined if there is no such sign-in, or if it can have no role. */
+  /** Returns a sign-in's role, or undefined if the sign-in does not exist or cannot have a role. */
   async roleOf({ uid, signInId }: Caller): Promise<UserRole | undefined> {
     const item = await this.#list.get(uid, `${signInId}`)
     if (item === undefined || hasEnded(item.value) || item.value.isRoleWithdrawn) return undefined
@@ -369,8 +375,8 @@ export class Devices {
   }
 
   /**
-   * When it resolves, the renewal secrets, tokens and connections of these sign-ins are no longer
-   * valid.
+   * Revokes these sign-ins. Once it resolves, their renewal secrets, tokens and connections are no
+   * longer valid.
    */
   async end(uid: string, ids: readonly number[]): Promise<void> {
     const { records, clock } = this.#options
@@ -429,7 +435,7 @@ export class Devices {
     return this.#options.table().table
   }
 
-  /** What the credentials of a new sign-in state about its account. */
+  /** The account details to embed in a new sign-in's credentials. */
   #accountOf({ guest, accountId }: UserAccess): Pick<SignInClaim, 'isGuest' | 'accountId'> {
     return { isGuest: guest && true, accountId }
   }

@@ -18,7 +18,8 @@ export function isSettled({ atMs }: Generation, nowMs: number): boolean {
 }
 
 /**
- * Any later step is valid, because a restored backup has an earlier `used`.
+ * Whether a renewal secret has been replaced. Any step later than `used` is valid, because a
+ * restored backup has an earlier `used`.
  * @param used the newest secret that was exchanged for another.
  */
 export function isReplaced(given: Generation, used = firstGeneration): boolean {

@@ -27,9 +27,9 @@ export class SignInHooks {
   }
 
   /**
-   * Called at one entry point after a sign-in has expired or its device was signed out, and again
-   * until all handlers have resolved. After a ban or a sign-out of all devices, it is called only
-   * when the sign-in expires: see `Callers.hasEnded`.
+   * Registers a handler that is called at one entry point after a sign-in has expired or its device
+   * was signed out, and again until all handlers have resolved. After a ban or a sign-out of all
+   * devices, it is called only when the sign-in expires: see `Callers.hasEnded`.
    */
   onEnd(handler: (signIn: Caller) => Promise<void>): void {
     this.#ends.push(handler)

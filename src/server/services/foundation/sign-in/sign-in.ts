@@ -75,7 +75,8 @@ export class SignIn {
       ? this.#limits.admitKnown(key, address, known)
       : await this.#limits.admitUnknown(key, address)
     const user = await this.attempt(() => this.#verify(credentials, attempt.path), address, attempt)
-    // A credential may belong to a different user than the one named.
+    // Remember the source only if no credential was given, because a credential may belong to a
+    // different user than the one named.
     if (credential === undefined) {
       await this.remember(user.uid, source, signIn === 'webhook' ? key : undefined)
     }
@@ -184,8 +185,9 @@ export function userVerifier(settings: ClusterConfig['entry'], clock: Clock): Ve
 }
 
 /**
- * A service may accept a name in several forms, which must all share one budget. The key is a hash
- * because normalisation can make a name 18 times as long. Empty without a name.
+ * The rate limit key for a user name. A service may accept a name in several forms, which must all
+ * share one budget. The key is a hash because normalisation can make a name 18 times as long. Empty
+ * without a name.
  */
 function keyOf(user: string): string {
   const name = (userNameOf(user) || user).normalize('NFKC').trim().toLowerCase()

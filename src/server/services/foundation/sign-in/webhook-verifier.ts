@@ -31,7 +31,7 @@ export function webhookVerifier(settings: ClusterConfig['entry']['webhook']): Ve
       answerBytes: answerBytesMax
     })
     const { status, headers } = answer
-    // Replacing invalid bytes could map two users to the same uid.
+    // Decode strictly, because replacing invalid bytes could map two users to the same uid.
     const text = status === 200 ? await textOfBody(answer.body, headers['content-type']) : ''
     return { status, text }
   }

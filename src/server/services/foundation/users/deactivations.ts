@@ -115,7 +115,7 @@ export class Deactivations {
     })
   }
 
-  /** A ban on a deactivated user must outlast the reactivation. */
+  /** Records that a deactivated user must stay banned after reactivation. */
   async keepBanned(uid: string): Promise<void> {
     await this.#states.update(uid, uid, state => state && { ...state, staysBanned: true })
   }
@@ -199,7 +199,10 @@ export class Deactivations {
     return isCertain ? former : undefined
   }
 
-  /** A set gets notices only while it has slots, so it may have missed some. */
+  /**
+   * Sends the deactivation notices to sets that may have missed them. A set gets notices only while
+   * it owns slots.
+   */
   async #informNewSets(sets: Sets): Promise<void> {
     const { records } = this.#context
     const informed = records.collection(teamRecords.informedSet)

@@ -54,11 +54,12 @@ async function leaveAndClear(
     .leave()
     .catch(ignoring('GROUP_NOT_FOUND'))
     .catch(async error => {
-      // While the group's set is down, the user could still read the copy in their own set.
+      // Clear the history too, or the user could still read their own set's copy while the group's
+      // set is down.
       await clearHistory(context, { uid, session, clearedTo: latest }, state)
       throw error
     })
-  // The last message is the event that tells devices about the end of the membership.
+  // Keep the last message, which is the event that tells devices that the membership has ended.
   const clearedTo = (left?.changed ? left.msgid : latest) - 1
   await clearHistory(context, { uid, session, clearedTo }, state)
 }
@@ -75,7 +76,8 @@ async function clearHistory(
     const request = { uid, session, version, patch: { clearedTo, pinned: false } }
     const { settings } = await asBackend().request(uid, 'SETTINGS', request)
     version = settings?.version ?? 0
-    // The user's set clears only the messages that its copy already has.
+    // Fail if the copy is lagging, because the user's set clears only the messages that it already
+    // has.
     if ((settings?.clearedTo ?? 0) < clearedTo) throw new RingsetError('SET_UNAVAILABLE')
   }
   await pRetry(clear, { retries: 5, minTimeout: 50 })

@@ -107,8 +107,8 @@ export class Guests {
    */
   async demote(uid: string, { groups, ...access }: GuestAccess): Promise<boolean> {
     const { accounts, records } = this.#context
-    // Writing the record closes the user's connections, so do this first to let devices learn what
-    // to delete.
+    // Remove the memberships first, so that devices learn what to delete before writing the record
+    // closes their connections.
     await confineToGroups(this.#context, uid, groups).catch(ignoring('SET_UNAVAILABLE'))
     await accounts.setRole(uid, 'none').catch(ignoring('ACCOUNT_NOT_FOUND'))
     const sinceMs =
@@ -135,7 +135,8 @@ export class Guests {
   /** Creates a profile with the guest label, unless the guest already has a profile. */
   async ensureProfile(uid: string, name: string | undefined, userName: string): Promise<void> {
     const { directory } = this.#context
-    // Without the suffix, a number in the handle would reveal that another user has the same name.
+    // Always add the suffix. Otherwise a number in the handle would reveal that another user has
+    // the same name.
     const handle = `${(userName || uid).slice(0, 19)}.guest`
     await directory.ensure({ uid, name: name || userName || undefined, userName: handle }, true)
     await directory.label(uid, 'isGuest', true)
@@ -218,7 +219,8 @@ export class Guests {
           .group(name, { uid: by || undefined })
           .add([uid])
       if (await add().catch(ignoring('JOIN_REQUEST_INVALID'))) continue
-      // The caller knowingly adds a guest, which replaces a request from before the demotion.
+      // Decline any join request from before the demotion, because the caller is knowingly adding a
+      // guest.
       await asBackend().group(name).decline([uid])
       await add()
     }
@@ -322,7 +324,10 @@ export class Guests {
     })
   }
 
-  /** A guest who has left may be added again without a notice, so those groups are marked too. */
+  /**
+   * Sets or clears the guest flag on a guest's groups. This includes groups that the guest has
+   * left, because the guest may be re-added without a notice.
+   */
   async #markGroups(uid: string, isMarked: boolean): Promise<void> {
     const { hasGaps } = await readAvailable(await this.#groupsOf(uid), ({ name }) =>
       isMarked ? this.#marks.put(name, uid, 0) : this.#marks.delete(name, uid)

@@ -3,7 +3,8 @@ import { probePrefix } from '@ringset/core/protocol/records/directory-records.ts
 import type { ServiceContext } from '../context/context.ts'
 
 /**
- * A uid without an account may still have a role, a ban, or conversations, as a bot does.
+ * Whether a uid is in use. A uid without an account may still have a role, a ban, or conversations,
+ * as a bot does.
  * @param ignoresConversations true if the caller is recreating an account that was lost in a
  * recovery.
  */

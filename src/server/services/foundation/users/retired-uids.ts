@@ -38,8 +38,8 @@ export async function isRetired(context: ServiceContext, uid: string): Promise<b
 
 /** Retires a uid and frees its handle, but keeps its messages and its name. It is idempotent. */
 export async function retire(context: ServiceContext, uid: string): Promise<void> {
-  // This order ensures that the ban invalidates an unban that was admitted before the tombstone
-  // existed.
+  // Write the tombstone before the ban, so that the ban invalidates any unban admitted before the
+  // tombstone existed.
   await context.records.collection(teamRecords.tombstone).put(uid, '', {})
   await context.asBackend().ban(uid)
   await context.directory.retire(uid)

@@ -41,7 +41,10 @@ type Executor = (change: AccessChange, context: ServiceContext) => Promise<unkno
 /** These errors mean that the permission does not exist in this history. */
 const ifPresent = ignoring('GROUP_NOT_FOUND', 'GROUP_DISSOLVED', 'NOT_MEMBER', 'MESSAGE_NOT_FOUND')
 
-/** Replaying these kinds would store data about a user whom this history may have erased. */
+/**
+ * The revocation kinds whose replay would store data about a user, who may have been erased in this
+ * history.
+ */
 const storesUserData = new Set(['block', 'guest', 'deactivation'])
 
 /** Applies changes of `slotKinds`, preserving their order per name. Rejects if a set fails. */

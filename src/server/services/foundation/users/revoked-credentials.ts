@@ -67,7 +67,8 @@ function withoutSecret(
   }
   if (path !== 'factors') return withoutPassword(account)
   const factors = account.factors!.filter(isKept)
-  // Without any factor, the password alone would admit the user, which this history never allowed.
+  // If no factor remains, remove the password too. Otherwise it alone would admit the user, which
+  // this history never allowed.
   if (factors.length === 0)
     return withoutPassword({ ...account, factors, factorSecrets: undefined })
   const totp = factors.some(({ kind }) => kind === 'totp') ? secrets!.totp : undefined

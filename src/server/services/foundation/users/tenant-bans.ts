@@ -2,7 +2,7 @@ import type { AnyUserChange, UserChange } from '@ringset/core/protocol/packets/l
 import { featureLevels, hasLevel } from '@ringset/core/protocol/table/feature-level.ts'
 import type { ServiceContext } from '../context/context.ts'
 
-/** Whether routers store who has imposed a ban. Until the upgrade is finalized, they do not. */
+/** Whether routers record who imposed a ban. They do so only once the upgrade is finalized. */
 export const hasTenantBans = ({ table }: ServiceContext): boolean =>
   hasLevel(table().table, featureLevels.tenantControl)
 

@@ -45,7 +45,10 @@ export function skewedStep(secret: string, code: string, wallMs: number): number
   return totpStep(secret, code, wallMs, skewedSteps)
 }
 
-/** A code has 80 random bits, so it needs neither a slow hash nor an attempt limit. */
+/**
+ * Generates recovery codes. Each has 80 random bits, so it needs neither a slow hash nor an attempt
+ * limit.
+ */
 export function newRecoveryCodes(): { codes: string[]; hashes: string[] } {
   const plain = Array.from({ length: recoveryCodeCount }, () =>
     new Secret({ size: 10 }).base32.toLowerCase()

@@ -64,7 +64,7 @@ export class Factors {
     callers.setCondition(caller => this.#mayContinue(caller))
   }
 
-  /** Whether the password alone is not enough. */
+  /** Whether the user needs a second factor to sign in. */
   isNeeded(uid: string, account: Account | undefined): boolean {
     return account?.factorSecrets !== undefined || this.#isRequired(uid, account)
   }
@@ -147,7 +147,8 @@ export class Factors {
     if (passkey) await this.#accounts.passkeys.put(uid, factor.id, passkey)
     const isFirst = account.factorSecrets === undefined
     if (isFirst && signInId > 0) {
-      // The sign-in continues, but its secret may have been copied before there was a factor.
+      // Keep the sign-in but withdraw its role, because its secret may have been copied before the
+      // factor was added.
       await this.#context.devices.withdrawRole({ uid, signInId })
       await this.noteProof({ uid, signInId }, epoch)
     }
@@ -157,7 +158,8 @@ export class Factors {
       return { ...withFactor(before, factor), factorSecrets: { ...secrets, ...(totp && { totp }) } }
     })
     if (factorSecrets?.recovery !== recovery) return []
-    // The user must get the codes. After a failure, `#mayContinue` ends these sign-ins.
+    // Tolerate a failure here, because the user must still get the recovery codes. `#mayContinue`
+    // then revokes these sign-ins.
     await this.#context.devices
       .signOut({ uid, signInId }, ({ id }) => id !== signInId)
       .catch(() => {})

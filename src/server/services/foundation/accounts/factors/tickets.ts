@@ -12,7 +12,7 @@ import { hashOf } from '../../sign-in/guesses/known-sources.ts'
 import { newTotpSecret } from './codes.ts'
 
 const ticketMs = 900_000
-/** The sign-in with a ticket can be retried for this long. */
+/** How long a sign-in that uses a ticket can be retried. */
 const repeatMs = 120_000
 const endedAtOnce = 16
 
