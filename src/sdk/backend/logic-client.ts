@@ -144,8 +144,8 @@ export class BackendCalls {
 
   /**
    * Appends any number of messages with bounded memory, and yields their results in order. It reads
-   * at most 1,000 messages ahead. The first result with an `error` is the last, and the iteration
-   * then throws that error; a replay from there keeps each session in order. Leaving the loop stops
+   * at most 1,000 messages ahead. After yielding a result with an `error`, the iteration throws
+   * that error; resending from that message keeps each session in order. Leaving the loop stops
    * sending. After an abort or `close`, the iteration throws CANCELLED.
    * @example
    * ```ts
@@ -350,7 +350,7 @@ export class BackendCalls {
   }
 
   /**
-   * Returns false when the user was not banned.
+   * Lifts a user's ban. Returns false when the user was not banned.
    * @throws BAD_UID, USER_CHANGED, UID_RETIRED
    */
   unban(uid: string, options?: CallOptions): Promise<boolean> {
@@ -624,8 +624,8 @@ export class LogicClient extends BackendCalls {
   }
 
   /**
-   * Makes this client an instance that runs handlers for the requests of users: see
-   * docs/build/handlers.md. Resolves when the gateways have accepted it. Call it once.
+   * Makes this client an instance that runs handlers for user requests: see docs/build/handlers.md.
+   * Resolves when the gateways have accepted it. Call it once.
    * @throws API_KEY_INVALID, API_KEY_EXPIRED, SCOPE_MISSING, UNREACHABLE
    * @example
    * ```ts

@@ -46,7 +46,9 @@ export interface LogicClientOptions {
    * and its other calls reject with FORBIDDEN. It needs `caFile` or `ca`.
    */
   readonly key?: string
-  /** The public file `pki/ca.pem`, by which a client with a `key` verifies the nodes. */
+  /**
+   * The path of the public file `pki/ca.pem`, which a client with a `key` uses to verify the nodes.
+   */
   readonly caFile?: string
   /** The contents of the CA file, as an alternative to `caFile`. */
   readonly ca?: Uint8Array | string

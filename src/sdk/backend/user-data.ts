@@ -48,7 +48,10 @@ export interface Erasure {
   readonly conversations: number
   /** When the last erasure finished, in ms since 1970. */
   readonly finishedAtMs: number | undefined
-  /** Whether rooms in an unavailable set remain. The cluster erases them when the set is back. */
+  /**
+   * Whether some rooms are not erased yet because their set is unavailable. The cluster erases them
+   * when the set is back.
+   */
   readonly isPartial: boolean
 }
 
@@ -171,7 +174,7 @@ async function readRooms(
   let isPartial = false
   let requests = 0
   const empty = new EmptySlots()
-  // A split may add slots between two calls.
+  // Re-evaluate the slot count each time, because a split may add slots between two calls.
   while (slot < (slots ? slots.first + slots.count : calls.slotCount())) {
     if (empty.has(slot)) {
       slot++
@@ -253,7 +256,9 @@ async function recordsJson(calls: UserDataCalls, owner: string): Promise<JsonObj
   return json
 }
 
-/** The values lack their secret fields, so the schema does not apply. */
+/**
+ * Reads records without schema validation, because the values have had their secret fields removed.
+ */
 async function readRecords(
   calls: UserDataCalls,
   owner: string,

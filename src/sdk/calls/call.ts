@@ -92,7 +92,7 @@ export class Call extends EventTarget {
   readonly #links: Links
   readonly #over = new AbortController()
   #iceServers: RTCIceServer[] = []
-  /** Tracked here because links get replaced. */
+  /** Whether any link has ever connected. It is tracked here because links get replaced. */
   #hasConnected = false
   #leaving: Promise<void> | undefined
   #wake = (): void => {}
@@ -123,7 +123,7 @@ export class Call extends EventTarget {
       .then(() => this.#leave())
   }
 
-  /** `connecting` also applies while a lost connection is repaired. */
+  /** The call's state. It is also `connecting` while a lost connection is being restored. */
   get state(): 'starting' | 'ringing' | 'connecting' | 'connected' | 'ended' {
     if (this.#over.signal.aborted) return 'ended'
     if (this.info?.state !== 'active') return this.info ? 'ringing' : 'starting'
@@ -187,7 +187,7 @@ export class Call extends EventTarget {
         const { code } = Object(error)
         if (!temporary.test(code) && !(this.info && code === 'RATE_LIMITED')) throw error
         this.#links.restartTimeouts()
-        // Media keeps flowing without the cluster.
+        // A connected link keeps the call alive, because media keeps flowing without the cluster.
         if (this.#links.all.some(link => link.isConnected)) aliveAtMs = performance.now()
         if (performance.now() - aliveAtMs > callLimits.silenceMs) this.#end('offline', error)
       }
@@ -233,7 +233,8 @@ export class Call extends EventTarget {
     this.#iceServers = iceServers
     this.#links.follow(call)
     for (const { channel } of this.#links.channels) channel.onChunks(pieces)
-    // If other conference members are at fault, their own timeouts make them leave.
+    // Wait twice as long in a conference. If other members are at fault, they time out and leave
+    // first.
     const timeoutMs =
       connectTimeoutMs * (call.kind === 'conference' && call.generation === 0 ? 2 : 1)
     if (this.#links.downMs > timeoutMs) this.#end(this.#diagnosis())
@@ -264,7 +265,10 @@ export class Call extends EventTarget {
     await this.#leaving
   }
 
-  /** If all attempts fail, the cluster times the device out. */
+  /**
+   * Tells the cluster that this device is leaving. If all attempts fail, the cluster times the
+   * device out.
+   */
   async #sendLeave(): Promise<void> {
     const hasFailed = this.problem !== undefined && !this.#hasConnected
     await pRetry(() => this.#request('leave', { hasFailed }), {

@@ -107,7 +107,10 @@ export class Calls extends EventTarget {
     if (this.#handled.size < this.#handled.add(id).size) this.dispatchEvent(new Event('change'))
   }
 
-  /** Only the current state of the cluster makes a call ring, never an old message. */
+  /**
+   * Polls a conversation's call state. A call rings only because of the cluster's current state,
+   * never because of an old message.
+   */
   async #follow(session: string): Promise<void> {
     for (let failures = 0; this.#checked.get(session) && !this.#isClosed; ) {
       this.#checked.set(session, false)

@@ -38,7 +38,7 @@ export class LocalMedia {
   async setMicrophone(deviceId?: string): Promise<void> {
     const audio = deviceId ? { deviceId: { exact: deviceId } } : true
     const track = await this.#replace('audio', navigator.mediaDevices.getUserMedia({ audio }))
-    // The device was unplugged.
+    // Switch to the default microphone if this one is unplugged.
     track?.addEventListener('ended', () => this.setMicrophone().catch(() => this.listenOnly()))
     if (track) this.lacksMicrophone = false
     this.setMuted(this.isMuted)
@@ -71,7 +71,7 @@ export class LocalMedia {
           ? mediaDevices.getDisplayMedia()
           : mediaDevices.getUserMedia({ video })
     const track = await this.#replace('video', request).catch(error => {
-      // The camera was unplugged. The next attempt uses the system default.
+      // If the camera was unplugged, use the system default for the next attempt.
       if (error.name === 'OverconstrainedError') this.cameraId = undefined
       throw error
     })

@@ -1,10 +1,11 @@
 import { Link, type LinkHost } from './link.ts'
 
-/** The media server expires a link after a minute without a request. */
+/** The keep-alive interval. The media server expires a link after a minute without a request. */
 const keepMs = 15_000
 
 /**
- * Sends to the media server, or receives one member from it. A new link replaces one that fails.
+ * A link that sends media to the media server, or receives one member's media from it. A failed
+ * link is replaced.
  */
 export class ServerLink extends Link {
   readonly #source: string | undefined
@@ -22,7 +23,7 @@ export class ServerLink extends Link {
     if (performance.now() < this.#keepAtMs) return
     this.#keepAtMs = performance.now() + keepMs
     this.host.request({ action: 'keep', source: this.#source }).catch(({ code }) => {
-      // A failure of the cluster does not affect the media.
+      // Repair only after a media failure, because a cluster failure does not affect the media.
       if (code === 'MEDIA_FAILED') this.repair()
     })
   }

@@ -140,49 +140,58 @@ export interface ClientEvents {
   update: MessageUpdate
   /** A change to one of the user's groups, in session order. */
   membership: GroupEvent
-  /** Messages have expired. An application that stores messages should delete them too. */
+  /**
+   * Emitted when messages have expired. An application that stores messages should delete them too.
+   */
   expiry: Expiry
-  /** Messages have disappeared. An application that stores messages should delete them too. */
+  /**
+   * Emitted when messages have disappeared. An application that stores messages should delete them
+   * too.
+   */
   disappearance: Disappearance
   /**
-   * A `passive` client has not received these messages. They may have edited or removed earlier
-   * ones, so an application that stores messages should reload them.
+   * Emitted when a `passive` client skips a range of messages. These may have edited or removed
+   * earlier messages, so an application that stores messages should reload them.
    */
   skip: { readonly session: string; readonly first: number; readonly last: number }
   /**
-   * The device cannot receive these messages: they were deleted, cleared or moved to the archive
-   * before it fetched them. `history` has those that still exist.
+   * Emitted for messages that were deleted, cleared or archived before the device fetched them.
+   * `history` returns those that still exist.
    */
   gap: { readonly session: string; readonly first: number; readonly last: number }
   state: ConnectionStatus
   /**
-   * The cluster's history has changed. Reload whatever the application displays. `restored`: it was
-   * restored from a backup or from copies of its folders, and may lack the newest messages; the
-   * device receives all new ones, and none twice. Otherwise it was recreated: the earlier messages
-   * are gone, and the msgids of all sessions start over. `restoredToMs`: see `LostHistory`.
+   * Emitted when the cluster's history has changed. Reload whatever the application displays.
+   * `restored`: it was restored from a backup or from copies of its folders, and may lack the
+   * newest messages; the device receives all new ones, and none twice. Otherwise it was recreated:
+   * the earlier messages are gone, and the msgids of all sessions start over. `restoredToMs`: see
+   * `LostHistory`.
    */
   reset: { readonly restored: boolean; readonly restoredToMs?: number | undefined }
-  /** `StoredState.lost` has changed. */
+  /** Emitted when `StoredState.lost` changes. */
   lost: LostHistory | undefined
-  /** The store has started failing, or has recovered (`error` is undefined). See `storeError`. */
+  /**
+   * Emitted when the store starts failing, or recovers (`error` is then undefined). See
+   * `storeError`.
+   */
   storage: { readonly error: RingsetError | undefined }
-  /** A message from this client was queued, sent, refused or discarded. */
+  /** Emitted when a message from this client is queued, sent, refused or discarded. */
   outgoing: OutgoingStatus
-  /** The user has read a session on any device, or another member has read it. */
+  /** Emitted when this user reads a session on any device, or when another member reads it. */
   read: Position
-  /** A device of another member has all messages up to this one. */
+  /** Emitted when another member's device has received all messages up to this msgid. */
   delivered: Position
   signal: Signal
   /** The presence of a user passed to `watchPresence`, initially and after each change. */
   presence: Presence
   /**
    * Whether the contacts of this user see when the user is online. Emitted initially and after each
-   * change; for a change on another device within 30 s.
+   * change. A change made on another device is reported within 30 s.
    */
   visibility: { readonly visible: boolean }
   /**
-   * A conversation that was listed has changed, or any conversation has a new message. Changes
-   * during an outage or without a connection are reported afterwards.
+   * Emitted when a listed conversation changes, or when any conversation gets a new message.
+   * Changes during an outage or without a connection are reported afterwards.
    */
   conversation: Conversation
 }
@@ -263,7 +272,7 @@ export interface LostHistory {
   discard(): void
 }
 
-/** What a device shows while offline: see the option `messageStoreBytes`. */
+/** The data that a device can display while offline: see the option `messageStoreBytes`. */
 export interface StoredState {
   /** The stored conversations, in the order in which `Client.conversations` lists them. */
   readonly conversations: readonly Conversation[]
@@ -412,7 +421,8 @@ export interface RequestOptions extends CallOptions {
 export interface HandlerRequestOptions extends CallOptions {
   /**
    * An idempotency key of up to 255 bytes. With it, the request is retried if its instance fails,
-   * and another call with this key gets the same result. Without it, no handler sees it twice.
+   * and another call with this key gets the same result. Without a key, the request is never
+   * delivered to a handler twice.
    */
   readonly key?: string | undefined
 }
@@ -536,9 +546,10 @@ export interface BasicClient extends ConversationCalls, EntryClient, AsyncDispos
   }): AsyncIterableIterator<AckableDelivery>
 
   /**
-   * Resolves when a majority of the message's home set has stored it. Waits for a connection and
-   * retries across reconnects. `outcome` of the error tells whether the message may have been sent
-   * (TIMEOUT, CANCELLED) or definitely was not (FORBIDDEN, BODY_TOO_LARGE …).
+   * Sends a message, and resolves when a majority of the replicas in its home set have stored it.
+   * Waits for a connection and retries across reconnects. `outcome` of the error tells whether the
+   * message may have been sent (TIMEOUT, CANCELLED) or definitely was not (FORBIDDEN,
+   * BODY_TOO_LARGE …).
    * @throws BODY_TOO_LARGE, MESSAGE_REFUSED, HOOK_FAILED, USER_UNKNOWN, USER_BLOCKED,
    * GROUP_NOT_FOUND, NOT_MEMBER, MEMBER_MUTED, GROUP_MUTED, SLOW_MODE, GROUP_ARCHIVED,
    * USER_DEACTIVATED,
@@ -576,7 +587,7 @@ export interface BasicClient extends ConversationCalls, EntryClient, AsyncDispos
   countUnsent(): Promise<number>
 
   /**
-   * Default: the newest 100 messages.
+   * Reads a conversation's history, by default its newest 100 messages.
    * @throws BAD_SESSION, FORBIDDEN, NOT_MEMBER, ARCHIVE_UNAVAILABLE
    * @example
    * ```ts
@@ -604,15 +615,15 @@ export interface BasicClient extends ConversationCalls, EntryClient, AsyncDispos
   stored(): Promise<StoredState>
 
   /**
-   * Marks the session as read up to this message. Lower values than before have no effect. The
-   * client retries it until the cluster has stored it, even after a restart. A msgid that does not
+   * Marks the session as read up to this message. The read cursor never moves backwards. The client
+   * retries the update until the cluster has stored it, even after a restart. A msgid that does not
    * exist stands for the newest message that this device knows, and never marks later ones.
    */
   markRead(to: ConversationId, msgid: number): void
 
   /**
    * Resolves when the cluster has stored or refused all read cursors. A client without a store
-   * calls it before `close`: the cursor of a group waits for up to 2 s.
+   * should call it before `close`, because a group's cursor update is delayed by up to 2 s.
    */
   flushReads(options?: CallOptions): Promise<void>
 
@@ -625,7 +636,8 @@ export interface BasicClient extends ConversationCalls, EntryClient, AsyncDispos
   sendSignal(to: ConversationId, name: string): void
 
   /**
-   * Returns the same object for every call with this name. Does not join the room. Throws BAD_ROOM.
+   * Returns the handle for a room, which is the same object on every call. Does not join the room.
+   * Throws BAD_ROOM.
    * @example
    * ```ts
    * const lobby = client.room('lobby')
@@ -636,8 +648,8 @@ export interface BasicClient extends ConversationCalls, EntryClient, AsyncDispos
   room(name: string): Room
 
   /**
-   * Replaces the users whose presence is reported as `presence` events: at most 200, together with
-   * other tabs of the browser. A change is reported after about 3 s. Throws INVALID_ARGUMENT,
+   * Sets the users whose presence is reported as `presence` events. The limit is 200 users across
+   * all tabs of the browser. A change is reported after about 3 s. Throws INVALID_ARGUMENT,
    * BAD_UID.
    */
   watchPresence(uids: readonly string[]): void

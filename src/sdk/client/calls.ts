@@ -90,7 +90,10 @@ export class Calls {
     else this.done(sequence, error)
   }
 
-  /** A request to a handler is not retried here, because only `requestHandler` knows how. */
+  /**
+   * Resends pending requests on a new connection, except handler requests, which only
+   * `requestHandler` can retry safely.
+   */
   connected(): void {
     for (const [sequence, call] of this.#calls) {
       if (call.request.kind !== 'REQUEST') this.#repeatCall(call)

@@ -198,7 +198,7 @@ export class ClientCore {
     const nowMs = this.#env.nowMs()
     if (this.#state === 'connected') this.#catchUp.probe(nowMs)
     else if (this.#queuedAs !== undefined) {
-      // A new attempt would lose the place in the queue.
+      // Do not start a new attempt, which would lose the client's place in the queue.
       if (this.#queuedAs === 'idle') this.#hurry()
       this.#checkSilence(nowMs)
     } else if (this.#state === 'connecting' && nowMs < this.#startedAtMs + freshAttemptMs) return
@@ -309,8 +309,9 @@ export class ClientCore {
       case 'PUSH':
         this.#inbox.highWaterMark.pushed(received.payload)
         this.#catchUp.pushed(now, this.#inbox.acceptAll(received.payload.pages))
-        // The next tick may be a minute away, and the sender waits for the receipt. With long
-        // polling, the next poll carries the acknowledgement, which saves a request.
+        // Acknowledge now if the next tick may be a minute away, because the sender is waiting for
+        // the receipt. With long polling, the next poll carries the acknowledgement, which saves a
+        // request.
         if (this.#ticksRarely || this.#link?.isPolling) this.#acknowledge()
         break
       case 'PONG':
@@ -380,8 +381,8 @@ export class ClientCore {
   }
 
   /**
-   * A client that was never connected replaces the connection from an earlier run: its connSeq is
-   * lower only because the clock was set back.
+   * Handles KICK. A client that was never connected replaces the connection from an earlier run:
+   * its connSeq is lower only because the clock was set back.
    */
   #onKick(kick: PayloadOf<'KICK'>): void {
     const { connSeq } = kick

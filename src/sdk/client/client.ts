@@ -276,7 +276,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
   }
 
   send(to: api.ConversationId, body: api.Body, options?: api.SendOptions): Promise<api.Sent> {
-    // `async` would allocate two more promises per message.
+    // This method is not `async`, because that would allocate two more promises per message.
     try {
       return this.#sender.send(sendArguments(this.uid, to, body, options))
     } catch (error) {
@@ -371,7 +371,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
   async close(): Promise<void> {
     await this.#receiver.close()
     this.#end(new RingsetError('CANCELLED', 'the client was closed'))
-    // The listener may have completed messages after the client was kicked.
+    // Save again, because the listener may have finished more messages after a kick.
     this.#receiver.saveCursors()
     await this.#saved?.close()
   }
@@ -415,7 +415,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
     this.#saved?.tick(nowMs)
   }
 
-  /** While connected, the client defers to the cluster, whose clock is reliable. */
+  /** Expires messages locally. A connected client defers to the cluster's reliable clock. */
   #expire(): void {
     const wallMs = this.#clock.wallMs()
     this.#expiryDueMs = this.#clock.nowMs() + expiryIntervalMs
@@ -506,7 +506,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
     await ended
   }
 
-  /** The session from an earlier run is in the store, which `connect` opens. */
+  /** Waits for `connect` to open the store, which holds the sign-in from an earlier run. */
   async #waitForSession(): Promise<void> {
     if (this.#options.user !== undefined) {
       if (this.#restored === undefined) throw new RingsetError('NOT_CONNECTED')
@@ -515,7 +515,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
     if (this.#closeError) throw notSent(this.#closeError)
   }
 
-  /** Once `connect` is called, it reports the store's errors. */
+  /** Opens the store. If `connect` has been called, store errors are reported there instead. */
   async #openForReading(): Promise<void> {
     if (this.#closeError) return
     this.#restored ??= this.#restore()
@@ -550,7 +550,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
       setVisible: isVisible => core.setVisible(isVisible),
       ticksRarely: rarely => {
         core.ticksRarely(rarely)
-        // A page is hidden before it unloads, and may unload without another event.
+        // Flush when the page is hidden, because it may then unload without another event.
         if (rarely) this.#receiver.flush().catch(() => {})
       },
       adopt: unsent => this.#sender.restore(unsent)
@@ -647,7 +647,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
       this.#sender.end(this.#closeError, !isRevoked)
       if (isRevoked) this.#eraseAfterRevocation()
       this.#receiver.saveCursors()
-      // Another client of this page may connect now.
+      // Release the network, so that another client on this page can connect.
       this.#network.close()
       clientTicker.remove(this)
     }
@@ -670,7 +670,8 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
       this.#store.end()
       this.#sources.threads.end()
     }
-    // Without a listener, the application would not notice that it has stopped receiving.
+    // Log the error if there is no listener, or the application would not notice that it has
+    // stopped receiving.
     const isUnseen = state === 'closed' && error && this.#core && !this.#events.hasListener('state')
     if (isUnseen) this.#options.log.warn('client_closed', { uid: this.uid, error: `${error}` })
     this.#events.emit('state', this.#status)

@@ -47,7 +47,7 @@ export interface CoreEnv extends Clock {
   onNotice?(packet: Packet): void
   /**
    * Asks for one `tick` after this long, while ticks are rare. Browsers do not delay a timer that
-   * the handler of a received message has set.
+   * was set while handling a received message.
    */
   tickIn?(delayMs: number): void
   /**
@@ -71,7 +71,7 @@ export interface ConnectedCluster {
   readonly isRolledBack?: boolean | undefined
 }
 
-/** How a device without positions begins. */
+/** The starting point for a device that has no stored positions. */
 export interface Start {
   /**
    * If defined, the device starts at the newest messages. Called when all sessions have a cursor.

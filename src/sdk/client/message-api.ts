@@ -268,7 +268,7 @@ export interface RetentionPolicy {
    * more than an hour.
    */
   readonly maxAgeMs: number
-  /** This many of the newest messages are kept, and sometimes up to 25% more. */
+  /** The number of newest messages to keep. Up to 25% more may be kept temporarily. */
   readonly maxCount: number
 }
 
@@ -280,14 +280,15 @@ export interface Retention extends RetentionPolicy {
   readonly inherited: RetentionPolicy
 }
 
-/** The messages of a session before the msgid `first` no longer exist. */
+/** Reports that a session's messages before the msgid `first` no longer exist. */
 export interface Expiry {
   readonly session: string
   readonly first: number
 }
 
 /**
- * The content messages from msgid `first` to `last` have disappeared because their timer expired.
+ * Reports that the content messages from msgid `first` to `last` have disappeared because their
+ * timer expired.
  */
 export interface Disappearance {
   readonly session: string

@@ -64,7 +64,7 @@ export async function startTestCluster(options: TestClusterOptions = {}): Promis
   const [file, ...script] = commandOf(program ?? (process.env.RINGSET_PROGRAM || 'ringset'))
   const directory = await mkdtemp(join(tmpdir(), 'ringset-test-'))
   const argumentsOf = (words: string[]) => [...script, ...words, '--json', '--data', directory]
-  // Variables such as RINGSET_CONNECT would direct a command to a real cluster.
+  // Remove variables such as RINGSET_CONNECT, which would direct commands to a real cluster.
   const env = Object.fromEntries(
     Object.entries(process.env).filter(([name]) => !name.startsWith('RINGSET_'))
   )

@@ -21,8 +21,8 @@ export interface AppendAllOptions extends CallOptions {
 }
 
 /**
- * Iterate it for the result of each message, or await it for the count. Awaiting rejects with the
- * first error. Nothing is sent before either begins.
+ * The result of `appendAll`. Iterate over it to get each message's result, or await it to get the
+ * count. Awaiting rejects with the first error. Nothing is sent until you do one or the other.
  */
 export type AppendStream = AsyncIterableIterator<AppendResult> & PromiseLike<number>
 

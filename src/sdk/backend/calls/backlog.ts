@@ -71,7 +71,7 @@ export class Lane {
   }
 
   #startWaiting(): void {
-    // A request that fails immediately would otherwise recurse through the whole queue.
+    // Guard against re-entry: requests that fail immediately would recurse through the whole queue.
     if (this.#isStarting) return
     this.#isStarting = true
     while (this.#waiting.size > 0 && this.#running.size < this.#limit.size) {
@@ -92,7 +92,10 @@ export class Lane {
     }
   }
 
-  /** Requests that are stuck, for example on a sealed slot, must not block the rest of the set. */
+  /**
+   * Handles a stall, so that stuck requests, such as those for a sealed slot, do not block the
+   * set's other requests.
+   */
   #onStall(): void {
     this.#stallTimer = undefined
     if (this.#waiting.size === 0) return

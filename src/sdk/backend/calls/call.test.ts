@@ -17,7 +17,7 @@ class World {
   perTick = Number.POSITIVE_INFINITY
   downSet = ''
   sealedSlot = -1
-  /** If set, this text is refused, and the order of a single session is enforced. */
+  /** If set, messages with this text are rejected, and ordering within a session is enforced. */
   refusedText: string | undefined
   readonly stored: string[] = []
   readonly sent: Packet[] = []

@@ -38,7 +38,7 @@ const optionFields = rules.fields({
   affinity: rules.optional(rules.flag, true)
 })
 
-/** The parts of the logic client that an instance uses. */
+/** The parts of the logic client that a handler instance uses. */
 export interface HostPorts {
   readonly name: string
   /** The API key of the client, if it has no certificate. */
@@ -75,7 +75,10 @@ const standardError: Log = {
   error: (event, facts) => console.error(`ringset: ${event}`, facts)
 }
 
-/** An instance: offers its handlers to each gateway of its sets, and answers them (ADR 288). */
+/**
+ * A handler instance. It offers its handlers to each gateway in its sets, and serves their requests
+ * (ADR 288).
+ */
 export class HandlerHost {
   readonly #ports: HostPorts
   readonly #log: Log

@@ -67,7 +67,10 @@ export function refusalResult(reason: string, text: string): RunResult {
   return { outcome: 'refused', reason, data: buffer.subarray(0, buffer.write(text || reason)) }
 }
 
-/** A cached result allocated from the shared `Buffer.from` pool would pin the whole pool. */
+/**
+ * Encodes text into a dedicated buffer. A cached result allocated by `Buffer.from` would pin the
+ * whole shared pool.
+ */
 export function ownBytes(text: string): Buffer {
   return Buffer.alloc(Buffer.byteLength(text), text)
 }

@@ -77,7 +77,8 @@ export class Account {
       return this.#client.request<{ devices: number }>('POST', 'password', request)
     }
     const { devices } = await change(current).catch((error: RingsetError) => {
-      // The lost response also contained the new renewal secret of this device.
+      // Repeat the change with the new password, because the lost response also contained this
+      // device's new renewal secret.
       if (this.#mayHaveChanged && error.code === 'SIGN_IN_REFUSED') return change(password)
       this.#mayHaveChanged ||= error.outcome === 'unknown'
       throw error
@@ -196,7 +197,7 @@ export class Onboarding {
    * @param response the provider's response, decoded with `decodeURIComponent`.
    */
   finishOidc(secret: string, response: string, options?: CallOptions): Promise<BegunSignIn> {
-    // The entry point makes up to three requests to the provider.
+    // Use a longer timeout, because the entry point makes up to three requests to the provider.
     return this.#begin('oidc/finish', { secret, response }, { timeoutMs: 20_000, ...options })
   }
 

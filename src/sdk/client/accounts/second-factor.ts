@@ -29,7 +29,7 @@ export interface FactorState {
 /**
  * Verifies and manages the second factors of a built-in account, for 15 minutes after its password
  * was entered. Calls reject with TICKET_EXPIRED and NO_ENTRY_POINT. After TIMEOUT, retry the call
- * on the same object: it finds out whether the first one has taken effect.
+ * on the same object: the retry detects whether the first attempt took effect.
  */
 export class SecondFactor {
   readonly #entry: EntryApi
@@ -66,7 +66,7 @@ export class SecondFactor {
     const isNew = ({ id, createdAtMs }: Factor): boolean =>
       !before.some(other => other.id === id && other.createdAtMs === createdAtMs)
     const isDone = this.#unanswered === 'prove' ? !state.needsProof : state.factors.some(isNew)
-    // The lost response had the only copy of the first recovery codes.
+    // Generate new recovery codes, because the lost response contained the only copy.
     if (isDone && this.#unanswered === 'add' && before.length === 0)
       state = await this.replaceRecoveryCodes(options)
     this.#unanswered = undefined

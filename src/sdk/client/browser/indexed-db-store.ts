@@ -3,7 +3,7 @@ import { withTimeout } from '../promises.ts'
 import type { ClientStore, StoredValues } from '../store/store.ts'
 
 const table = 'values'
-/** A hung tab can block opening the database indefinitely. */
+/** The timeout for opening the database, which a hung tab can block indefinitely. */
 const openTimeoutMs = 5_000
 
 /** Keeps the state of a device in a browser database, which may be shared by several tabs. */
@@ -52,7 +52,7 @@ export class IndexedDbStore implements ClientStore {
     // There is nothing to delete if the browser blocks all storage.
     if (!(await withTimeout(this.#database, openTimeoutMs).catch(() => undefined))) return
     try {
-      // The deletion waits for all tabs, so the values are deleted first.
+      // Clear the values first, because deleting the database has to wait for all tabs.
       await this.clear()
     } finally {
       await this.close()

@@ -33,7 +33,7 @@ export function placeAmongTabs(url: string): PollingPlace | undefined {
   if (channel === undefined) return undefined
   const id = `${Date.now()} ${Math.random()}`
   const startMs = performance.now()
-  /** When each other connection has last announced itself. */
+  /** For each other connection, the time of its last announcement. */
   const others = new Map<string, number>()
   let announcedMs = 0
   const announce = (): void => {

@@ -123,7 +123,7 @@ export class TabNetwork implements Network, Tabs {
   async ready(): Promise<void> {
     if (!this.areOneDevice || this.#closed) return
     try {
-      // Shows the other tabs that this one is open.
+      // Hold this lock to show the other tabs that this tab is open.
       await this.#tabLock.start()
       if (!this.#closed) await this.#lock.start()
     } catch {
@@ -239,8 +239,8 @@ export class TabNetwork implements Network, Tabs {
   }
 
   /**
-   * The browser is going to freeze this tab, so another one has to connect. A frozen tab still
-   * answers the others, but receives nothing from the gateway.
+   * Called before the browser freezes this tab, so that another tab takes over the connection. A
+   * frozen tab still answers the others, but receives nothing from the gateway.
    */
   #freeze(): void {
     if (!this.areOneDevice) return
@@ -318,7 +318,7 @@ export class TabNetwork implements Network, Tabs {
     } else if (packet.kind === 'CONNECT') {
       const welcome = this.#welcome
       if (welcome !== undefined) this.#post({ to: from, packet: welcomeFor(packet, welcome) })
-      // This tab may be hidden, which would put it last in a mass reconnect.
+      // Wake this tab, because a hidden tab would be served last in a mass reconnect.
       else if (packet.payload.isUrgent) this.#wake()
     } else if (packet.kind === 'PING') {
       // The gateway expects heartbeats at this tab's interval. Pages without messages, which move a
@@ -390,7 +390,10 @@ export class TabNetwork implements Network, Tabs {
   }
 }
 
-/** A tab that was opened after a rollback, or has handled it, must not be notified of it. */
+/**
+ * Adapts CONNECTED for a tab, so that it is not notified of a rollback that predates it or that it
+ * has already handled.
+ */
 function welcomeFor(connect: Packet<'CONNECT'>, welcome: Packet<'CONNECTED'>): Packet<'CONNECTED'> {
   const { highWaterMark } = connect.payload
   const isAffected = highWaterMark && highWaterMark.branch !== welcome.payload.position.branch

@@ -1,6 +1,9 @@
 import { type Packet, packet } from '@ringset/core/protocol/packets/packet.ts'
 
-/** The tabs of a browser share a connection, which stays in a room until the last tab leaves it. */
+/**
+ * Tracks which tabs are in each room. The tabs share a connection, which stays in a room until the
+ * last tab leaves.
+ */
 export class TabRooms {
   readonly #tabsByRoom = new Map<string, Set<string>>()
 

@@ -68,7 +68,10 @@ export class TabStore implements ClientStore {
     if (own.size > 0) await this.#store.save(own)
   }
 
-  /** The tab in which the user signs out deletes the database for all: see `signOutEverywhere`. */
+  /**
+   * Only closes the store. The tab in which the user signs out deletes the database for all tabs:
+   * see `signOutEverywhere`.
+   */
   async clear(): Promise<void> {
     await this.close()
   }

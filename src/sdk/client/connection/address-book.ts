@@ -77,7 +77,8 @@ export class AddressBook {
   }
 
   /**
-   * The next address to try. The configured addresses follow when all preferred ones have failed.
+   * The next address to try. The configured addresses are tried once all preferred addresses have
+   * failed.
    */
   next(): string {
     this.#startIndex++

@@ -15,8 +15,8 @@ export const shownStates: Readonly<Record<ClientState, ConnectionState>> = {
 }
 
 /**
- * Starts a core. Resolves when it is connected and its device has started. The connection may begin
- * another start, because the positions of the device belong to another cluster.
+ * Starts a core. Resolves when it is connected and its device has started. The device may have to
+ * start over after connecting, if its stored positions belong to another cluster.
  */
 export function firstConnection(
   core: ClientCore,

@@ -139,7 +139,7 @@ export class EntryApi {
         return await this.#call(method, path, options, token)
       } catch (error) {
         const { code, facts } = error as RingsetError
-        // The body of a custom sender may be readable only once.
+        // Do not retry with a custom sender, whose body may be readable only once.
         if (!busyCodes.includes(code) || !isBusyStatus(facts.status) || options.send) throw error
         const delayMs = busyDelayMs(retries, Number(facts.retryAfterMs))
         if (delayMs === undefined) throw error
@@ -275,7 +275,7 @@ function mayHaveArrived(error: RingsetError): boolean {
   return !isRefused && !error.message.includes('ECONNREFUSED')
 }
 
-/** Node reports every failure as `fetch failed`. The reason is in `cause`. */
+/** Extracts the reason from `cause`, because Node reports every failure as `fetch failed`. */
 function reasonOf(error: unknown): string {
   const { cause } = error as { readonly cause?: { message?: string; code?: string } | undefined }
   return cause?.message || cause?.code || `${error}`

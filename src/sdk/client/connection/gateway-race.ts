@@ -93,8 +93,9 @@ export function probe(
 }
 
 /**
- * Each attempt starts 250 ms after the previous one, or as soon as that has failed (RFC 8305,
- * "Happy Eyeballs"). Reports the error of the first direct route if all fail.
+ * Races connection attempts. Each starts 250 ms after the previous attempt, or as soon as that
+ * attempt fails (RFC 8305, "Happy Eyeballs"). Reports the error of the first direct route if all
+ * fail.
  */
 function race(transports: ClientTransports, routes: readonly Route[], events: DialEvents): void {
   const errors = new Map<Route | undefined, RingsetError>()

@@ -34,7 +34,7 @@ export class Heartbeat {
   ticksRarely = false
 
   constructor(random: Random) {
-    // With equal intervals, devices that connect together would send all heartbeats together.
+    // Add jitter, or devices that connect at the same time would keep sending heartbeats in sync.
     this.#intervalMs = startMs * (1 - random.float() / 3)
   }
 

@@ -74,7 +74,7 @@ const briefPauseMs = 750
 /** Implements `PollingHttp.send` with the standard `fetch`. */
 export function sendByFetch(headers: Readonly<Record<string, string>> = {}): PollingHttp['send'] {
   return async (url, request) => {
-    // With a cache, a browser would let the second GET of a URL wait for the first one.
+    // Disable the cache, or a browser would make a second GET for a URL wait for the first.
     const init = { ...request, headers: { ...headers, ...request.headers }, cache: 'no-store' }
     const response = await fetch(url, init as RequestInit)
     const contentType = response.headers.get('content-type') ?? undefined
@@ -107,7 +107,7 @@ export async function openPolling(
   return new PollingClientTransport(http, turn, url, response.body)
 }
 
-/** A captive portal may also return status 200. */
+/** Also checks the content type, because a captive portal may return status 200 too. */
 function isSuccess({ status, contentType }: PollingResponse): boolean {
   return status === 200 && contentType === pollingContentType
 }

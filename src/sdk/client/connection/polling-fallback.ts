@@ -35,8 +35,8 @@ const defaultTimes: FallbackTimes = {
   longestPauseMs: 3_600_000
 }
 /**
- * Failed attempts after which a client that has used a WebSocket also tries polling. The cause is
- * usually a gateway, and a mass reconnect must not open twice as many connections.
+ * The number of failed attempts after which a client that has used a WebSocket also tries polling.
+ * The cause is usually a gateway, and a mass reconnect must not open twice as many connections.
  */
 const failuresBeforePolling = 2
 /**
@@ -212,7 +212,10 @@ export class PollingFallback {
     this.#pauseMs = Math.min(pauseGrowth * this.#pauseMs, this.#times.longestPauseMs)
   }
 
-  /** No connection could be opened, so the last one was closed by an outage. */
+  /**
+   * Called if no connection could be opened, which means that an outage closed the previous
+   * connection.
+   */
   #onOutage(): void {
     const last = this.#proven
     if (last === undefined || this.#failures !== 1 || this.#earlyEndsOf(last) === 0) return
@@ -233,7 +236,7 @@ export class PollingFallback {
       redirect(packet('REDIRECT', { addresses: [address] }))
     }
     const schedule = (): void => {
-      // Clients behind one proxy must not all switch back at the same time.
+      // Add jitter, so that clients behind one proxy do not all switch back at the same time.
       const delayMs = Math.max(this.#probeMs, this.#probesFromMs - performance.now())
       timer = setTimeout(run, delayMs * (1 - Math.random() / 3))
     }
@@ -258,7 +261,7 @@ function errorOfBoth(ofSockets?: RingsetError, ofPolling?: RingsetError): Ringse
     return ofSockets ?? ofPolling ?? new RingsetError('UNREACHABLE')
   }
   const text = `${ofSockets.message}; by long polling: ${ofPolling.message}`
-  // Browsers hide the status of a refused upgrade.
+  // Use the polling error, because browsers hide the status of a refused WebSocket upgrade.
   const asksToWait = ofPolling.code === 'RATE_LIMITED' || Number(ofPolling.facts.retryAfterMs) > 0
   const { code, facts, cause } = asksToWait ? ofPolling : ofSockets
   return new RingsetError(code, text, facts, cause)

@@ -9,7 +9,7 @@ const firstMs = 100
 const usualMaxMs = 2_000
 /** The maximum delay while the servers are responding but overloaded. */
 const overloadedMaxMs = 60_000
-/** The clients of a busy gateway spread their attempts over this fraction of its limit. */
+/** The fraction of a busy gateway's delay limit over which its clients spread their attempts. */
 const crowdShare = 0.25
 const idleSpreadMaxMs = 300_000
 const maxLeaveMs = 60_000

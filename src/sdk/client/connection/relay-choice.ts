@@ -26,7 +26,8 @@ export class RelayChoice {
   /** @param addresses the gateway addresses for one attempt, best first. */
   routes(addresses: readonly string[]): Route[] {
     const book = this.#book
-    // A relay that reaches only other sets would cause an endless redirect loop.
+    // Offer only gateways in the user's set, because a relay that reaches only other sets would
+    // cause a redirect loop.
     const isOwn = book.isPreferred(addresses[0]!)
     const gateways = addresses.filter(address => !isOwn || book.isPreferred(address))
     const nowMs = this.#clock.nowMs()

@@ -224,7 +224,10 @@ export class SignIn {
     return this.#session!.token
   }
 
-  /** Concurrent callers share one request: each sign-in would count as another device. */
+  /**
+   * Renews the token. Concurrent callers share one request, because each sign-in would count as
+   * another device.
+   */
   #renew(): Promise<string> {
     this.#renewal ??= this.#renewSession().finally(() => {
       this.#renewal = undefined
@@ -252,7 +255,8 @@ export class SignIn {
       return await entry.renew(renewal, !this.#saved?.error)
     } catch (error) {
       if (!mustSignInAgain(error)) throw error
-      // A name or a password that is still in memory must not undo the sign-out by an operator.
+      // Require a new credential, so that a name or password still in memory cannot undo an
+      // operator's sign-out.
       const hasNewProof = this.#options.credential !== undefined && !this.#isProofGiven
       if (error.code !== 'TOKEN_REVOKED') return await this.#login(entry)
       if (!hasNewProof) throw new RingsetError('SIGNED_OUT')

@@ -105,7 +105,7 @@ export class StallWatch {
     this.#after(signOfLifeMs + this.#bodyBytes / slowBytesPerMs, () => this.#compare())
   }
 
-  /** Does nothing more until the next message. */
+  /** Stops watching until the next message is sent. */
   #reset(): void {
     this.#unansweredAtMs = Number.POSITIVE_INFINITY
     if (this.#timer === undefined) return

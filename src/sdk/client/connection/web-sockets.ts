@@ -140,7 +140,10 @@ class WebSocketClientTransport implements Transport {
     this.#socket.close()
   }
 
-  /** The closing handshake with an unresponsive peer is slow, so the owner does not wait for it. */
+  /**
+   * Closes the socket without waiting for the closing handshake, which is slow if the peer is
+   * unresponsive.
+   */
   destroy(): void {
     if (this.#closed) return
     this.#closed = true

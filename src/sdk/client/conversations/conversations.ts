@@ -90,9 +90,8 @@ const newEntry = (session: string): KnownConversation => new KnownConversation(s
  * messages; only those that have arrived after the last known state are added here.
  *
  * An entry that may differ from the cluster's state is marked as outdated: when the set cannot
- * report the changes since the last heartbeat, and when a message does not continue it. The list is
- * then read from its beginning, and again after errors,
- * until no entry is outdated.
+ * report the changes since the last heartbeat, and when a message arrives out of sequence. The list
+ * is then read from its beginning, and again after errors, until no entry is outdated.
  */
 export class Conversations {
   readonly preferences: Preferences
@@ -108,7 +107,7 @@ export class Conversations {
   #nextExpiryMs = Number.POSITIVE_INFINITY
   #requests = 0
   #isRefreshing = false
-  /** Where to resume a failed listing. Otherwise a long one might never reach its end. */
+  /** Where to resume a failed listing. Otherwise a long listing might never reach its end. */
   #pass: { readonly firstRequest: number; after: string } | undefined
   #failures = 0
   #retryAtMs = 0
@@ -212,7 +211,9 @@ export class Conversations {
     this.#startDueRefresh()
   }
 
-  /** Reloads everything that the application follows, because changes may have been missed. */
+  /**
+   * Reloads everything that the application is subscribed to, because changes may have been missed.
+   */
   refresh(): void {
     const followsAll = this.#followsReceipts
     this.preferences.invalidate()
@@ -302,7 +303,7 @@ export class Conversations {
     if (notify === 'all' || mentionsAll) return true
     if (content.mentions?.includes(this.#options.uid())) {
       if (!editedAtMs) return true
-      // Only the cluster knows whether an edit has added the mention.
+      // Ask the cluster, because only it knows whether the mention was added by an edit.
       await this.readNewestMsgid(session, options).catch(() => {})
       if (this.of(session).unreadMentions > 0) return true
     }
@@ -411,7 +412,7 @@ export class Conversations {
     return events.hasListener('read') || events.hasListener('delivered')
   }
 
-  /** Whether the application shows the conversation, and follows its changes. */
+  /** Whether the application displays the conversation and is subscribed to its changes. */
   #isListed(entry: KnownConversation): boolean {
     return entry.isShown && this.#listsAll
   }
@@ -435,7 +436,10 @@ export class Conversations {
     this.#outdatedEntries.set(session, { ...since, misses: 0, events: [] })
   }
 
-  /** An event can overtake the list that is being read, and must be applied to it afterwards. */
+  /**
+   * Buffers an event that arrives while the list is being read, so that it can be applied
+   * afterwards.
+   */
   #keepEvent(session: string, message: ProtocolMessage): void {
     const events = this.#outdatedEntries.get(session)?.events
     const event = events && groupEventOf(session, message)

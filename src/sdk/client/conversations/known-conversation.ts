@@ -35,7 +35,7 @@ export class KnownConversation {
    */
   message: Message | undefined
   group: GroupSummary | undefined
-  /** The list and the received messages cover the session up to this msgid. */
+  /** The highest msgid known from the conversation list or from received messages. */
   latestMsgid = 0
   /** The user's last non-deferred message in a group. Sending it has moved the read cursor. */
   sentTo = 0

@@ -33,7 +33,7 @@ export function settingsPatch(given: unknown, name: string): ConversationPatch {
   const { notify, ...patch } = givenSettings(given, name)
   if (notify === undefined) return patch
   const muted = notify === 'mentions' || notify === 'nothing'
-  // `muted` alone expresses these two levels.
+  // These two levels can be expressed with `muted` alone.
   return notify === 'default' || notify === 'mentions'
     ? { ...patch, muted }
     : { ...patch, muted, notify }

@@ -63,7 +63,7 @@ export class Presence {
     for (let attempts = 0; attempts < showAttempts; attempts++) {
       const { changes } = known
       known = await this.#options.show({ uid, visible, changes }, options).catch(error => {
-        // The request may have taken effect.
+        // Refresh, because the failed request may still have taken effect.
         this.refresh()
         throw error
       })
@@ -81,12 +81,12 @@ export class Presence {
   /** Resends the watch list, which the gateway of a new connection does not know. */
   connected(): void {
     this.#isListCurrent = false
-    // The counter restarts if the user's set was lost.
+    // Reset the counter, because the cluster restarts it if the user's set was lost.
     this.#newestChange = 0
     this.refresh()
   }
 
-  /** Reads the state again, if the application follows it. */
+  /** Reloads the presence state, if the application is subscribed to it. */
   refresh(): void {
     if (this.#watchedUids.length > 0 || this.#options.events.hasListener('visibility'))
       this.#dueAtMs = 0

@@ -39,14 +39,20 @@ interface Mark {
 export const readPrefix = 'read/'
 /** The maximum number of requests in progress. The other cursor updates wait. */
 const requestsMax = 16
-/** A response within this time shows the session as it was when `markRead` was called. */
+/**
+ * A response that arrives within this time is assumed to reflect the session as of the `markRead`
+ * call.
+ */
 const promptMs = 2_000
 /**
  * The minimum interval between READs in a group. Each READ is a log entry, and every member would
  * otherwise send one per message.
  */
 const groupIntervalMs = 2_000
-/** In larger groups the interval grows, so that all members together stay at this rate. */
+/**
+ * The target rate of read cursor updates across all members of a group. In larger groups, each
+ * member's interval grows to stay within it.
+ */
 const groupReadsPerSecond = 500
 /** The maximum interval. It can be capped because most members of huge groups are not reading. */
 const groupIntervalMaxMs = 10_000
@@ -76,7 +82,7 @@ export class ReadCursorUpdates {
   readonly #queuedSessions = new Set<string>()
   readonly #activeSessions = new Set<string>()
   readonly #delayedMarks = new Map<string, Mark>()
-  /** When groups may send their next request. */
+  /** For each group, the earliest time at which the client may send the next read cursor update. */
   readonly #pausedGroups = new Map<string, number>()
   readonly #onEmpty: (() => void)[] = []
 
@@ -230,7 +236,7 @@ export class ReadCursorUpdates {
     const isPrompt = clock.wallMs() - claim.atMs < promptMs
     const existed = isPrompt || (page.messages[0]?.atMs ?? 0) <= claim.atMs
     if (claim.msgid <= page.latest && existed) mark.msgid = Math.max(mark.msgid, claim.msgid)
-    // The application meant all messages, but this device did not know of any.
+    // The application meant to mark all messages as read, but this device did not know of any yet.
     else if (isPrompt && mark.msgid === 0) mark.msgid = page.latest
     if (mark.claim === claim) mark.claim = undefined
     this.#save(session, mark)

@@ -37,8 +37,8 @@ export class ThreadList {
   readonly #versions = new Map<string, number>()
   #threads: readonly FollowedThread[] = []
   /**
-   * Messages received since the pending request was sent. They may concern threads that only its
-   * response has.
+   * Messages received since the pending request was sent. They may belong to threads that the
+   * client will only learn about from the response.
    */
   #arrivals: [string, Message][] | undefined
   #undecided: { reply: Reply; notify: () => void }[] = []
@@ -78,7 +78,10 @@ export class ThreadList {
     if (isOwn && this.#hasBroadcasts(session)) this.refresh(session)
   }
 
-  /** Broadcast replies are marked read along with the main timeline. */
+  /**
+   * Whether a session has unread broadcast replies, which are marked read along with the main
+   * timeline.
+   */
   #hasBroadcasts(session: string): boolean {
     return this.#threads.some(thread => thread.session === session && thread.broadcasts > 0)
   }
@@ -100,7 +103,10 @@ export class ThreadList {
     if (this.#threads.some(isAffected)) this.refresh(session)
   }
 
-  /** The notice that the user follows a thread may arrive after its first reply. */
+  /**
+   * Notifies of a reply once it is known to be unread. The client may learn that the user follows a
+   * thread only after its first reply arrives.
+   */
   notifyIfUnread(reply: Reply, notify: () => void): void {
     this.#undecided = [...this.#undecided, { reply, notify }].slice(-undecidedMax)
     this.update()

@@ -145,7 +145,7 @@ export class Files {
     const session = sessionOf(this.#client.uid, place, 'address.conversation')
     const { download, ...call } = addressFields(options, 'address.options')
     const id = fileId(file?.id, 'address.file.id')
-    // The file is saved under the name that the user sees, whatever name its upload had.
+    // Save the file under its display name, regardless of the name it was uploaded with.
     const { name: shown } = file as Partial<Attachment>
     const name = typeof shown === 'string' ? shortened(shown || 'file') : undefined
     const key = JSON.stringify([id, download, session, name])
@@ -184,7 +184,7 @@ export class Files {
       try {
         return await fetchFile(url, checked, this.#client.fetch)
       } catch (error) {
-        // The next address may name another entry point.
+        // Drop the cached URL, because a new one may point to a different entry point.
         if (isTemporary(error as RingsetError)) this.#forget(url)
         throw error
       }
@@ -221,7 +221,10 @@ export class Files {
     }
   }
 
-  /** Each attempt has its own id, so that no request can replace the content of another one. */
+  /**
+   * Uploads one part. Each attempt uses a new id, so that it cannot overwrite the content of
+   * another attempt.
+   */
   async #store(part: Part, signal: AbortSignal, report: (bytes: number) => void): Promise<string> {
     const { data, ...about } = part
     return await repeated(signal, async () => {
@@ -249,7 +252,7 @@ export class Files {
     for (const [key, known] of this.#addresses) if (known.url === url) this.#addresses.delete(key)
   }
 
-  /** If this fails, the cluster deletes the upload later. */
+  /** Deletes an unfinished upload. If this fails, the cluster deletes it later. */
   #abandon(session: string, id: string): void {
     this.#client.request('DELETE', `files/${id}`, { query: { session } }).catch(() => {})
   }

@@ -32,7 +32,10 @@ export function putBlob(request: BlobRequest, send: Fetch = fetch): Promise<Text
     : putStream(request, send)
 }
 
-/** `fetch` reports no progress in browsers, and streams a body only over HTTP/2. */
+/**
+ * Uploads with `XMLHttpRequest`, because in browsers `fetch` reports no progress and streams a body
+ * only over HTTP/2.
+ */
 function putInBrowser(http: BrowserRequest, request: BlobRequest): Promise<TextAnswer> {
   const { url, headers, data, signal, onProgress } = request
   return new Promise((resolve, reject) => {
@@ -67,7 +70,7 @@ async function putStream(request: BlobRequest, send: Fetch): Promise<TextAnswer>
     headers: { ...headers, 'content-length': `${data.size}` },
     body: data.stream().pipeThrough(counter),
     signal,
-    // Otherwise `fetch` keeps a copy of the body for a redirect.
+    // Disable redirects, or `fetch` would keep a copy of the body in case it has to resend it.
     redirect: 'error',
     window: null,
     duplex: 'half'

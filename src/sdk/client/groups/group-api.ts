@@ -110,7 +110,7 @@ export interface GroupEvent {
 
 /** The result of a change. `changed` is false if the group was already in that state. */
 export interface GroupResult {
-  /** The msgid of the event, or the newest one if there is no event. */
+  /** The event's msgid, or the group's newest msgid if nothing changed. */
   readonly msgid: number
   readonly changed: boolean
 }
@@ -121,9 +121,10 @@ export interface InvitedOptions extends CallOptions {
 }
 
 /**
- * The operations on one group, which need not exist yet. Each can be retried safely. More than 200
- * users are changed in several steps, so an error can leave the first ones changed. Besides the
- * codes that they list, calls reject with GROUP_NOT_FOUND, GROUP_DISSOLVED and NOT_MEMBER.
+ * The operations on one group, which need not exist yet. Each can be retried safely. A change to
+ * more than 200 users is applied in several steps, so an error can leave it partially applied.
+ * Besides the codes that they list, calls reject with GROUP_NOT_FOUND, GROUP_DISSOLVED and
+ * NOT_MEMBER.
  * @example
  * ```ts
  * const club = client.group('club')
@@ -152,8 +153,9 @@ export interface Group {
    */
   info(options?: InvitedOptions): Promise<GroupInfo>
   /**
-   * The owner, the admins, then the others, each sorted by uid. Without `limit` it reads all that
-   * match. With it, it reads that many, and they need not be the first ones in this order.
+   * Lists the owner, the admins and then the other members, each sorted by uid. By default it
+   * returns all matches. With `limit` it returns that many, but not necessarily the first in this
+   * order.
    * @example
    * ```ts
    * const suggestions = await client.group('club').members({ prefix: 'bo', limit: 10 })

@@ -97,7 +97,8 @@ export class GroupHandle implements Group {
     const hasDefaults = joining === 'open' && !(settings.history && settings.adding)
     const created = await create(hasDefaults ? { ...settings, history, adding } : settings).catch(
       error => {
-        // The same call may have created the group in a version with other defaults.
+        // Retry without the defaults, because a version with different defaults may have created
+        // the group with the same call.
         if (hasDefaults && error.code === 'GROUP_EXISTS') return create(settings)
         throw error
       }

@@ -69,7 +69,10 @@ export interface EventItem {
   readonly event: GroupEvent
 }
 
-/** Messages before this position may have been lost, with their set or from the archive. */
+/**
+ * Marks a point before which messages may be missing, because their set or part of the archive was
+ * lost.
+ */
 export interface BreakItem {
   readonly kind: 'break'
   readonly key: string
@@ -98,8 +101,8 @@ export interface ConversationSnapshot {
   readonly loaded: boolean
   /**
    * True while the cluster has not answered yet, and `items` is this device's stored copy
-   * (`messageStoreBytes`). `hasOlder` and `hasNewer` tell where it is incomplete. The calls that
-   * load have no effect, and neither does `markRead` if the copy lacks unread messages.
+   * (`messageStoreBytes`). `hasOlder` and `hasNewer` tell where it is incomplete. The loading
+   * methods have no effect, and neither does `markRead` if the copy lacks unread messages.
    */
   readonly isStored: boolean
   /** Whether a range is being loaded. */
@@ -121,7 +124,8 @@ export interface ConversationSnapshot {
   /** The msgid at which the range ends, or 0. It may belong to an edit or a reaction. */
   readonly loadedTo: number
   /**
-   * The messages after this msgid were unread at `open`: where to draw a "New messages" divider.
+   * Where to draw the "New messages" divider: the messages after this msgid were unread when `open`
+   * was called.
    */
   readonly unreadAfter: number | undefined
   /** As in `Conversation`. */
@@ -174,9 +178,9 @@ export interface LiveConversation {
   on(event: 'change', listener: (snapshot: ConversationSnapshot) => unknown): () => void
 
   /**
-   * Loads the messages around the first unread one, or else the newest ones, and follows all
+   * Loads the messages around the first unread message, or else the newest messages, and tracks all
    * changes until `close`. Meanwhile the client consumes messages as if `message` had a listener.
-   * Like the other calls that load, it never rejects: see `snapshot.error`.
+   * Like the other loading methods, it never rejects: see `snapshot.error`.
    */
   open(): Promise<void>
   /** Drops the stored items. Unsent and failed messages remain for the next `open`. */
@@ -196,7 +200,7 @@ export interface LiveConversation {
   reload(): Promise<void>
   /** Keeps only the newest 50 items if there are more than 500. Call it while these are visible. */
   trim(): void
-  /** Reads the group's members. `snapshot.members` then follows the changes. */
+  /** Loads the group's members. `snapshot.members` is then kept up to date. */
   loadMembers(options?: CallOptions): Promise<void>
   /**
    * Call after `loadMembers` in a group of more than 5,000. Adds up to 200 members who match
@@ -243,14 +247,15 @@ export interface LiveConversation {
 /** The calls of a client that concern conversations and their messages. */
 export interface ConversationCalls {
   /**
-   * Returns the same object for every call with the same conversation. Throws NOT_CONNECTED for
-   * `{ to }` before the first sign-in.
+   * Returns the live view of a conversation, which is the same object on every call. Throws
+   * NOT_CONNECTED for `{ to }` before the first sign-in.
    */
   conversation(to: ConversationId): LiveConversation
 
   /**
    * A thread: its items are the root and the replies. `send` replies with a text or with content.
-   * `markRead`, `unread` and `readTo` concern the thread, and everything else concerns its session.
+   * `markRead`, `unread` and `readTo` apply to the thread, and everything else applies to the whole
+   * session.
    * @example
    * ```ts
    * await client.thread({ group: 'team' }, 7).send({ text: 'Agreed', broadcast: true })

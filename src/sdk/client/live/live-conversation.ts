@@ -39,7 +39,7 @@ interface LiveEnv extends OpenEnv {
 
 const none: readonly Live[] = []
 
-/** The conversation objects of a client. A closed one holds no messages. */
+/** A client's conversation objects. A closed conversation holds no messages. */
 export class LiveConversations {
   readonly #env: LiveEnv
   /**
@@ -216,7 +216,7 @@ class Live implements LiveConversation {
       thread: this.root
     }
     const request = sendArguments(uid(), this.session, reply || body, options)
-    // With a random id, a failed message can be resent without a duplicate.
+    // Use a random id, so that a failed message can be resent without creating a duplicate.
     const sent = sender.send({ ...request, outlastsFailure: true }, freshKeyId())
     sent.catch(() => {})
     this.opened?.typing.sent()

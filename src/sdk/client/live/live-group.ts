@@ -132,12 +132,13 @@ export class LiveGroup {
     this.#events = [...this.#events.slice(1 - keptEvents), event]
     this.info = info && infoAfter(info, event, uid)
     this.members = members && membersAfter(members, event).slice(0, groupLimits.listedMembers)
-    // The user missed the events that occurred while they were not a member.
+    // Drop the member list, because the user missed the events that occurred while they were not a
+    // member.
     if (changesMembership(event, uid)) {
       this.members = undefined
       this.#membershipChanges++
     } else if (info?.role === this.info?.role && event.settings.adding === undefined) return
-    // Requests and the invitation are visible to some roles only.
+    // Refresh, because join requests and the invitation are visible only to some roles.
     void this.refresh()
   }
 }

@@ -73,12 +73,13 @@ const visitorPollMaxMs = 8_000
  */
 const copyAfterMs = 200
 /**
- * With more than a page of unread messages, the response may replace the copy and move the view. So
- * the copy waits a little longer on a silent link, and much longer once the first page has arrived.
+ * The delay before showing a stored copy that is missing more than a page of unread messages. The
+ * cluster's response may replace such a copy and move the view, so the delay is a little longer on
+ * a silent link, and much longer once the first page has arrived.
  */
 const partialCopyAfterMs = { silent: 500, answering: 2_000 }
 
-/** What a `LiveConversation` reads and follows between `open` and `close`. */
+/** The state that a `LiveConversation` loads and keeps up to date between `open` and `close`. */
 export class OpenConversation {
   readonly timeline: Timeline
   readonly typing: Typing
@@ -184,7 +185,7 @@ export class OpenConversation {
       await this.#readFirstRange(read).catch(async error => {
         if (!isArchiveFailure(error)) throw error
         await this.#readUnarchived(read)
-        // A retry completes the range, and does not move it.
+        // A retry only fills in the range, without moving it.
         needsRange = false
         if (this.#state === 'partial') throw error
       })
@@ -246,12 +247,12 @@ export class OpenConversation {
     const { timeline } = this
     const newest = await this.#pageBefore(read, Number.MAX_SAFE_INTEGER, pageItems)
     this.#hasFirstPage = true
-    // Without the state, all messages would look read.
+    // Wait for the read state, without which all messages would appear to be read.
     await this.#stateRead.running
     await this.#stateRead.retry()
     const { unread, readTo } = this.thread ?? this.#env.conversations.of(this.#session)
     const hasFirstUnread = !newest.hasOlder || (newest.messages[0]?.msgid ?? 0) <= readTo
-    // The user is reading the copy, so its messages keep their places.
+    // If the user is already reading the stored copy, keep its messages in place.
     const continuesCopy = this.isStored && !this.lacksUnread && timeline.to >= readTo
     if (continuesCopy) await this.#renew(read)
     else if (unread === 0 || hasFirstUnread) timeline.replace(newest)
@@ -308,7 +309,8 @@ export class OpenConversation {
   }
 
   /**
-   * Messages are skipped if they expire before their delivery. A break may invalidate earlier ones.
+   * Detects skipped messages, such as those that expired before delivery. A break may also
+   * invalidate earlier messages.
    */
   #detectSkip(message: Message): void {
     if (!this.timeline.loaded || message.msgid <= this.#appliedTo) return
@@ -478,7 +480,8 @@ export class OpenConversation {
     this.#apply(message)
     const policy = policyIn(message)
     if (policy !== undefined && isNew) this.timer = policy
-    // The policy is lost with its set. After a gap, the notice of a change may have expired.
+    // Reread the policy after a break, because it is lost with its set, and after a gap, because a
+    // change notice may have expired.
     if (policy !== undefined || isBreak(message) || followsGap) this.#readTimer()
     const uid = this.#env.uid()
     const summary = summaryIn(message)
@@ -486,14 +489,16 @@ export class OpenConversation {
     const event = groupEventOf(this.#session, message)
     if (event === undefined) return
     this.group?.received(event, uid)
-    // The user may read more now, and has missed the updates while not a member.
+    // After joining, the user may have access to more history, and has missed the updates made
+    // while not a member.
     const joins = event.action === 'create' || event.action === 'add' || event.action === 'join'
     if (joins && isNew && changesMembership(event, uid)) void this.#joined(message.msgid)
   }
 
   /**
-   * A device that catches up gets the event during the first read, which includes it. A second read
-   * would move the range and the first unread message while the user looks at them.
+   * Reloads after the user joins, unless the first read already included the event, as when a
+   * device is catching up. A second read would move the range and the first unread message while
+   * the user looks at them.
    */
   async #joined(msgid: number): Promise<void> {
     if (this.range.running) await this.range.running
@@ -512,7 +517,7 @@ export class OpenConversation {
     const { readTo } = this.thread ?? this.#env.conversations.of(this.#session)
     this.pins = pinsAfter(this.pins, message)
     if (this.isStored) {
-      // The store has applied the message.
+      // The store has already applied the message, so just show its copy again.
       this.#showCopy()
       return
     }
@@ -528,7 +533,8 @@ export class OpenConversation {
       else if (expiry.outcome !== 'archived') timeline.expire(expiry.first)
       else timeline.archive(expiry.first)
     }
-    // A user who has read everything is probably looking at the newest messages.
+    // Drop old items only if the user has read everything, and so is probably looking at the newest
+    // messages.
     const mayDrop = readTo >= (timeline.entries.at(-1)?.message.msgid ?? 0)
     const hasGap = timeline.receive(message, this.#env.uid(), mayDrop)
     if (hasGap) void Promise.resolve(this.range.running).then(() => this.loadNewer())

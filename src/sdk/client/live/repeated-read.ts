@@ -37,7 +37,10 @@ export class RepeatedRead {
     await (this.running ?? (this.#failed && this.run(this.#failed)))
   }
 
-  /** Listens to the signal only while the timer runs: Node warns above 10 listeners. */
+  /**
+   * Stops the timer and removes its abort listener, because Node warns about more than 10
+   * listeners.
+   */
   readonly #stopTimer = (): void => {
     clearTimeout(this.#timer)
     this.#signal.removeEventListener('abort', this.#stopTimer)

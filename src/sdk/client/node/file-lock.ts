@@ -16,8 +16,8 @@ const nameBytesMax = 68
  * The lock is a Unix socket beside the file, `FILE.lock-N`, on which the holder listens. The system
  * closes it when the process exits, even after SIGKILL. A connection attempt shows, from every
  * container on the machine, whether the holder is alive; neither process ids nor timeouts are
- * needed. The highest N is valid. A closed socket is not removed but followed by N + 1, so that
- * only one process can take over: `link` fails when the name exists.
+ * needed. The highest N is valid. Instead of removing a closed socket, the next process creates N +
+ * 1, so that only one process can take over: `link` fails when the name exists.
  */
 export class FileLock {
   readonly #server: Server
@@ -40,7 +40,8 @@ export class FileLock {
     const own = shortPath(path, folder, `.lock.${randomBytes(9).toString('base64url')}`)
     try {
       await new Promise<void>((listening, fail) => {
-        // Otherwise a `node:cluster` worker would let its primary process open the socket.
+        // Set `exclusive`, or a `node:cluster` worker would let its primary process open the
+        // socket.
         server.once('error', fail).listen({ path: own, exclusive: true }, listening)
       })
       server.unref()
@@ -125,8 +126,8 @@ function lockedError(path: string, holder: string): RingsetError {
 }
 
 /**
- * Socket paths are limited to about 100 characters. On Linux, a folder handle gives a short path to
- * any folder.
+ * Returns a short path to a socket, because socket paths are limited to about 100 characters. On
+ * Linux, a folder handle provides one for any folder.
  */
 function shortPath(path: string, folder: FileHandle, name: string): string {
   const start = process.platform === 'linux' ? `/proc/self/fd/${folder.fd}` : dirname(path)

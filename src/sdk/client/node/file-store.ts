@@ -130,7 +130,7 @@ async function replaceFile(path: string, content: string): Promise<void> {
     await file.close()
   }
   await rename(fresh, path)
-  // Without a sync of the folder, a power failure may restore the old file, and ids would be
+  // Sync the folder. Otherwise a power failure could bring back the old file, and ids would be
   // reused.
   const names = await open(folder, 'r')
   try {

@@ -14,7 +14,7 @@ export * from '../sdk.ts'
 
 export interface NodeSettings {
   /**
-   * PEM certificates of private authorities, in addition to the public ones, for gateways with
+   * PEM certificates of private CAs to trust in addition to the public CAs, for gateways with
    * `tls://` or `wss://`. An entry point with such a certificate needs the environment variable
    * NODE_EXTRA_CA_CERTS.
    */

@@ -24,9 +24,9 @@ export interface OutboundSettings {
 const connectTimeoutMs = 5_000
 const redirectsMax = 5
 const redirectStatuses = [301, 302, 303, 307, 308]
-/** `Response` refuses a body with these statuses. */
+/** The statuses for which `Response` does not allow a body. */
 const emptyStatuses = [204, 205, 304]
-/** After these statuses, another server behind the same hostname may succeed. */
+/** The statuses after which another server behind the same hostname may succeed. */
 const unavailableStatuses = [502, 503, 504]
 
 /**
@@ -37,7 +37,7 @@ export class Outbound {
   readonly ca: string | undefined
   readonly agent: Agent | undefined
   readonly #readsEnvironment: boolean
-  /** The direct connections, by protocol and by the authorities that they trust. */
+  /** The direct connection pools, keyed by protocol and trusted CAs. */
   readonly #pools = new Map<string, DialingAgent>()
   #forPolling: HttpConnections | undefined
   #forCalls: HttpConnections | undefined
@@ -162,7 +162,10 @@ export class Outbound {
     return this.#forCalls.request(url, options)
   }
 
-  /** If the server is unavailable or does not respond, the next request tries another address. */
+  /**
+   * Sends a request without a proxy. If the server is unavailable or unresponsive, the next request
+   * tries another address.
+   */
   #requestDirectly(url: URL, options: RequestOptions, trust: 'entry' | 'gateways'): ClientRequest {
     const { protocol } = url
     const agent = getOrInsert(this.#pools, protocol + trust, () => new DialingAgent(protocol))
@@ -196,7 +199,10 @@ function hasHostname(address: string): boolean {
   return /^https?:/.test(address) && URL.canParse(address) && !isIP(hostOf(new URL(address)))
 }
 
-/** `HTTPS_PROXY` applies to all schemes with TLS, and `HTTP_PROXY` to the others. */
+/**
+ * Maps an address to an HTTP URL, so that `HTTPS_PROXY` applies to all TLS schemes and `HTTP_PROXY`
+ * to the others.
+ */
 function httpUrlOf(address: string): URL {
   return new URL(address.replace(/^(wss|tls):/, 'https:').replace(/^(ws|tcp):/, 'http:'))
 }

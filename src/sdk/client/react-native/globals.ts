@@ -12,7 +12,7 @@ function supply(target: object, members: Record<string, unknown>): void {
   }
 }
 
-/** React Native's `AbortController` ignores the reason. */
+/** Aborts with a reason, which React Native's `AbortController` would otherwise ignore. */
 function abort(controller: AbortController, reason: unknown): void {
   supply(controller.signal, { reason })
   controller.abort(reason)

@@ -51,13 +51,14 @@ export class KeyValueStore implements ClientStore {
     return this.#inTurn(async () => {
       const values = new Map(this.#values)
       applyChanges(values, changes)
-      // A part must not end within a surrogate pair.
+      // Escape surrogates, so that a part cannot end in the middle of a pair.
       const json = JSON.stringify(redundantEntries(values)).replace(
         /[\ud800-\udfff]/g,
         half => `\\u${half.charCodeAt(0).toString(16)}`
       )
       const copy = 1 - this.#copy
-      // A failed write may have left parts behind, which take up space and contain old messages.
+      // First remove any parts left by a failed write, which take up space and contain old
+      // messages.
       await this.#remove(copy)
       let count = 0
       for (let at = 0; at < json.length; at += partLength) {

@@ -74,7 +74,8 @@ function platformOf(options: Options): Platform {
 
 function networkOf({ appState, entry }: Options, polling: PollingMode): Network {
   const [first] = [entry].flat()
-  // By default React Native sends the origin of the gateway, which the cluster may not allow.
+  // Set the origin explicitly. By default React Native sends the gateway's origin, which the
+  // cluster may not allow.
   const headers: Record<string, string> = first ? { origin: new URL(first).origin } : {}
   let subscription: { remove(): void } | undefined
   return {

@@ -26,7 +26,8 @@ const answerTimeoutMs = 10_000
 /** The timeout for a PING after the application was suspended. It is short, since a user waits. */
 const probeTimeoutMs = 500
 /**
- * Silence after a request that triggers a PING. A live gateway reports a read timeout after 5 s.
+ * How long a request may go unanswered before a PING is sent. A live gateway reports a read timeout
+ * after 5 s.
  */
 const probeAfterMs = 5_500
 const minPauseMs = 200
@@ -206,7 +207,7 @@ export class CatchUp {
     this.#wholeInterval = false
     this.#hasMoreMessages = more
     if (pong.startMs) inbox.position.startMs = pong.startMs
-    // A response with `more` has not examined all cursors.
+    // If `more` is set, the server has not examined all the cursors, so do not confirm them.
     const { unconfirmed } = inbox
     inbox.confirm(more ? [] : this.#reported, heads)
     // Not all cursors fit in one PING. If it made no progress, the rest wait for the heartbeat.
@@ -264,8 +265,8 @@ export class CatchUp {
     } else if (nowMs >= this.#pausedUntilMs || this.#hasRoomAgain() || this.#isBusy()) {
       this.#ping(nowMs)
     } else if (nowMs >= this.#requestedAtMs + probeAfterMs) {
-      // A crashed machine does not close its connections, and the next heartbeat may be minutes
-      // away.
+      // Ping now, because a crashed machine does not close its connections and the next heartbeat
+      // may be minutes away.
       this.#wholeInterval = false
       this.#ping(nowMs)
       this.#requestedAtMs = Number.POSITIVE_INFINITY

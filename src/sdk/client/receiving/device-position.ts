@@ -4,7 +4,7 @@ import type { Cursor, LogPosition } from '@ringset/core/protocol/packets/layouts
 interface Candidate {
   readonly position: LogPosition
   readonly openHeads: readonly Cursor[]
-  /** How many of the leading heads the device has finished with. */
+  /** How many heads at the start of the list the device has finished processing. */
   done: number
 }
 

@@ -105,8 +105,8 @@ class CursorList {
     const { session, cursor } = state
     this.#roomBytes -= platformBytes.encodedLength(session) + cursorExtraBytes
     if (this.#roomBytes < 0) return false
-    // A session that waits for the listener requests nothing: the same page would arrive repeatedly
-    // and crowd out other sessions.
+    // Request nothing for a session that is waiting for its listener. Otherwise the same page would
+    // arrive repeatedly and crowd out other sessions.
     const msgid = state.waitsForListener ? Number.MAX_SAFE_INTEGER : cursor
     this.cursors.push({ session, msgid })
     return true
@@ -267,9 +267,9 @@ export class Inbox {
 
   /**
    * Moves the cursor to the start of a page, over messages that have expired or are not for this
-   * device. Only expired ones are reported as missed, and only `wantedFrom` in the response to a
-   * heartbeat tells the two apart. So other pages wait for that response, unless the server is too
-   * old to give it, which shows in positions without a `branch`.
+   * device. Only expired messages are reported as missed, and only the `wantedFrom` field of a
+   * heartbeat response distinguishes the two cases. Other pages therefore wait for that response,
+   * unless the server is too old to send the field. Such a server's positions have no `branch`.
    */
   #skip(state: SessionState, { first, wantedFrom }: Page): void {
     const { reportsMissed } = this.#options
@@ -308,7 +308,8 @@ export class Inbox {
       // Move it to the end, so that every session gets a turn if they do not fit into one PING.
       this.#unconfirmedSessions.delete(state)
       this.#unconfirmedSessions.add(state)
-      // An earlier run may have ended before it could acknowledge a message.
+      // Acknowledge again, because an earlier run may have exited before it could acknowledge a
+      // message.
       if (!sessions.has(session)) this.#unreportedSessions.add(state.unreportedLink)
     }
   }
@@ -354,7 +355,8 @@ export class Inbox {
     for (let state = unreported.first; state && cursors.length < limit; state = unreported.first) {
       unreported.delete(state.unreportedLink)
       if (state.cursor === 0) continue
-      // Usually there is one cursor. A push to an empty array would make V8 allocate 17 elements.
+      // Use an array literal for the usual single cursor. Pushing to an empty array would make V8
+      // allocate 17 elements.
       if (cursors.length === 0) cursors = [cursorOf(state)]
       else cursors.push(cursorOf(state))
     }

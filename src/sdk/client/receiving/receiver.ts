@@ -75,7 +75,8 @@ export class Receiver {
     this.#inbox.continueBefore(firstNewMsgid)
     this.#saved?.set(positionKey, undefined)
     this.saveCursors()
-    // The mark belongs to the former cluster, and would cause a second reset after a restart.
+    // Delete the mark: it belongs to the former cluster, and would cause a second reset after a
+    // restart.
     this.#saved?.set(markKey, undefined)
   }
 
@@ -105,7 +106,7 @@ export class Receiver {
     for (const { session, msgid } of changed) this.#saved.set(cursorKey(session), `${msgid}`)
     const position = this.#inbox.takePosition()
     if (position !== undefined) this.#saved.set(positionKey, positionText(position))
-    // The mark must cover everything that is stored.
+    // Save the high-water mark with every change, because it must cover everything that is stored.
     const mark = (changed.length > 0 || position) && this.#inbox.highWaterMark.value
     if (mark) this.#saved.set(markKey, markText(mark))
   }

@@ -117,7 +117,8 @@ export class Membership {
   }
 
   #failed(error: RingsetError): void {
-    // The gateway cancels a join if another tab has left the room in the meantime.
+    // Also retry after CANCELLED: the gateway cancels a join if another tab leaves the room in the
+    // meantime.
     if (errorCodes[error.code].retry || error.code === 'CANCELLED') {
       const pauseMs = backoffMs(this.#failures++, shortestPauseMs, longestPauseMs)
       this.#enter('joining', error, this.#env.nowMs() + pauseMs * (0.5 + this.#env.random.float()))

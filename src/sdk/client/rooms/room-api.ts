@@ -72,9 +72,9 @@ export interface Room {
   on<E extends keyof RoomEvents>(event: E, listener: (value: RoomEvents[E]) => unknown): () => void
 
   /**
-   * Resolves when the client is in the room, and has the messages that the room keeps. Until
-   * `leave` the client rejoins after each interruption, even if this call rejects with TIMEOUT or
-   * CANCELLED. Rejects with ROOM_BANNED or TOO_MANY_ROOMS.
+   * Joins the room, and resolves once the room's retained messages have arrived. Until `leave` the
+   * client rejoins after each interruption, even if this call rejects with TIMEOUT or CANCELLED.
+   * Rejects with ROOM_BANNED or TOO_MANY_ROOMS.
    */
   join(options?: RoomCallOptions): Promise<void>
 
@@ -82,9 +82,9 @@ export interface Room {
   leave(): void
 
   /**
-   * Resolves when the cluster has accepted the message. The body can be at most 4,096 bytes.
-   * Messages are sent one at a time, in call order, even without `join`. Rejects with ROOM_BUSY,
-   * ROOM_READ_ONLY, ROOM_BANNED, BODY_TOO_LARGE, RATE_LIMITED …
+   * Sends a message, and resolves when the cluster has accepted it. The body can be at most 4,096
+   * bytes. Messages are sent one at a time, in call order, even without `join`. Rejects with
+   * ROOM_BUSY, ROOM_READ_ONLY, ROOM_BANNED, BODY_TOO_LARGE, RATE_LIMITED …
    */
   send(body: string | Uint8Array, options?: RoomSendOptions): Promise<RoomSent>
 }

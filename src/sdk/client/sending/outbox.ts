@@ -92,7 +92,7 @@ export class Outgoing extends OrderedMessage implements WheelEntry {
   onRefused: ((session: string) => void) | undefined
   /**
    * Number of transmissions that may have taken effect. While it is above 0, the message must not
-   * fail with an error that rules this out.
+   * fail with an error that claims it was not sent.
    */
   inDoubt = 0
 
@@ -145,7 +145,7 @@ export class Outbox {
   #tickAtMs = 0
   readonly #queues = new Map<string, SessionQueue>()
   readonly #bySequence = new SmallMap<number, Outgoing>()
-  /** Queues that may have a message for its first transmission. */
+  /** The queues that may contain a message that has not been sent yet. */
   readonly #ready = new LinkedSet<SessionQueue>()
   /** Queues that may have a message to send again. */
   readonly #due = new Set<SessionQueue>()
@@ -460,7 +460,7 @@ export class Outbox {
   /** Returns false if the connection accepts no more data. The message then stays `due`. */
   #transmit({ window }: SessionQueue, item: Outgoing, nowMs: number, send: Send): boolean {
     if (item.body.length > this.#bodyLimitBytes) {
-      // The gateway would close the connection after each attempt.
+      // Fail the message locally, because the gateway would close the connection on every attempt.
       this.#giveUp(item, new RingsetError('BODY_TOO_LARGE'))
       return true
     }

@@ -19,7 +19,7 @@ type Send<T, R> = (item: T, signal: AbortSignal, halt: (error: unknown) => void)
  * after earlier items were acknowledged.
  *
  * After an abort or an error of the source, it yields the results of the items that it has sent,
- * and then throws. If its consumer stops iterating, it aborts them.
+ * and then throws. If its consumer stops iterating, it aborts the pending items.
  * @param name the name of the source, for errors.
  */
 export function pipeline<T, R>(

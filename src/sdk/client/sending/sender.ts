@@ -264,7 +264,7 @@ export class Sender {
     this.#options.onAdded()
   }
 
-  /** The outcome of a result is `not-done` only when no later run can send the message. */
+  /** Settles a message. The outcome is `not-done` only if no later run can send the message. */
   readonly #settle = (given: SendResult, outgoing: Outgoing): void => {
     const item = outgoing as OwnMessage
     const isInDoubt = given instanceof RingsetError && item.resolve === undefined

@@ -36,7 +36,8 @@ export interface UnsentItem {
 }
 
 /**
- * The user's own messages that conversations show after their stored ones: waiting, failed or sent.
+ * The user's own waiting, failed or just-sent messages, which conversations show after the stored
+ * messages.
  */
 export class UnsentItems {
   readonly #sessions = new Map<string, LinkedSet<OwnMessage>>()

@@ -18,7 +18,8 @@ const isUnsent = (key: string): boolean => unsentIdOf(key) !== undefined
 
 /**
  * The entries for a store that writes all values as one JSON text. The owner, the sign-in and the
- * size of the outbox are at both ends, so that they survive the loss of either.
+ * size of the outbox are written at both ends of the text, so that they survive damage to either
+ * end.
  */
 export function redundantEntries(values: StoredValues): (readonly [string, string])[] {
   if (!values.has(serverKey)) return [...values]

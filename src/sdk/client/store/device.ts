@@ -136,7 +136,7 @@ class Identity {
           this.#outbox.raiseCeiling(idCeiling)
           onMore()
         },
-        // The next tick retries.
+        // Ignore the failure, because the next tick retries.
         () => {}
       )
       .finally(() => {
@@ -195,7 +195,8 @@ export class Device {
     // Without a store, the ids of earlier runs of this device are unknown. It then uses random ids
     // instead of a counter.
     const unknown = this.#saved === undefined && deviceId !== undefined
-    // The store may be a copy, or may have been restored, so ids above its own may have been used.
+    // The store may be a copy or a restored backup, so ids above its stored counter may already
+    // have been used.
     const isNew = deviceId === undefined && state.deviceId === undefined
     const nextId = Math.max(state.nextClientMsgId, isNew ? 1 : firstIdAt(Date.now()))
     const firstId = unknown ? freshKeyId() : nextId
@@ -228,8 +229,8 @@ export class Device {
   }
 
   /**
-   * The device is connected to this cluster. Unless the result is `none`, its positions belong to
-   * another one, where the same sessions had other messages.
+   * Records that the device is connected to this cluster. Unless the result is `none`, its
+   * positions belong to another cluster, where the same sessions had other messages.
    * - `replaced`: the device starts anew, unless this cluster is `restored`.
    * - `returned`: the device was in this cluster before, as when a restore is reverted.
    */

@@ -30,7 +30,7 @@ interface Row {
 
 function rowOf(text: string): Row {
   const json = JSON.stringify(text)
-  // Unlike the original, the decoded copy does not pin the frame in which the message arrived.
+  // Keep a decoded copy, because the original pins the frame in which the message arrived.
   const message = fromWireText(layout, text)
   return { message, json, sizeBytes: platformBytes.encodedLength(json) + 1 }
 }
@@ -112,7 +112,7 @@ export class KeptHistory {
     )
   }
 
-  /** Appends a message. The caller has checked that the message follows `to`. */
+  /** Appends a message. The caller has checked that the message comes directly after `to`. */
   append(message: Message, uid: string): void {
     this.to = message.msgid
     this.#put(message)
@@ -177,8 +177,8 @@ export class KeptHistory {
   }
 
   /**
-   * When over the size limit, detached pages are dropped first, then old threads, then the oldest
-   * rows.
+   * Trims the history to the size limit. Detached pages are dropped first, then old threads, then
+   * the oldest rows.
    */
   trim(limitBytes: number): void {
     const main = this.#sorted().filter(({ message }) => message.msgid >= this.#from)

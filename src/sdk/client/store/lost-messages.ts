@@ -32,8 +32,8 @@ type Copies = Message[][]
 
 /**
  * The copies of messages that the server has lost in a restore or a recovery. At a reset, the store
- * passes all its messages here. They stay hidden until the server was asked which ones it still
- * has: those are deleted, because they may have been recalled since.
+ * passes all its messages here. They stay hidden until the server reports which of them it still
+ * has. Those copies are then deleted, because the messages may have been recalled since.
  */
 export class LostMessages {
   readonly #ports: Ports

@@ -86,7 +86,7 @@ const isMember = ({ group }: Listed): boolean =>
 /**
  * The conversations and messages that a device shows while offline (ADR 412). All of them are in
  * memory, and are written in the same transaction as the cursors. If the device may have missed a
- * change to a conversation, its messages are deleted, because one may be recalled.
+ * change to a conversation, its messages are deleted, because some may have been recalled.
  */
 export class MessageStore implements Copies {
   /** Resolves when the rows from an earlier run are read, or the client has closed. */
@@ -121,7 +121,7 @@ export class MessageStore implements Copies {
     this.#lost = new LostMessages({
       call: options.call,
       uid: options.uid,
-      // Nothing can replace these rows, so they are dropped last.
+      // These rows cannot be fetched again, so they are evicted last.
       save: (key, value) =>
         this.#rows.set(key, this.#isEnabled ? value : undefined, 3 * listedRank),
       onChange: () => events.emit('lost', this.#lost.state())

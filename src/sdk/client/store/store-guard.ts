@@ -33,7 +33,7 @@ interface ServerAddresses {
 export class StoreGuard {
   /** The damage found when the store was loaded, if any. */
   damage: StoreDamage | undefined
-  /** Whether `admit` has seen the store. */
+  /** Whether `admit` has checked the store. */
   hasDecided = false
   /** Set if the store belongs to another server. This client must then not delete it. */
   refusal: RingsetError | undefined
@@ -61,7 +61,7 @@ export class StoreGuard {
     if (owner?.entries && entry) {
       if (!isAmong(owner.entries, entry)) {
         if (hasSecret || hasUnsent) throw this.#refuse()
-        // The stored gateways must not get a token for this server.
+        // Drop the sign-in, so that the stored gateways never receive a token for this server.
         values.delete(signInKey)
         values.delete('deviceKey')
       }
