@@ -31,7 +31,7 @@ export interface ClusterLoad {
   /** Oldest first. */
   readonly sets: readonly SetLoad[]
   readonly machines: number
-  /** The highest utilization of each resource on any machine, from 0 to 1. */
+  /** For each resource, the highest utilization on any machine, from 0 to 1. */
   readonly resources: Readonly<Record<'cpu' | 'memory' | 'disk', Level>>
 }
 
@@ -107,7 +107,7 @@ function forMessages(hot: SetLoad, { sets }: ClusterLoad, settings: ScaleSetting
   return stuck
 }
 
-/** Assigns the busiest slots to the quietest sets, as long as those stay below `goal`. */
+/** Assigns the busiest slots to the quietest sets, as long as those sets stay below `goal`. */
 function relief(hot: SetLoad, sets: readonly Pick<SetLoad, 'id' | 'messages'>[], goal: number) {
   const targets = sets.map(({ id, messages }) => ({ id, rate: messages.sustained }))
   const moves: PlannedMove[] = []

@@ -26,7 +26,7 @@ export function advise(sample: ClusterSample, history: Figures, settings: ScaleS
   const obstacle = blockerOf(sample, status)
   if (obstacle !== undefined) return { text: `Waiting, because ${obstacle}.` }
   const { growAfterMs, shrinkAfterMs, coolDownMs } = settings.autoscale
-  // An epoch's first data point includes time from before the epoch.
+  // Skip the epoch's first data point, which includes time from before the epoch.
   const points = history
     .points()
     .filter(({ values }) => values.epoch === status.epoch)

@@ -23,7 +23,10 @@ const chunkMaxBytes = 64 * 1024 * 1024
 const lengthBytes = 4
 
 const count = z.number().int().nonnegative()
-/** Commands print these texts, so they must not contain escape sequences. */
+/**
+ * A string without control characters. Commands print these strings, so they must not contain
+ * escape sequences.
+ */
 const printable = z.string().regex(/^\P{Cc}*$/u)
 const latestDateMs = 8.64e15
 const groupSchema = z.object({

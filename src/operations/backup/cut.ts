@@ -36,7 +36,10 @@ export const temporary: readonly ErrorCode[] = [
 
 const groupName = (set: string): string => (set === '' ? 'the arbiter group' : `set ${set}`)
 
-/** The caller must close the snapshots. Throws NO_LEADER, SET_UNAVAILABLE, BACKUP_INTERRUPTED. */
+/**
+ * Takes a snapshot of every Raft group. The caller must close them. Throws NO_LEADER,
+ * SET_UNAVAILABLE, BACKUP_INTERRUPTED.
+ */
 export function openCut(control: ClusterControl, signal?: AbortSignal): Promise<Cut> {
   return repeated(() => attemptCut(control), temporary, signal)
 }
@@ -107,7 +110,9 @@ export async function* download(
   }
 }
 
-/** If this fails, the node closes the snapshot on its own. */
+/**
+ * Closes the snapshots. Failures are ignored, because a node also closes its snapshots on its own.
+ */
 export async function close(snapshots: readonly Snapshot[]): Promise<void> {
   await Promise.allSettled(
     snapshots.map(({ calls, snapshot }) => calls.closeSnapshot({ snapshot }))

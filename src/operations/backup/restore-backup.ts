@@ -159,7 +159,7 @@ async function writeNode(restore: Restore, node: NodeConfig, folder: DataFolder)
     }
   }
   try {
-    // After a disk failure, the database runs no callbacks.
+    // Race against the failure, because the database runs no callbacks after a disk error.
     await Promise.race([failed, installAll()])
   } finally {
     await database.close()

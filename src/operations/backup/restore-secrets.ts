@@ -51,7 +51,7 @@ export async function restoreSecrets(
   return fingerprints.includes(manifest.secretFingerprint) ? 'original' : 'other'
 }
 
-/** Keeping the original CA keeps back-end and operator credentials valid. */
+/** Copies the original CA, so that back-end and operator credentials stay valid. */
 async function copyCertificates(source: Pki, target: Pki): Promise<void> {
   const { root, pkiFolder, credentialFile } = target.folder
   mkdirSync(pkiFolder, { recursive: true, mode: 0o700 })

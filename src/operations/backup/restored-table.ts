@@ -11,7 +11,10 @@ import type { ClusterConfig } from '@ringset/server/config/schema/schema.ts'
 import { arbiterFounders, bootstrapPlan } from '@ringset/server/node/founders.ts'
 import type { VerifiedBackup } from './verify-backup.ts'
 
-/** Handshakes compare the tags of cluster ids, so the new tag must differ from the original's. */
+/**
+ * Generates a cluster id whose tag differs from the original's, because handshakes compare only the
+ * tags.
+ */
 export function newClusterId(original: string): string {
   for (;;) {
     const id = randomBytes(6).toString('hex')

@@ -46,7 +46,10 @@ export const planArchive: PlanStore = async context => {
   }
 }
 
-/** What the cluster would lose, compared with the backup from which it was restored. */
+/**
+ * Describes the data that the cluster would lose, compared with the backup from which it was
+ * restored.
+ */
 function problemOf(
   { status, table, backup }: TakeoverContext,
   { owner }: ArchiveState

@@ -43,7 +43,8 @@ export async function planFiles(context: TakeoverContext): Promise<StorePlan> {
     warnings,
     take: async () => void (await calls.takeFileStore({})),
     refill: async () => {
-      // The former owner may have deleted more files since the plan.
+      // Wait and check again, because the former owner may have deleted more files since the plan
+      // was made.
       if (relation === 'related' && files.length > 0) await pause(settleMs)
       const now = divide(await missingOf(calls, files), location, context)
       if (now.restorable.length > 0) await putBack(calls, now.restorable, backup!)
@@ -61,7 +62,8 @@ function planWithoutStore(files: NamedFile[], { acceptsLoss }: TakeoverContext):
 }
 
 /**
- * The cluster, not the backup, is authoritative: a file deleted since the backup must not reappear.
+ * Lists the files according to the cluster rather than the backup, so that a file deleted since the
+ * backup does not reappear.
  */
 export async function filesOfCluster(control: ClusterControl): Promise<NamedFile[]> {
   const files = new NamedFiles()

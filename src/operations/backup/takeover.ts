@@ -26,7 +26,7 @@ export interface Takeover {
   readonly mode: ClusterMode
   readonly steps: readonly string[]
   readonly warnings: readonly string[]
-  /** After a failure, plan and run the takeover again. */
+  /** Runs the takeover. After a failure, plan and run it again. */
   run(): Promise<void>
 }
 
@@ -40,7 +40,8 @@ export async function planTakeover(
 ): Promise<Takeover> {
   const backup = backupDirectory === undefined ? undefined : await verifyBackup(backupDirectory)
   const arbiters = new ArbiterCalls(control, operatorTimeoutMs)
-  // Without a leader, the former owner would be fenced and have no successor.
+  // Check that the arbiters have a leader. Otherwise the former owner would be fenced without a
+  // successor.
   await arbiters.ask(({ calls }) => calls.getSettingsHistory({}))
   const { table, status } = await arbiters.look()
   if (backup !== undefined && !familyOf(backup.table).some(id => familyOf(table).includes(id))) {

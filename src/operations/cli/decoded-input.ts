@@ -1,8 +1,8 @@
 import { RingsetError } from '@ringset/core/base/errors.ts'
 
 /**
- * Node replaces invalid UTF-8 in arguments and input with U+FFFD. Throws USAGE for a text with that
- * character, unless the user has allowed it.
+ * Throws USAGE if the text contains U+FFFD, unless the user has allowed it. Node substitutes that
+ * character for invalid UTF-8 in arguments and input.
  */
 export function requireDecoded(text: string): void {
   if (!text.includes('\ufffd') || process.env.RINGSET_ALLOW_FFFD === '1') return

@@ -12,7 +12,10 @@ export interface Device {
 
 const maxDevices = 1000
 
-/** A command run with `sudo` must not leave root-owned files in another user's directory. */
+/**
+ * Chooses the folder for client state, so that a command run with `sudo` does not leave root-owned
+ * files in another user's directory.
+ */
 function ownClientsFolder(dataDirectory: string): string {
   const { clientsFolder, root } = dataFolder(dataDirectory)
   const existing = [clientsFolder, root].find(existsSync)

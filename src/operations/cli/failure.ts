@@ -82,7 +82,10 @@ function toRingsetError(error: unknown): RingsetError {
   return new RingsetError(code, text.split('\n', 1)[0], {}, error)
 }
 
-/** Files and folders that the user names, such as `--data`, can be unusable for many reasons. */
+/**
+ * Maps a file system error to an error code. User-specified paths, such as `--data`, can be
+ * unusable for many reasons.
+ */
 function codeOfFileError(error: unknown): ErrorCode {
   const { code = '', path, syscall } = (error ?? {}) as Partial<NodeJS.ErrnoException>
   if (path === undefined) return 'INTERNAL'

@@ -1,8 +1,8 @@
 import { stopSignalNames } from '#launch/at-exit.ts'
 
 /**
- * npm forwards signals that the terminal has already sent to both processes. Signals within this
- * time count as one.
+ * Signals received within this time count as one, because npm forwards signals that the terminal
+ * has already sent to both processes.
  */
 const onceMs = 500
 
@@ -16,8 +16,8 @@ export function requestStop(): boolean {
 }
 
 /**
- * The first Ctrl-C requests a stop, the second one an immediate exit. A closed terminal or output
- * pipe requests a stop, even if it is detected several times.
+ * Handles stop signals. The first Ctrl-C requests a stop, the second one an immediate exit. A
+ * closed terminal or output pipe requests a stop, even if it is detected several times.
  */
 export class StopSignals {
   readonly #stop = new AbortController()

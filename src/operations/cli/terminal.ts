@@ -13,7 +13,10 @@ export function canRedraw(stream: NodeJS.WriteStream): boolean {
   return stream.isTTY === true && process.env.TERM !== 'dumb'
 }
 
-/** Uses colours only on a terminal that supports them. https://no-color.org turns them off. */
+/**
+ * Whether to use colours: only on a terminal that supports them, and not if they are disabled
+ * (https://no-color.org).
+ */
 export function coloured(stream: NodeJS.WriteStream = process.stdout): boolean {
   return canRedraw(stream) && !process.env.NO_COLOR
 }
@@ -23,8 +26,8 @@ export function paint(text: string, colour: Colour, on = coloured()): string {
 }
 
 /**
- * The line may contain user-supplied text, so hidden characters are replaced by spaces. It is
- * wrapped only for a terminal: in a file or a pipe, one record stays one line.
+ * Prints a line to stdout. It may contain user-supplied text, so hidden characters are replaced by
+ * spaces. The line is wrapped only for a terminal: in a file or a pipe, one record stays one line.
  */
 export function print(line = ''): void {
   write(process.stdout, line)
@@ -35,7 +38,7 @@ export function printText(text: string): void {
   print(wrapLines(text).join('\n'))
 }
 
-/** Progress and hints go to stderr, so that stdout contains only the result. */
+/** Prints progress or a hint to stderr, so that stdout contains only the result. */
 export function note(line: string): void {
   write(process.stderr, withProgram(line))
 }
@@ -64,8 +67,8 @@ const brokenPipeExitCode = 141
 let hasOutputFailed = false
 
 /**
- * A closed terminal must not interrupt a command's cleanup. When the reader of a pipe exits, as
- * `head` does, commands with a graceful stop are asked to stop, and all others exit.
+ * Keeps a closed terminal from interrupting a command's cleanup. When the reader of a pipe exits,
+ * as `head` does, commands with a graceful stop are asked to stop, and all others exit.
  */
 export function outliveTerminal(): void {
   process.stderr.on('error', () => {})
@@ -157,8 +160,8 @@ function rowLines(row: readonly string[], widths: number[], right: boolean[]): s
 export type Cells = readonly (string | number)[]
 
 /**
- * Text from other sources (messages, names, errors) must not control the terminal: control and
- * hidden characters are replaced by spaces.
+ * Replaces control and hidden characters with spaces, so that untrusted text (messages, names,
+ * errors) cannot control the terminal.
  */
 export function clean(text: string): string {
   // biome-ignore lint/suspicious/noControlCharactersInRegex: removes these characters.

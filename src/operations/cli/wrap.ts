@@ -24,7 +24,8 @@ export function widthOf(text: string): number {
   // biome-ignore lint/suspicious/noControlCharactersInRegex: the escape of a colour.
   const plain = text.replaceAll(/\u001b\[\d+m/g, '')
   if (/^[ -~·×–…→─-◻✓✗]*$/.test(plain)) return plain.length
-  // Loading the library would add 10% to the startup time of each command and node.
+  // Load the library lazily, because it would add 10% to the startup time of every command and
+  // node.
   return (require('string-width') as typeof import('string-width')).default(plain)
 }
 

@@ -11,7 +11,7 @@ import type { Health } from '@ringset/server/services/health/health.ts'
 import { withoutSecrets } from './without-secrets.ts'
 
 const pastListed = 100
-/** A condition not seen for longer than this may have cleared in the meantime. */
+/** If a condition is not observed for longer than this, it may have cleared in the meantime. */
 const gapMs = 90_000
 
 /**
@@ -92,7 +92,7 @@ export class Alerts {
       }
       this.#storedStates = states
     } catch {
-      // The next evaluation retries.
+      // Ignore the failure, because the next evaluation retries.
     }
     this.#storing = undefined
   }

@@ -37,7 +37,10 @@ import { withoutSecrets } from './without-secrets.ts'
 
 /** The interval for refreshing alerts and history while no page is open. */
 const watchEveryMs = 30_000
-/** Only the first few entry point nodes refresh, because each one queries all nodes. */
+/**
+ * The number of entry point nodes that refresh in the background. It is small, because each of them
+ * queries all nodes.
+ */
 const watchersMax = 3
 /** How long doctor findings are cached and shared between pages. */
 const doctorMs = 10_000
@@ -192,7 +195,8 @@ class ConsoleService {
       dataDirectory: folder.root,
       configFile,
       credentialFile: parts.secrets.credentialFile,
-      // Machine checks would cover only whichever entry point happened to respond.
+      // Skip machine checks unless the cluster is local: they would cover only whichever entry
+      // point happened to respond.
       connect: isLocal ? undefined : nodes.find(({ id }) => id === parts.node.id)?.controlAddress
     })
     return findings.map(finding => ({ ...finding, text: withoutSecrets(finding.text) }))

@@ -119,7 +119,10 @@ export async function userFacts(
   }
 }
 
-/** The first page begins with the admins. A search matches a prefix of a uid, handle or name. */
+/**
+ * Lists a group's members. The first page begins with the admins. A search matches a prefix of a
+ * uid, handle or name.
+ */
 export async function listMembers(
   host: ConsoleHost,
   query: string

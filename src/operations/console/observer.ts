@@ -76,7 +76,7 @@ export class Observer {
   async #look(): Promise<Observation> {
     const { control, history } = this
     const ageMs = performance.now() - (this.#newest?.sample.atMs ?? Number.NEGATIVE_INFINITY)
-    // After a pause, the previous result of a slow node would be stale.
+    // Take a fresh sample after a pause, because a slow node's previous result would be stale.
     const isCold = ageMs > rateWindowMs
     const sample = await control.sample({ isFresh: isCold })
     if (sample.atMs - this.#historyAtMs > historyEveryMs) {

@@ -174,7 +174,7 @@ function groupFacts(view: RaftGroupView, status: ClusterStatus) {
   return { leader: view.leader, term: view.term, spare: redundancyOf(view, status).spare }
 }
 
-/** Also lists the nodes that belong to no set. */
+/** The view of the arbiter group. It also lists the nodes that belong to no set. */
 function arbitersOf(status: ClusterStatus): RaftGroup {
   const { arbiter, sets, nodes } = status
   const members = membersOf(arbiter, { transfers: [], logics: [] })

@@ -40,7 +40,7 @@ export class Reports {
     return reports.sort((a, b) => b.atMs - a.atMs)
   }
 
-  /** Undefined for a link that is invalid or has expired. */
+  /** Returns a report's page, or undefined if the link is invalid or has expired. */
   async page(link: string): Promise<Buffer | undefined> {
     const [, time, signature] = /^(\d{1,15})-([\w-]{43})$/.exec(link) ?? []
     const untilMs = Number(time)

@@ -126,7 +126,7 @@ const ofFeatures = fromFeatureSettings(
   features => new Map(features.flatMap(feature => Object.entries(feature.titles ?? {})))
 )
 
-/** Undefined for a name that is not a setting. */
+/** Returns a setting's label, or undefined if there is no such setting. */
 export function titleOfSetting(name: string): string | undefined {
   const dot = name.indexOf('.')
   return titles[name.slice(0, dot)]?.[name.slice(dot + 1)] ?? ofFeatures().get(name)

@@ -82,7 +82,7 @@ export class Tasks {
     this.#own.set(entry.id, own)
     const old = [...this.#own.values()].slice(0, -recentCount)
     for (const { entry } of old) if (entry.state !== 'running') this.#own.delete(entry.id)
-    // Another entry point can continue the action only if it finds the entry.
+    // Wait for the entry to be stored, because another entry point needs it to resume the action.
     if (isLong) await within(storeWaitMs, this.#audit.write(entry))
     if ('run' in prepared) void this.#run(own, prepared.run)
     else {
@@ -118,7 +118,7 @@ export class Tasks {
       if (ageMs > silenceMs / 2) await within(storeWaitMs, this.#refreshing)
     }
     const tasks = this.#withOwn(this.#stored?.entries ?? [])
-    // Other entries must not displace an action that can be resumed.
+    // Always keep running and resumable actions, so that newer entries do not displace them.
     return tasks.filter((task, i) => i < recentCount || isRunning(task) || task.again !== undefined)
   }
 

@@ -48,7 +48,7 @@ export async function acmeAccount(directory: string, { acme, formerUrl }: Setup,
   }
 }
 
-/** A certificate is renewed in the last third of its lifetime. */
+/** Whether a certificate is due for renewal, which it is in the last third of its lifetime. */
 export function isDue(pem: string | undefined, name: string, nowMs: number): boolean {
   if (!pem) return true
   const certificate = new X509Certificate(pem)
@@ -58,7 +58,10 @@ export function isDue(pem: string | undefined, name: string, nowMs: number): boo
   return untilMs - nowMs < (untilMs - fromMs) / 3
 }
 
-/** Runs on a machine. On failure, the old certificate is kept. Throws ACME_FAILED and USAGE. */
+/**
+ * Renews the certificate on the local machine. On failure, the old certificate is kept. Throws
+ * ACME_FAILED and USAGE.
+ */
 export async function renewCertificate(
   force: boolean
 ): Promise<{ renewed: boolean; expires: string }> {
@@ -72,7 +75,7 @@ export async function renewCertificate(
   const renewed = force || isDue(textOf(installed.issued), account.name, Date.now())
   if (renewed) {
     const { name, formerName = name } = account
-    // The former name may no longer resolve to this machine.
+    // Tolerate a failure for the former name, which may no longer resolve to this machine.
     const ordered = order(account, [name, formerName]).catch(error => {
       if (formerName === name) throw error
       return order(account, [name])
@@ -93,7 +96,8 @@ async function order(
   { server, email, name, key: accountKey }: Account,
   names: string[]
 ): Promise<string> {
-  // The library hides the cause when a request gets no response.
+  // Check connectivity directly, because the library hides the cause when a request gets no
+  // response.
   await outboundFetch(server, {}).catch(cause => {
     throw new Error(`this machine cannot reach the ACME server: ${reasonOf(cause)}`)
   })
@@ -108,12 +112,13 @@ async function order(
     email,
     termsOfServiceAgreed: true,
     challengePriority: ['http-01'],
-    // nginx answers every challenge of this account.
+    // There is nothing to set up, because nginx answers every challenge for this account.
     challengeCreateFn: nothing,
     challengeRemoveFn: nothing,
     skipChallengeVerification: true
   })
-  // Two machines that order a certificate at the same time may get the same ACME order.
+  // Check the key, because two machines that request a certificate at the same time may get the
+  // same ACME order.
   const isOwn = new X509Certificate(chain).checkPrivateKey(createPrivateKey(key))
   if (!isOwn || isDue(chain, name, Date.now()))
     throw new Error('the issued certificate is not usable')

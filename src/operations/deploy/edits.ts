@@ -37,7 +37,7 @@ export interface ConfigEdit {
   readonly hasJoined?: boolean
 }
 
-/** Keeps the comments. Throws CONFIG_INVALID. */
+/** Applies an edit to the configuration text, preserving comments. Throws CONFIG_INVALID. */
 export function edited(text: string, edit: ConfigEdit): string {
   const { files, addNodes, removeHosts = [], addProxies = [], removeProxies = [] } = edit
   const document: Document = parseDocument(text)

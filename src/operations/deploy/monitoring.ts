@@ -12,7 +12,7 @@ import { render } from './templates.ts'
 
 /*
  * The nodes and node_exporter listen on loopback. On each machine, nginx forwards their metrics to
- * a Prometheus that has a client certificate. These certificates have their own authority, so a
+ * a Prometheus that has a client certificate. These certificates have their own CA, so a
  * stolen one gives no access to the cluster.
  */
 
@@ -37,7 +37,10 @@ export interface Monitoring {
   filesOf(host: string): Files
 }
 
-/** Creates the certificates on the first call for a deployment. Throws CONFIG_INVALID. */
+/**
+ * Plans a deployment's monitoring files, and creates the certificates on the first call. Throws
+ * CONFIG_INVALID.
+ */
 export async function planMonitoring(
   directory: string,
   config: ClusterConfig,

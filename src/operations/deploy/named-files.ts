@@ -11,7 +11,7 @@ export interface NamedPath {
   readonly path: string
 }
 
-/** The units hide these folders from the nodes. */
+/** The folders that the systemd units hide from the nodes. */
 const hidden = ['/home', '/root', '/tmp', '/var/tmp', '/run/user']
 
 const isIn = (folder: string, path: string): boolean => `${path}/`.startsWith(`${folder}/`)

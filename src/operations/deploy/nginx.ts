@@ -36,13 +36,13 @@ const upstreamTimeouts = {
 /** The maximum number of local nodes that a proxy queries for drained zones. */
 const monitorsMax = 2
 
-/** An nginx upstream must have at least one server. */
+/** A placeholder, because an nginx upstream must have at least one server. */
 const noServer = '    server 127.0.0.1:7090 down;'
 
 /** The loopback port to which the operator's web server forwards requests. */
 const innerPort = 7070
 
-/** What the operator adds to the configuration of their web server. */
+/** The configuration block that the operator adds to their own web server. */
 export function webServerBlock(behind: NonNullable<Setup['behind']>, publicUrl: string): string {
   const { host, hostname, port } = new URL(publicUrl)
   return render(`behind/${behind}.conf`, { host, hostname, port: port || 443, innerPort }).trimEnd()
@@ -62,7 +62,7 @@ export function upstreamPorts(nginx: string): number[] {
  * address.
  */
 export function proxyFiles(config: ClusterConfig, options: ProxyOptions) {
-  // A machine may be unable to reach its own public address.
+  // Use loopback for local nodes, because a machine may be unable to reach its own public address.
   const nodes = config.nodes.map(node =>
     node.host === options.host && node.listenHost === '0.0.0.0'
       ? { ...node, host: '127.0.0.1' }
@@ -82,14 +82,15 @@ export function listenLines(port: string | number, rest = ''): string {
   return `    listen ${port}${rest};\n    listen [::]:${port}${rest};`
 }
 
-/** drains.sh uses the trailing comment to find a node's servers. */
+/** An upstream `server` line. drains.sh uses its trailing comment to find a node's servers. */
 function serverLine({ id, host }: NodeConfig, port: number, flags = ''): string {
   return `    server ${hostPort(host, port)}${flags}; # node ${id}`
 }
 
 /**
- * nginx avoids a server for 10 s after a failure. If all servers have failed, it falls back to each
- * server's second line. A server that is not preferred has only that line.
+ * The upstream lines for one server. nginx avoids a server for 10 s after a failure. If all servers
+ * have failed, it falls back to each server's second line. A server that is not preferred has only
+ * that line.
  */
 function serverLines(node: NodeConfig, port: number, isFar: boolean): string {
   const second = serverLine(node, port, ' backup max_fails=0')
@@ -148,7 +149,8 @@ function nginxFile(
       if (role.role === 'entry') entries.push(serverLines(node, role.httpPort, isFar))
       if (role.role === 'api') {
         apis.push(serverLines(node, role.httpPort, isFar))
-        // An outage of one user's set must not take the server out of rotation for everyone.
+        // Set `max_fails=0`, so that an outage of one user's set does not take the server out of
+        // rotation for everyone.
         syncs.push(serverLine(node, role.httpPort, ' max_fails=0'))
       }
       if (role.role !== 'transfer' || role.wsPort === undefined) continue
@@ -247,7 +249,8 @@ function nginxStore(
   const preferred = seaweedfs.includes(own) ? own : (seaweedfs.find(isNear) ?? seaweedfs[0])
   const servers = seaweedfs.map(host => {
     const address = hostPort(host === own ? '127.0.0.1' : host, storePorts.s3)
-    // One failed request must not take the last healthy machine out of rotation.
+    // Set `max_fails=0`, so that one failed request does not take the last healthy machine out of
+    // rotation.
     return `    server ${address}${host === preferred ? '' : ' backup'} max_fails=0;`
   })
   const values = { servers: servers.join('\n'), port: storePorts.proxy, nodeServerName }

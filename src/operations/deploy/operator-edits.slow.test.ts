@@ -12,7 +12,7 @@ import { write } from './deploy-folder.ts'
 import { readSources } from './revisions.ts'
 import { render } from './templates.ts'
 
-/** A TCP connection to a multicast address fails immediately. */
+/** Use multicast addresses, to which a TCP connection fails immediately. */
 const hosts = ['224.0.0.1', '224.0.0.2', '224.0.0.3']
 const folder = { kind: 'folder', path: '/mnt/files' } as const
 

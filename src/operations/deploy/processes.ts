@@ -58,7 +58,7 @@ function layoutFor(cores: number): ProcessLayout {
  */
 function setsPerMachine(machines: number, cores: number, processes: ProcessLayout): number {
   if (processes === 'machine') return 1
-  // A machine's first process has its arbiter, entry point and API.
+  // Reserve one core for the machine's first process, which runs its arbiter, entry point and API.
   const replicas = Math.floor((cores - 1) / (processes === 'gateway' ? 2 : 1))
   return Math.max(1, Math.round(replicas / Math.min(machines, replicasMax.router)))
 }

@@ -46,7 +46,10 @@ export function certificateWarnings(directory: string, { entry }: ClusterConfig)
   return warnings
 }
 
-/** The CA key is discarded, so trusting the CA trusts only this certificate. */
+/**
+ * Writes a temporary certificate. The CA key is discarded, so trusting the CA trusts only this
+ * certificate.
+ */
 export async function writeTemporaryCertificate(
   directory: string,
   publicUrl: string

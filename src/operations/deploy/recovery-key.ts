@@ -61,7 +61,10 @@ export function readBundle(
   return { sources, revisions }
 }
 
-/** Returns undefined without recipients, because secrets are never stored unencrypted. */
+/**
+ * Encrypts the recovery bundle. Returns undefined if there are no recipients, because secrets are
+ * never stored unencrypted.
+ */
 export async function encryptBundle(
   recipients: readonly string[],
   directory: string,

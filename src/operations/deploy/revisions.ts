@@ -40,7 +40,7 @@ export function readSources(directory: string, names = sourceNames): Sources {
   return Object.fromEntries(names.flatMap(filesAt))
 }
 
-/** Undefined if the text is empty or damaged. */
+/** Parses the deployment's sources. Returns undefined if the text is empty or damaged. */
 export function parseSources(text: string): Sources | undefined {
   return sourcesSchema.safeParse(parseJson(text)).data
 }

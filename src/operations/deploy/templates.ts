@@ -83,9 +83,10 @@ function machineOf(layout: Layout, index: number): Machine {
   const count = layout.hosts.length
   const host = layout.hosts[index]!
   const { zones } = layout
-  // An even number of arbiters tolerates no more failures than the odd number below it.
+  // Use an odd number of arbiters, because one more would tolerate no additional failure.
   const arbiters = Math.min(replicasMax.arbiter, count - 1 + (count % 2))
-  // With five arbiters in fewer than five sites, one site could hold a majority.
+  // Use at most three arbiters if there are fewer than five sites, or one site could hold a
+  // majority.
   const inSites = new Set(zones).size < arbiters ? Math.min(arbiters, 3) : arbiters
   return {
     ...layout,
@@ -163,7 +164,7 @@ export function nodeLines(machine: Machine): string[] {
   return planNodes(machine).flatMap(({ id, ports, roles }) => [
     `  - id: ${id}`,
     `    host: ${JSON.stringify(host)}`,
-    // On its own machine, a name often resolves to loopback.
+    // Listen on all addresses, because a hostname often resolves to loopback on its own machine.
     ...(isIP(host) === 0 || listensEverywhere ? [`    listenHost: ${all}`] : []),
     `    zone: ${zone}`,
     `    peerPort: ${ports.peer}`,

@@ -60,7 +60,7 @@ export function serviceFiles(
   const awaits = [
     `await ringset-proxy.service ${listenPorts(nginx).join(' ')} ${monitoringPorts.proxy}`,
     ...(setup.coturn ? [`await ringset-turn.service ${turnPort}`] : []),
-    // A node opens its control port last.
+    // Wait for the control port, which a node opens last.
     ...nodes.map((node, i) => `await ${unitOf(node, i)} ${node.controlPort}`)
   ]
   const names = Object.keys(units)
@@ -120,7 +120,7 @@ export function composeFile(
     ...writtenFolders(config).map(({ path }) => `${path}:${path}`),
     ...foreignFiles(config).map(({ path }) => `${path}:${path}:ro`)
   ])
-  // Compose replaces variables that begin with a dollar sign.
+  // Escape dollar signs, which Compose would treat as variables.
   const lineOf = (volume: string) => `    - ${JSON.stringify(volume.replaceAll('$', () => '$$'))}`
   return render('compose.yaml', {
     version,

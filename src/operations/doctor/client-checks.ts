@@ -12,7 +12,8 @@ import { fail, ok, orOk, warn } from './finding.ts'
 import { isHere } from './port-checks.ts'
 
 /**
- * With fewer long-polling clients than this, they may all just be on networks that block WebSocket.
+ * The minimum number of long-polling clients for a finding. A smaller number may simply be on
+ * networks that block WebSocket.
  */
 const pollingClientsMin = 5
 
@@ -70,7 +71,7 @@ export function encryptedAddresses({ nodes }: ClusterSample): string[] {
 
 export interface CertificateCheckOptions {
   readonly nowMs?: number
-  /** PEM certificates of the trusted authorities. Default: Node's built-in CAs. */
+  /** PEM certificates of the trusted CAs. Default: Node's built-in CAs. */
   readonly ca?: readonly string[]
 }
 

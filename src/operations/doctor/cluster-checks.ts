@@ -15,10 +15,12 @@ import { fail, ok, warn } from './finding.ts'
 import { limitChecks } from './limit-checks.ts'
 
 const loopLateMs = 50
-/** In a process younger than this, lag includes the time spent loading code. */
+/**
+ * How long a process counts as starting. Until then, its lag includes the time spent loading code.
+ */
 const startMs = 60_000
 
-/** What `doctor` knows beyond one sample. */
+/** The information available to `doctor` in addition to the cluster sample. */
 export interface Surroundings {
   /** Default: the core health checks. */
   readonly checks?: readonly Check[] | undefined

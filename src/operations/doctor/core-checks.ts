@@ -28,7 +28,7 @@ export async function coreChecks(
     nodes.map(async ({ id, status }) => {
       if (status === undefined) return []
       const afterMs = Math.max(0, status.wallMs - recentMinutes * 60_000)
-      // Other checks report an unresponsive node.
+      // Ignore an unresponsive node, because other checks report it.
       const history = await control
         .node(id)
         .calls.readHistory({ afterMs })

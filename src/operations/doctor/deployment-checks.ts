@@ -13,7 +13,10 @@ import { uninstalledNames } from '../deploy/revisions.ts'
 import { holderLives } from '../launch/launch-lock.ts'
 import { fail, warn } from './finding.ts'
 
-/** Applies only to a deployment folder, or to the data directory of a deployed machine. */
+/**
+ * Runs the deployment checks. They apply only to a deployment folder, or to the data directory of a
+ * deployed machine.
+ */
 export function deploymentChecks(folder: DataFolder, sample: ClusterSample): Finding[] {
   if (folder.changeFile === installed.change) return unfinishedChange(folder)
   if (!existsSync(folder.connectFile)) return []
@@ -33,7 +36,10 @@ function missingKey({ root }: DataFolder): Finding[] {
   return [warn('backups', missingKeyAdvice.text, missingKeyAdvice.remedy)]
 }
 
-/** Nodes report the revision of their keys, certificates and secrets, not the contents. */
+/**
+ * Reports keys, certificates and secrets that are not installed yet. Nodes report only the revision
+ * of these files, not their contents.
+ */
 function uninstalledFiles({ root }: DataFolder, sample: ClusterSample): Finding[] {
   const revisions = sample.nodes.flatMap(({ status }) => status?.installedRevision || [])
   const changed = uninstalledNames(root, Math.min(...revisions))

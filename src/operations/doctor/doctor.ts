@@ -87,7 +87,8 @@ async function runChecks(options: DoctorOptions): Promise<Finding[]> {
     return withCluster(control, async sample => {
       const found = await clusterFindings(control, sample, around, probes)
       const own = deploymentChecks(folder, sample)
-      // The nodes do not know of edits in the deployment's folder.
+      // Local findings override an `ok` from the nodes, which cannot see edits in the deployment
+      // folder.
       const stands = ({ check, level }: Finding) =>
         level !== 'ok' || own.every(other => other.check !== check)
       return [...found.filter(stands), ...drills(folder), ...own]
@@ -217,11 +218,11 @@ async function clusterFindings(
     level !== 'ok' &&
     ['tables', 'addresses', 'leaders', 'replicas', 'processes', 'service'].includes(check)
   if (findings.some(settles)) {
-    // Transient problems will have cleared by the second sample.
+    // Wait and sample again, so that transient problems can clear.
     await sleep(convergeMs)
     findings = await look(await control.sample())
   }
-  // An upload to a failing cluster would only time out.
+  // Skip the active probes if the cluster is failing, because an upload would only time out.
   const fails = findings.filter(({ level }) => level === 'fail')
   if (fails.some(({ check }) => !['archive', 'backups', 'configuration'].includes(check)))
     return findings

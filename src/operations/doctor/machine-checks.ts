@@ -33,7 +33,7 @@ export function fileLimit(config: ClusterConfig | undefined, limit = descriptorL
   const transfers = nodes.map(({ roles }) => roles.filter(({ role }) => role === 'transfer').length)
   const allowed = Math.max(0, ...transfers) * (config?.limits.connectionsPerTransfer ?? 0)
   const { clients } = shareDescriptors(nodes.length, limit)
-  // A cluster on loopback has few clients.
+  // Accept a low limit on loopback, where a cluster has few clients.
   if (clients >= allowed || nodes.every(isLocalOnly)) return ok('file-limit', `${limit} open files`)
   const text = `a process may open ${limit} files, enough for ${clients} clients, but limits.connectionsPerTransfer allows ${allowed} on one node`
   const remedy = 'raise the limit (ulimit -Hn, LimitNOFILE), or lower limits.connectionsPerTransfer'

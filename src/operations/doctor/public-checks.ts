@@ -41,7 +41,7 @@ export async function publicReach(sample: ClusterSample): Promise<Finding[]> {
   const results = await Promise.all(
     (await addressesOf(url)).map(address => faultAt(url, gateways, address))
   )
-  // This machine may have no IPv6.
+  // Ignore errors that may only mean that this machine has no IPv6.
   const judged = results.filter(fault => !/ENETUNREACH|EADDRNOTAVAIL/.test(fault ?? ''))
   const faults = (judged.length > 0 ? judged : results).filter(fault => fault !== undefined)
   if (faults.length === 0) return [ok(check, `users can connect at ${url.origin}`)]
@@ -78,7 +78,10 @@ async function faultAt(
   }
 }
 
-/** Accepts an unknown authority: the devices may trust it, and another check reports it. */
+/**
+ * Probes one address. An unknown CA is accepted, because the devices may trust it and another check
+ * reports it.
+ */
 async function ask(url: URL, address: string | undefined, isWebSocket: boolean): Promise<void> {
   const isTls = url.protocol === 'https:'
   const proxy = isTls ? proxyFor(url) : undefined

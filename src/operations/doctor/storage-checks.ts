@@ -18,7 +18,10 @@ const evictionsPerReadMax = 0.1
 const uncachedShareMax = 0.5
 /** The cache space, out of `storage.cacheBytes`, needed for all rows of an active conversation. */
 const conversationBytes = 3_500
-/** Indexes take 2% of their tables' size, and may use a quarter of a node's memory. */
+/**
+ * The memory needed per byte of tables. Indexes take 2% of the tables' size, and may use a quarter
+ * of a node's memory.
+ */
 const memoryPerTableByte = 0.02 * 4
 
 /**
@@ -54,7 +57,7 @@ function cacheChecks(id: string, { metrics, routers }: NodeStatus): Finding[] {
   const share = uncached / Math.max(messages, eventsMin)
   const sessions = routers.reduce((sum, router) => sum + router.sessions, 0)
   const held = cacheBytes / conversationBytes
-  // After startup, even a large enough cache misses once per conversation.
+  // Allow for warm-up: after startup, even a large enough cache misses once per conversation.
   if (share <= uncachedShareMax || sessions <= held || uncached <= 2 * held) return []
   const text = `${Math.round(100 * share)} % of the messages on ${id} waited for rows that were not in its cache; ${compacted}`
   // Most stored conversations may be idle, so the recommended size grows gradually.
@@ -68,7 +71,7 @@ function remedyFor(cacheBytes: number, neededBytes: number): string {
   return `if the machine has the memory, raise \`storage.cacheBytes\` from ${mebibytes(cacheBytes)} to ${mebibytes(wantedBytes)}, and restart the nodes with \`ringset node restart\``
 }
 
-/** Rounds up. */
+/** Rounds up to a power of two. */
 function powerOfTwo(value: number): number {
   return 2 ** Math.ceil(Math.log2(value))
 }

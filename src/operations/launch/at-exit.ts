@@ -49,10 +49,11 @@ function onSignal(signal: NodeJS.Signals): void {
   // If there is another listener, the command handles the signal and shuts down gracefully.
   if (process.listenerCount(signal) > 1) return
   runCleanups()
-  // A shell aborts its script only if the signal itself has terminated the command.
+  // Re-raise the signal, because a shell aborts its script only if the signal itself terminated the
+  // command.
   process.off(signal, onSignal)
   process.kill(process.pid, signal)
-  // The first process of a container ignores unhandled signals.
+  // Exit explicitly, because a container's first process ignores unhandled signals.
   process.exit(128 + constants.signals[signal])
 }
 

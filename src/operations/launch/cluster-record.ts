@@ -15,8 +15,8 @@ export interface ClusterRecord {
 }
 
 /**
- * Undefined when no cluster was started from the folder. Throws RECORD_DAMAGED when the file is
- * malformed.
+ * Reads the cluster record. Returns undefined when no cluster was started from the folder. Throws
+ * RECORD_DAMAGED when the file is malformed.
  */
 export function readRecord(folder: DataFolder): ClusterRecord | undefined {
   let text: string

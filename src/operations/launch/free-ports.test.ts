@@ -8,7 +8,8 @@ const blockOf = (port: number): number => Math.floor(port / portsPerBlock)
 
 /** The ports that another process would choose. */
 async function chooser(): Promise<(count: number) => Promise<number[]>> {
-  // The query loads a new instance. `vi.resetModules` would make later files reload every module.
+  // The query string forces a new module instance. `vi.resetModules` would make later test files
+  // reload every module.
   const path = `./free-ports.ts?instance=${randomUUID()}`
   return (await import(path)).freePorts
 }

@@ -48,7 +48,10 @@ export async function isFree(port: number): Promise<boolean> {
   return true
 }
 
-/** Starts at a random range, so that simultaneous processes rarely compete. */
+/**
+ * Reserves a port range. The search starts at a random range, so that concurrent processes rarely
+ * compete.
+ */
 async function claimBlock(): Promise<Block | undefined> {
   const start = Math.floor(Math.random() * blockCount)
   for (let i = 0; i < blockCount; i++) {
@@ -60,7 +63,10 @@ async function claimBlock(): Promise<Block | undefined> {
   return undefined
 }
 
-/** All ports are held until the last one is found, so that none is returned twice. */
+/**
+ * Lets the operating system choose ports. All are held until the last is found, so that none is
+ * returned twice.
+ */
 async function anyPorts(count: number): Promise<number[]> {
   const servers = await Promise.all(Array.from({ length: count }, () => listen(0)))
   const held = servers.filter(server => server !== undefined)

@@ -61,7 +61,8 @@ export async function startCluster(options: StartOptions): Promise<RunningCluste
       cluster.spawnAll()
       return { cluster }
     } catch (failure) {
-      // Thrown after the lock is released, because stopping the nodes needs it.
+      // Return the failure so that it is thrown after the lock is released, because stopping the
+      // nodes needs the lock.
       return { cluster, failure }
     }
   })
@@ -101,7 +102,7 @@ export function localNodes(dataDirectory: string): NodePlace[] {
   if (isLaunched(folder.root)) return placesOf(loadConfig(folder.configFile))
   const supervised = supervisedNodes(folder)
   if (supervised.length === 0) throw notRunning(folder)
-  // The other nodes are needed if those on this machine are down.
+  // Include the other configured nodes, in case those on this machine are down.
   const configured = supervised.flatMap(({ configFile }) => {
     const config = readableConfig(configFile)
     return config === undefined ? [] : placesOf(config)
@@ -178,7 +179,7 @@ function refuseToForget(folder: DataFolder, text: string): void {
   throw new RingsetError('CONFIG_INVALID', `the configuration is missing set ${lost.id}, ${known}`)
 }
 
-/** All data on disk is sorted by slot, so the division into slots cannot change. */
+/** Rejects a change to the slot layout, because all data on disk is sorted by slot. */
 function refuseToRedivide(folder: DataFolder, before: ClusterConfig, after: ClusterConfig): void {
   if (before.nodes.every(({ id }) => !existsSync(folder.nodeFolder(id)))) return
   for (const field of ['slotCount', 'tenants'] as const) {
@@ -194,7 +195,10 @@ function sorted(value: number | ClusterConfig['cluster']['tenants']): unknown {
   return typeof value === 'number' ? value : [...value].sort((a, b) => (a.id < b.id ? -1 : 1))
 }
 
-/** All nodes, and the commands that stop them, read the same copy in the data directory. */
+/**
+ * The configuration text to copy into the data directory, where all nodes and the commands that
+ * stop them read it.
+ */
 function configText(config: string | ClusterConfigInput): string {
   if (typeof config === 'string') {
     loadConfig(config)

@@ -14,7 +14,7 @@ const nicenessMax = 19
  * session. Each step reduces the share of a contended CPU by about a fifth.
  */
 export async function lowerPriority(pid: number, niceness: number): Promise<void> {
-  // Process id 0 means this process.
+  // Guard against process id 0, which would mean this process.
   if (pid <= 0) return
   try {
     setPriority(pid, Math.min(getPriority() + niceness, nicenessMax))
@@ -22,8 +22,8 @@ export async function lowerPriority(pid: number, niceness: number): Promise<void
     // The process has exited or has another owner.
     return
   }
-  // Linux may first divide CPU time between sessions (autogroup). Then only the niceness of the
-  // session counts.
+  // Set the session's niceness too. With autogroup, Linux divides CPU time between sessions first,
+  // so only that value counts.
   await pRetry(() => writeFile(`/proc/${pid}/autogroup`, `${niceness}\n`), {
     retries: attemptsMax,
     minTimeout: againMs,

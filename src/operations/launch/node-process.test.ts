@@ -38,7 +38,7 @@ describe('a process of a node', () => {
   it('counts as ended when it is a zombie', () => {
     const node = spawnNode('n1', folder, [process.execPath, ...idle], () => {})
     expect(signalNode(node, folder, 'SIGKILL')).toBe(true)
-    // Without a turn of the event loop, the process stays a zombie.
+    // Busy-wait, so that the event loop cannot reap the process and it stays a zombie.
     const untilMs = performance.now() + 10_000
     while (isRunning(node, folder) && performance.now() < untilMs);
     expect(isRunning(node, folder)).toBe(false)
@@ -46,7 +46,8 @@ describe('a process of a node', () => {
 
   it('counts as running until it has released its ports', async () => {
     const [port] = (await freePorts(1)) as [number]
-    // The kernel frees the memory of a process before it closes the files.
+    // Allocate a lot of memory to slow the exit: the kernel frees a process's memory before it
+    // closes its files.
     const script = `globalThis.kept = Buffer.alloc(2 ** 28, 1); net.createServer().listen(${port}, '127.0.0.1', () => console.log('ready'))`
     const node = spawnNode('n1', folder, [process.execPath, '-e', script], () => {})
     try {

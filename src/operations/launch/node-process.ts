@@ -77,12 +77,16 @@ export function isRunning({ id, pid, folder: atStart }: NodeProcess, folder: Dat
   if (!joined.includes(` node run ${id} `)) return false
   if (joined.includes(` --data ${folder.root} `)) return true
   if (atStart?.id === folderIdOf(folder) && joined.includes(` --data ${atStart.path} `)) return true
-  // The node may have been started with another path to the same folder.
+  // Compare resolved paths, because the node may have been started with a different path to the
+  // same folder.
   const data = words[words.indexOf('--data') + 1]
   return data !== undefined && words.includes('--data') && dataFolder(data).root === folder.root
 }
 
-/** A node started with `sudo` would leave files that the owner cannot open. Throws USAGE. */
+/**
+ * Throws USAGE if another user owns the directory. A node started with `sudo` would leave files
+ * that the owner cannot open.
+ */
 export function refuseOtherOwner({ root, nodesFolder }: DataFolder): void {
   const uid = statSync(nodesFolder, { throwIfNoEntry: false })?.uid ?? 0
   if (uid === 0 || process.getuid?.() !== 0) return

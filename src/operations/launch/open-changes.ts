@@ -80,7 +80,9 @@ export class OpenChanges {
   }
 }
 
-/** Undefined when no drill has changes to undo. Throws RECORD_DAMAGED. */
+/**
+ * Reads the drill record. Returns undefined if no drill has changes to undo. Throws RECORD_DAMAGED.
+ */
 export function readDrill(folder: DataFolder): DrillRecord | undefined {
   const text = textOf(folder.drillFile)
   if (text === undefined) return undefined

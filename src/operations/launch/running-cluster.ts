@@ -197,7 +197,8 @@ export class RunningCluster {
       const unlisted = unlistedSets(this.config, sample)
       const progress = readiness(withoutRolesOf(this.config, unlisted), sample)
       onProgress?.(progress)
-      // Nodes respond at different moments, so one sample of a starting group may mislead.
+      // Require several consecutive samples. Nodes respond at different moments, so one sample of a
+      // starting group may mislead.
       stoppedPolls = needsOperator(progress.status) ? stoppedPolls + 1 : 0
       if (progress.ready || stoppedPolls > 1) return progress
       for (const { id } of this.config.nodes) await this.#mustLive(id)
@@ -361,7 +362,7 @@ export class RunningCluster {
     this.#stoppedHere.add(node.pid)
     if (gracefulMs > 0) {
       signalNode(node, this.#folder, 'SIGTERM')
-      // A paused process handles SIGTERM only after SIGCONT.
+      // Send SIGCONT, because a paused process cannot handle SIGTERM until it resumes.
       signalNode(node, this.#folder, 'SIGCONT')
       if (await waitGone(node, this.#folder, gracefulMs, hurry)) return report('stopped')
     }
@@ -384,7 +385,7 @@ export class RunningCluster {
     try {
       writeRecord(this.#folder, { ...record, nodes: [...others, spawned] })
     } catch (error) {
-      // Without a record, later commands could not find the process.
+      // Kill the process, because later commands could not find it without a record.
       signalNode(spawned, this.#folder, 'SIGKILL')
       throw error
     }

@@ -50,7 +50,10 @@ export function recordStart(
   if (textOf(file) !== text) replaceFile(file, text)
 }
 
-/** Ignores damaged records: the next start of the node replaces them. */
+/**
+ * Lists the supervised nodes. Damaged records are ignored, because a node replaces its record when
+ * it next starts.
+ */
 export function supervisedNodes(folder: DataFolder): SupervisedNode[] {
   if (!existsSync(folder.nodesFolder)) return []
   return readdirSync(folder.nodesFolder).flatMap(id => {

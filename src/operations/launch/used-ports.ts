@@ -55,7 +55,10 @@ async function freeOffset(used: readonly Port[], taken: ReadonlySet<number>): Pr
   return 0
 }
 
-/** Other errors, such as for a non-local host, are reported by the node. */
+/**
+ * Whether a port is in use. Other errors, such as a non-local host, are left for the node to
+ * report.
+ */
 export function isUsed({ host, port }: Pick<Port, 'host' | 'port'>): Promise<boolean> {
   return new Promise(resolve => {
     const server = createServer()

@@ -94,8 +94,8 @@ const storeOf = ({ files }: ClusterConfig): string =>
   (files.s3.url ?? files.folder ?? `${installed.data}/files`).replace(/\/+$/, '')
 
 /**
- * Editing the configuration does not move files. The operator may have copied them, so consent is
- * enough.
+ * Warns about files left in the old store, because editing the configuration does not move them.
+ * The operator may have copied them, so confirmation is enough.
  */
 function abandonedFiles(before: ClusterConfig, after: ClusterConfig): string[] {
   if (missingFileStore(before) !== undefined || storeOf(before) === storeOf(after)) return []

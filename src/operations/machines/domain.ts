@@ -17,7 +17,10 @@ type Domain = NonNullable<Request['domain']>
 
 const certificateAt = (path: string) => new X509Certificate(readCredential(path))
 
-/** Reads only the deployment folder and the DNS. Throws USAGE and CONFIG_INVALID. */
+/**
+ * Plans a change of domain. Reads only the deployment folder and the DNS. Throws USAGE and
+ * CONFIG_INVALID.
+ */
 export async function planDomain(directory: string, request: Request): Promise<Plan> {
   const { config, text, setup } = readDeployment(directory)
   const { url, certificate: files } = request.domain!

@@ -85,7 +85,8 @@ export async function installAll(
   const forget = existsSync(pathsOf(site.directory).change) ? '' : `rm -f ${installed.change}`
   const surveyOf = (name: string) => surveys.find(({ host }) => host === name)
   const machines = deployment.machines.filter(({ host }) => surveyOf(host))
-  // A new store member copies the file names from the running members.
+  // Install a new store member after the others, because it copies the file names from the running
+  // members.
   const rank = (host: string) =>
     seaweedfs.includes(host) ? seaweedfs.indexOf(host) : seaweedfs.length
   for (const { host, folder } of machines.toSorted((a, b) => rank(a.host) - rank(b.host))) {
@@ -142,7 +143,7 @@ export function awaitNodes(site: Site, without: readonly string[]): Promise<void
   )
 }
 
-/** What `uninstall` deletes besides the units. */
+/** The paths that `uninstall` deletes in addition to the systemd units. */
 export const leftovers = {
   keys: [
     installed.secrets,

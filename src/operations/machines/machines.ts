@@ -128,7 +128,7 @@ export async function runChange(
  * @param abandons see `openChange`.
  */
 export async function mustBeCurrent(site: Site, request: Request, abandons = false): Promise<void> {
-  // This comes first, because the unfinished change may replace a machine that does not respond.
+  // Check this first, because the unfinished change may be replacing an unresponsive machine.
   if (!abandons) unfinishedChange(site.directory, request)
   const { remove, domain } = request
   const { config, setup } = readDeployment(site.directory)
@@ -176,7 +176,7 @@ function lostMachines(
 ): Promise<string[]> {
   return withNodes(site, [], async (control, config) => {
     let sample = await control.sample()
-    // A busy node may miss the first request, which includes the handshake.
+    // Sample again, because a busy node may miss the first request, which includes the handshake.
     if (sample.nodes.some(({ status }) => status === undefined)) sample = await control.sample()
     const silent = config.nodes.filter(
       ({ id }) => !sample.nodes.some(node => node.id === id && node.status)
@@ -185,7 +185,7 @@ function lostMachines(
       config.nodes.every(node => node.host !== host || silent.includes(node))
     )
     if (hasBegun) return lost
-    // Moving the files restarts all nodes.
+    // A store change needs every node to respond, because moving the files restarts them all.
     const needed = silent.find(({ host }) => store !== undefined || !remove.includes(host))
     if (needed !== undefined) {
       const text = `node ${needed.id} on ${needed.host} is not responding: first start it, or replace that machine`
@@ -230,7 +230,7 @@ async function runStep(run: Run, step: Step): Promise<void> {
     case 'erase':
       return erase(run, step)
     case 'stop-store':
-      // The machine may have the only copy of a file.
+      // Replicate first, because the machine may have the only copy of a file.
       if (await hasWholeStore(run, step.host)) await replicate(run, readSetup(directory).seaweedfs!)
       return void (await run.shell(step.host, `systemctl stop ${storeUnits}`))
     case 'erase-store':
@@ -324,7 +324,7 @@ function stop(run: Run): Promise<void> {
     const operator = new TransferOperator(control)
     for (const host of run.request.remove) {
       if (run.lost.includes(host)) {
-        // The hostname may resolve to a machine of another deployment by now.
+        // Verify the machine first, because its hostname may resolve to another deployment by now.
         await surveyOwn(run, [host])
           .then(() => uninstall(run, host, leftovers.keys))
           .catch(() =>
@@ -334,7 +334,7 @@ function stop(run: Run): Promise<void> {
           )
         continue
       }
-      // The machine may have the only copy of a file.
+      // Replicate first, because the machine may have the only copy of a file.
       if (seaweedfs.includes(host)) await replicate(run, seaweedfs)
       const roles = nodes.flatMap(node => (node.host === host ? node.roles : []))
       // Any clients left after the drain reconnect when the machine stops.
@@ -348,7 +348,7 @@ function stop(run: Run): Promise<void> {
 
 function roll(run: Run): Promise<void> {
   return withNodes(run, [], async (control, config) => {
-    // An interrupted restart leaves its gateways drained.
+    // Undrain any gateways that an interrupted restart has left drained.
     const gateways = listedSets(clusterStatus(await control.sample())).flatMap(
       ({ transfers }) => transfers
     )

@@ -18,7 +18,9 @@ import { filesText } from '../backup/copy-files.ts'
 import { filesOfCluster, missingOf } from '../backup/takeover-files.ts'
 
 const copiesAtOnce = 8
-/** A new SeaweedFS refuses uploads for about 20 seconds. */
+/**
+ * The retry backoff. It outlasts the roughly 20 seconds in which a new SeaweedFS refuses uploads.
+ */
 const backoff = { retries: 5, minTimeout: 500, factor: 3, maxTimeout: 20_000 } as const
 
 /**
@@ -47,14 +49,15 @@ export class FileMove {
     } else
       throw new RingsetError('USAGE', 'the configuration has neither `files.s3` nor `files.folder`')
     if (directory === undefined || !existsSync(folder)) return
-    // Comparing paths cannot detect two mounts of the same directory.
+    // Use the journal file to detect two mounts of the same directory, which comparing paths cannot
+    // do.
     writeFileSync(this.#journal, '', { flag: 'a' })
     if (existsSync(join(directory, basename(this.#journal)))) {
       throw new RingsetError('USAGE', `${folder} is already the configured store`)
     }
   }
 
-  /** Returns the number of files that it has copied. Throws the store's errors. */
+  /** Copies the files, and returns how many were copied. Throws the store's errors. */
   async copy(): Promise<number> {
     const own = textOf(join(this.#folder, markerName))
     const other = await retried(() => this.#target.readMarker())
@@ -109,7 +112,8 @@ export class FileMove {
     })
     if (handle === undefined) return false
     try {
-      // An upload may be in progress. The next pass then finds a different size.
+      // If an upload is still in progress, the next pass sees a different size and copies the file
+      // again.
       const { size } = await handle.stat()
       if (copied.has(`${id} ${size}`)) return false
       appendFileSync(this.#journal, `\n${id}\n`)

@@ -39,7 +39,7 @@ interface HostChange {
   readonly zone?: string | undefined
 }
 
-/** Undefined in a deployment without sites. Throws USAGE. */
+/** The site for the new machines; undefined in a deployment without sites. Throws USAGE. */
 function siteOfNewMachines(config: ClusterConfig, { add, remove, zone }: HostChange) {
   if (!hasSites(config) && zone !== undefined) {
     throw new RingsetError('USAGE', 'this deployment has no sites, so omit --site')
@@ -64,8 +64,9 @@ export interface Placement {
 }
 
 /**
- * Each group gets three replicas on different machines, or keeps five. Replicas move off a
- * remaining machine only to spread them over sites. Throws USAGE.
+ * Places the nodes after a change of machines. Each group gets three replicas on different
+ * machines, or keeps five. Replicas move off a remaining machine only to spread them over sites.
+ * Throws USAGE.
  * @param absent replicas that are still configured, but were removed from their groups.
  */
 export function placeNodes(

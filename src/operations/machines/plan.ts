@@ -37,7 +37,7 @@ export interface Request {
   readonly removeSet?: string
 }
 
-/** Each step is idempotent. */
+/** One idempotent step of a plan. */
 export type Step = { readonly text: string } & (
   | { readonly do: 'configure'; readonly edit: ConfigEdit; readonly setup: Setup }
   | { readonly do: 'copy' | 'finish'; readonly host: string; readonly folder: string }
@@ -70,7 +70,8 @@ const refusal = (text: string) => new RingsetError('USAGE', text)
 const configOf = (text: string) => checkConfigText(text).config!
 
 /**
- * Reads only the deployment folder and the DNS. Throws USAGE and CONFIG_INVALID.
+ * Plans a deployment change. Reads only the deployment folder and the DNS. Throws USAGE and
+ * CONFIG_INVALID.
  * @param absent see `placeNodes`.
  */
 export async function planChange(
@@ -234,7 +235,10 @@ function hostsAfter(
 
 const folderOf = ({ files }: ClusterConfig): string => files.folder ?? `${installed.data}/files`
 
-/** These steps come first: a new entry point must never serve users without the files. */
+/**
+ * The steps that move the files. They come first, because a new entry point must never serve users
+ * without the files.
+ */
 function moveSteps(config: ClusterConfig, edit: ConfigEdit): Step[] {
   const start: Step = { do: 'configure', text: 'set up the new file store', edit, setup: {} }
   const roll = rollStep(hostsOf(config))

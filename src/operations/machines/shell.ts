@@ -66,10 +66,10 @@ export async function withTar(
   words: readonly string[],
   use: (tar: { readonly stdin: Writable; readonly stdout: Readable }) => Promise<unknown>
 ): Promise<void> {
-  // The variable keeps macOS file attributes out of the archive.
+  // Set COPYFILE_DISABLE to keep macOS file attributes out of the archive.
   const child = spawn('tar', words, { env: { ...process.env, COPYFILE_DISABLE: '1' } })
   const ended = Promise.all([readAll(child.stderr), once(child, 'close')])
-  // When a child exits, Node discards the output that nobody has begun to read.
+  // Start reading now, because Node discards unread output when a child exits.
   const stdout = child.stdout.pipe(new PassThrough())
   await use({ stdin: child.stdin, stdout }).catch(async error => {
     child.kill()

@@ -11,7 +11,10 @@ const querySeconds = 20
 const dataFolder = '/var/lib/ringset-store'
 const logAdvice = 'check the firewall, and `journalctl -t ringset-store`'
 
-/** The SeaweedFS shell exits with success even after an error, so callers must check its output. */
+/**
+ * Runs commands in the SeaweedFS shell. It exits with success even after an error, so callers must
+ * check its output.
+ */
 function weed(
   site: Site,
   host: string,

@@ -55,8 +55,8 @@ const memoryBytesMin = 850 * mebibyte
 const installBytes = 400 * mebibyte
 
 /**
- * Makes no changes. Throws MACHINE_FAILED. @param peers hostnames that the machine must be able to
- * resolve.
+ * Gathers facts about a machine, without changing it. Throws MACHINE_FAILED. @param peers hostnames
+ * that the machine must be able to resolve.
  */
 export async function survey(
   shell: Shell,
@@ -69,7 +69,7 @@ export async function survey(
   const output = await shell(host, [`set +e; peers='${peers.join(' ')}'`, ...lines].join('\n'))
   const answers = Object.keys(questions).map(name => {
     const answer = new RegExp(`^=${name} (.*)$`, 'm').exec(output)?.[1]
-    // A missing result must not be mistaken for an empty machine.
+    // Fail, so that a missing result is not mistaken for an empty machine.
     if (answer === undefined)
       throw new RingsetError('MACHINE_FAILED', `cannot run commands on ${host}`, { host })
     return [name, `${Buffer.from(answer, 'base64')}`]
@@ -80,7 +80,7 @@ export async function survey(
 /** Reads the machines, and throws DEPLOYMENT_DIFFERS unless the folder may change all of them. */
 export async function surveyOwn(site: Site, hosts: readonly string[]): Promise<Survey[]> {
   const surveys: Survey[] = []
-  // One at a time, because ssh and sudo may prompt for input.
+  // Visit one machine at a time, because ssh and sudo may prompt for input.
   for (const host of hosts) {
     const found = await survey(site.shell, host, hosts)
     const text = conflictOf(site.directory, found)
@@ -199,7 +199,10 @@ const restartedServices = {
   'ringset-proxy.service': 'nginx restarts, and the clients of this machine reconnect'
 }
 
-/** The machine's folder must be up to date. */
+/**
+ * Describes the services that an installation would restart. The machine's folder must be up to
+ * date.
+ */
 function restartLines({ directory }: Site, { host, serviceFiles }: Survey): string[] {
   const folder = join(pathsOf(directory).machines, host)
   if (!existsSync(folder)) return []
@@ -254,7 +257,7 @@ export function mustBeFit(
       ...(setup.seaweedfs?.includes(found.host) && found.weed === ''
         ? ['install the SeaweedFS `weed` binary first']
         : []),
-      // These checks must not block the repair of a machine that is in use.
+      // Run these checks only on a new machine, so that they cannot block the repair of one in use.
       ...(found.data === '' ? newMachineProblems(found, config) : [])
     ].map(text => `${found.host}: ${text}`)
   )

@@ -31,7 +31,7 @@ export async function planInstallation(
 ): Promise<Installation | undefined> {
   if (site.archive === undefined) return undefined
   const { config, setup } = readDeployment(site.directory)
-  // Containers and other tools use the folder without ssh.
+  // Allow for an ssh failure, because containers and other tools use the folder without ssh.
   const first = await survey(site.shell, (hosts ?? hostsOf(config))[0]!).catch(error => {
     if (needsArchive) throw error
     site.onWarning(`the machines keep their installed version: ${error.message}`)
@@ -80,7 +80,7 @@ export async function mustHaveInstalled(site: Site, clusterVersion: string): Pro
 export async function unreachableHosts({ directory, shell }: Access): Promise<string[]> {
   const { config, setup } = readDeployment(directory)
   const hosts: string[] = []
-  // One at a time, because ssh and sudo may prompt for input.
+  // Visit one machine at a time, because ssh and sudo may prompt for input.
   for (const host of hostsOf(config, setup)) await shell(host, 'true').catch(() => hosts.push(host))
   return hosts
 }

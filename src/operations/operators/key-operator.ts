@@ -19,14 +19,14 @@ export class KeyOperator {
     this.#arbiters = new ArbiterCalls(cluster, timeoutMs)
   }
 
-  /** Reads from the node with the newest table, so it works without the arbiters. */
+  /** Lists the API keys from the node with the newest table, so it works without the arbiters. */
   async list(): Promise<readonly ApiKey[]> {
     return (await this.#arbiters.table()).apiKeys ?? []
   }
 
   /**
-   * Only the hash of `secret` leaves this process. Throws API_KEY_EXISTS, TOO_MANY_API_KEYS,
-   * TENANT_UNKNOWN, USAGE.
+   * Creates an API key. Only the hash of `secret` leaves this process. Throws API_KEY_EXISTS,
+   * TOO_MANY_API_KEYS, TENANT_UNKNOWN, USAGE.
    */
   async create(
     permissions: Omit<ApiKey, 'hash' | 'createdAtMs'>

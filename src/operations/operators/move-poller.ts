@@ -13,8 +13,8 @@ const soonMs = 20
 /** The poll interval, as a fraction of the time that the moves have taken so far. */
 const lateShare = 1 / 4
 /**
- * Diagnosing a stall needs the status of all nodes, which is expensive. It is read only after this
- * long without progress. The progress itself comes from one node.
+ * How long moves may make no progress before the poller reads the status of all nodes to diagnose
+ * the stall. That read is expensive, so progress is normally polled from one node.
  */
 const wholeLookAfterMs = 1_000
 
@@ -73,7 +73,7 @@ export class MovePoller {
     return table
   }
 
-  /** After progress, the reason for waiting no longer applies. */
+  /** Records progress, and clears the reasons for waiting. */
   #progressed(): void {
     this.#stillSinceMs = performance.now()
     this.waits = []

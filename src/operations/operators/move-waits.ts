@@ -26,7 +26,10 @@ export function divisionWaits(cluster: { table: RoutingTable; status: ClusterSta
     .map(({ id }) => `sink ${id} may lack events from before a tenant was added`)
 }
 
-/** Slots can leave a lost set only while the replica with its data responds. */
+/**
+ * Reports a lost set's survivor if it is not responding, because slots cannot leave the set without
+ * it.
+ */
 function silentSurvivor({ id, router }: SetView): string[] {
   const silent = router.replicas.filter(({ role }) => role === 'unreachable')
   return silent.map(({ id: replica, node }) => {

@@ -37,7 +37,8 @@ export class MoveWindow {
     const { atOnce, batchesAtOnce = tableLimits.moves } = this.#limits
     if (atOnce !== undefined) return atOnce - underWay.length
     let batches = batchesOf(underWay)
-    // Each start creates a new epoch, and only slots that start together can share a batch.
+    // Wait for more room, because each start creates a new epoch and only slots that start together
+    // can share a batch.
     if (batches > batchesAtOnce / 2) return 0
     let count = 0
     while (count < this.waiting.length && batches < batchesAtOnce) {

@@ -84,7 +84,8 @@ export class SetOperator {
   /** Throws SET_USED when a set of that name was removed before. Makes no changes. */
   async mustBeFree(id: string): Promise<void> {
     try {
-      // A set without routers is never created: the arbiters only check its name.
+      // Request a set without routers. The arbiters never create such a set, so they only check the
+      // name.
       await this.#change({ set: id, change: 'add', zone: '', weightHundredths: 100, routers: [] })
     } catch (error) {
       if (!(error instanceof RingsetError) || error.code !== 'BAD_PACKET') throw error
@@ -172,7 +173,7 @@ export class SetOperator {
       for (const { id: transfer, node } of live) {
         if (asked.has(transfer)) continue
         asked.add(transfer)
-        // If a gateway fails now, its clients are disconnected anyway.
+        // Ignore a failure, because a failed gateway's clients are disconnected anyway.
         await this.#cluster
           .node(node)
           .calls.drainTransfer({ transfer, overMs: gatewaysMs / 4, force: true })

@@ -64,7 +64,7 @@ export class SettingsOperator {
     this.#arbiters = new ArbiterCalls(cluster, timeoutMs)
   }
 
-  /** Reads from the node with the newest table, so it works without the arbiters. */
+  /** Reads the settings from the node with the newest table, so it works without the arbiters. */
   async get(): Promise<{ version: number; settings: SettingView[] }> {
     const { status } = await this.#arbiters.look()
     const newest = status.nodes.reduce((best, node) => (node.epoch > best.epoch ? node : best))
@@ -108,7 +108,7 @@ export class SettingsOperator {
    * version.
    */
   async rollback(version?: number, comment?: string, mayDelete = false): Promise<SettingsChange> {
-    // Determined once, so that a retried request does not go back further.
+    // Determine the version once, so that a retried request does not roll back further.
     const restoreVersion = version ?? (await this.get()).version - 1
     if (restoreVersion < 0) {
       throw new RingsetError('SETTINGS_VERSION_UNKNOWN', 'the settings have never been changed')

@@ -200,7 +200,7 @@ export class SlotOperator {
     }
   }
 
-  /** Returns the epoch of a table that contains all the moves. */
+  /** Starts the moves, and returns the epoch of a table that contains them all. */
   async #begin(moves: readonly PlannedMove[]): Promise<number> {
     let epoch = 0
     for (const to of new Set(moves.map(move => move.to))) {

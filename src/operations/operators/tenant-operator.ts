@@ -174,7 +174,10 @@ export class TenantOperator {
     return await this.#plan(table, id, [{ type: 'addTenant', id, prefix }, ...placing])
   }
 
-  /** After a split, no slot can move until all sinks have the earlier events. */
+  /**
+   * Throws if a sink is stuck, because after a split no slot can move until all sinks have received
+   * the earlier events.
+   */
   async #requireWorkingSinks(): Promise<void> {
     const stuck = clusterStatus(await this.#cluster.sample()).sinks.flatMap(sink => {
       if (sink.setAside > 0) return `${sink.id} has refused ${counted(sink.setAside, 'event')}`
@@ -317,7 +320,8 @@ export class TenantOperator {
     const changedEpoch = splitOf(table, prefix)?.changedEpoch ?? 0
     const newHandles: Record<string, string> = {}
     if (changedEpoch === 0) return { newHandles, isDone: true }
-    // A node with an older table would store further handles under the former prefix.
+    // Wait for the table to reach the nodes. A node with an older table would keep storing handles
+    // under the former prefix.
     await this.#arbiters.spread(changedEpoch)
     let count = 0
     for await (const page of this.#visit(prefix, changedEpoch)) {

@@ -131,7 +131,10 @@ function mustBeOneCluster(answered: readonly NodeStatus[], table: RoutingTable):
   })
 }
 
-/** An older table would give slots to sets that have already handed them over. */
+/**
+ * Throws unless this is the newest table. An older table would assign slots to sets that have
+ * already handed them over.
+ */
 function mustHaveNewestTable(answered: readonly NodeStatus[], { epoch }: RoutingTable): void {
   const routers = answered.flatMap(({ routers }) => routers)
   const ahead = routers.find(({ routeEpoch }) => routeEpoch > epoch)
@@ -140,7 +143,7 @@ function mustHaveNewestTable(answered: readonly NodeStatus[], { epoch }: Routing
   throw new RingsetError('TABLE_LOST', text, { set: ahead.set })
 }
 
-/** The chosen arbiter's log replaces the other arbiters' logs. */
+/** Chooses the arbiter whose log will replace the logs of the others. */
 function choose(candidates: readonly Responder[], nodeId: string | undefined): Responder {
   const [best] = candidates.toSorted((a, b) => {
     return b.raft.commit - a.raft.commit || Number(b.stateLost) - Number(a.stateLost)

@@ -33,7 +33,7 @@ import {
 import { type DroppedMessage, findDropped, hasText } from './dropped-messages.ts'
 import { arbiterCommandOf, type ResumePlan, resumeCommandOf } from './resume-plan.ts'
 
-/** The repairs of a cluster, and what they cost. */
+/** The planned repairs for a cluster, and the data that they would lose. */
 export interface RepairPlan extends Diagnosis {
   /** The groups for which the operator must still choose a history. */
   readonly undecided: readonly string[]
@@ -105,8 +105,8 @@ export class Recovery {
     }
     if (survivor === undefined) await promoteArbiters(this.#control, plan.learners)
     else await this.#repairArbiters(present)
-    // The chosen arbiter may have a different routing table than the one on which the plan was
-    // based.
+    // Diagnose again, because the chosen arbiter's routing table may differ from the table that the
+    // plan was based on.
     if (survivor !== undefined) present = await this.#diagnose(mayRetire)
     if (decisionsOf(present) !== decisionsOf(plan)) return false
     for (const retired of present.retired) await this.#retire(retired, present.avoided)
@@ -134,7 +134,8 @@ export class Recovery {
     if (arbiters !== undefined) await recoverArbiters(this.#control, arbiters)
     else if (stopped !== undefined) {
       const { kept, ...request } = arbiterCommandOf(stopped, table)
-      // The abandoned table may have revoked API keys, or signed all users out.
+      // Close the cluster, because the abandoned table may have revoked API keys or signed all
+      // users out.
       const closed = closedGroupsOf(diagnosis).includes('') && { closure: { epoch: table.epoch } }
       const { calls } = this.#control.node(stopped.chosen!.node.nodeId)
       await calls.recoverArbiters({
@@ -194,7 +195,8 @@ export class Recovery {
       const sample = await this.#control.sample({ isFresh: true, isBrief: true })
       const status = clusterStatus(sample)
       const sets = listedSets(status)
-      // The nodes answer at slightly different times, so one sample can show a transient state.
+      // Require several consecutive samples. Nodes respond at slightly different times, so one
+      // sample can show a transient state.
       stoppedPolls = sets.some(({ router }) => router.stopped) ? stoppedPolls + 1 : 0
       if (stoppedPolls * pollMs > 1_000) return true
       // Recovered slots may lack blocks until the sets have relisted, which needs all leaders.

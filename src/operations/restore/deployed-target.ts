@@ -40,7 +40,10 @@ const emptyStoreScript = (replacedName: string): string => `cd /var/lib/ringset-
   kept=${installed.data}/${replacedName}/store; mkdir -p $kept
   find . -mindepth 1 -maxdepth 1 -exec mv --backup=numbered -t $kept {} +`
 
-/** On a new machine, the nodes' user may have a different uid than the repository's owner. */
+/**
+ * The script that fixes the repository's ownership, because on a new machine the nodes' user may
+ * have a different uid.
+ */
 const repositoryScript = (path: string): string => `cd ${quoted(path)} 2>/dev/null || exit 0
   ls backups/*/index >/dev/null 2>&1 || exit 0
   id ringset >/dev/null 2>&1 ||
@@ -66,7 +69,8 @@ export function deployedTarget(site: Site, draft: string, request: RestoreReques
     list: async () => (await onAll(`ls ${installed.data} || true`)).join('').split('\n'),
     async read(name) {
       const copy = mkdtempSync(join(dirname(draft), `${name || 'present'}-`))
-      // Exit code 1 means that a node has changed a file. The data is reread after the stop.
+      // Tolerate exit code 1, which means that a running node changed a file. The data is reread
+      // after the nodes stop.
       const script = `{ cd ${installed.data}/${name} && ls -d nodes/*/db nodes/*/table.bin; } 2>/dev/null |
         { cd ${installed.data}/${name} 2>/dev/null || true; tar -c -T - || [ $? = 1 ]; }`
       for (const host of hosts) {
@@ -127,7 +131,8 @@ async function check(site: Site, draft: string, request: RestoreRequest): Promis
     throw new RingsetError(error.code, `${text}\nTo restore onto other machines, add --hosts.`)
   })
   if (request.isTrial) return
-  // A machine that is left behind would keep serving users, and its revocations would be lost.
+  // Check for machines that would be left running: they would keep serving users, and their
+  // revocations would be lost.
   const hosts = hostsOf(readDeployment(draft).config)
   const running = await withNodes({ directory: originalOf(draft) }, hosts, (control, { nodes }) => {
     const left = nodes.filter(({ host }) => !hosts.includes(host))

@@ -29,7 +29,7 @@ import { storeKeyName } from '#deploy/seaweedfs.ts'
 import { addStore } from '#deploy/store-choice.ts'
 import { readJournal } from './journal.ts'
 
-/** What the operator has asked for. */
+/** The operator's options for a restore. */
 export interface RestoreRequest {
   /** The backup to restore: a folder, a name in the repository, or `latest`. */
   readonly backup: string
@@ -185,7 +185,8 @@ async function replaceKeys(directory: string, draft: string, notes: PlanNotes): 
     'Replace the keys that ringset did not generate: those of the public certificate, S3, databases, the identity provider and webhooks.'
   )
   if (loadConfig(configFileOf(draft)).backup.recipients.length === 0) return
-  // Otherwise an intruder with the old key could read the new secrets in the next backup.
+  // Use a new recovery key, or an intruder with the old key could read the new secrets in the next
+  // backup.
   const { recoveryKey } = pathsOf(draft)
   write(recoveryKey, textOf(pathsOf(directory).recoveryKey) ?? '')
   editConfig(draft, { recipients: [await addRecoveryKey(recoveryKey)] })

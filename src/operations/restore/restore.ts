@@ -76,7 +76,8 @@ export async function planRestore(run: RestoreRun): Promise<Restore> {
     throw new RingsetError('USAGE', text)
   }
   const { journal, restored } = await stage(run, command, async (draft, plan) => {
-    // An intruder may have changed the configuration in later backups.
+    // After a break-in, do not trust later backups, in which the intruder may have changed the
+    // configuration.
     const trusted = request.isBreakIn ? [] : plan.laterBackups
     const stored = await newestBundle(source, plan.backupDirectory, trusted)
     const { steps, warnings } = await writeDraft(site.directory, draft, request, stored)
@@ -87,7 +88,8 @@ export async function planRestore(run: RestoreRun): Promise<Restore> {
   const target = targetOf(draftOf(site, journal))
   await target.check()
   const present = await presentTable(target).catch(error => {
-    // An unreadable disk is a reason to restore, but a trial must know what it replaces.
+    // A real restore tolerates an unreadable disk, which may be the reason for it. A trial must
+    // know what it replaces.
     if (request.isTrial) throw error
     return undefined
   })
@@ -302,7 +304,7 @@ async function takeOver(site: Site, ...words: Parameters<typeof planTakeover>): 
     await run()
     warnings.forEach(site.onWarning)
   }
-  // A refusal is final, but a store may still be starting.
+  // Retry errors other than refusals, because a store may still be starting.
   const refusal = await persist(site, () =>
     attempt().catch(error => {
       if (error.code !== 'TAKEOVER_REFUSED') throw error

@@ -74,7 +74,8 @@ export async function forceRollback(
   const fault = nodes.map(node => restarts.fault(node)).find(Boolean)
   if (fault !== undefined) throw fault
   for (const node of nodes) {
-    // A node that has returned meanwhile may know of a finalization.
+    // Check again, because a node that has come back in the meantime may know that the upgrade was
+    // finalized.
     await mustBeUnfinalized(control, previous)
     if (!runsRelease(await restarts.restart(node, () => {}, false), previous)) {
       const text = `node ${node.nodeId} has not started with ${previous}: install that version first, or use --exec`

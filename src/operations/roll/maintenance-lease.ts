@@ -94,7 +94,7 @@ class MaintenanceLease {
     }
   }
 
-  /** Resolves with false if this process needs no lease of its own. */
+  /** Acquires the lease. Resolves with false if this process needs no lease of its own. */
   async take(withoutArbiters: boolean): Promise<boolean> {
     try {
       if (!hasLevel(await this.#arbiters.table(), featureLevels.maintenanceLease)) return false

@@ -39,7 +39,8 @@ export class Restarts {
   }
 
   /**
-   * Resolves with the status of the new process. Throws RESTART_FAILED, NODE_FAILED, TIMEOUT.
+   * Restarts a node, and resolves with the status of the new process. Throws RESTART_FAILED,
+   * NODE_FAILED, TIMEOUT.
    * @param before the status of the running process.
    * @param onStopped called when that process has exited or was asked to stop.
    * @param graceful if false, a supervised node does not wait for others to take over its work.
@@ -64,12 +65,13 @@ export class Restarts {
     try {
       await this.#control.node(nodeId).calls.stop({ graceful, restart: true })
     } catch (error) {
-      // The node may have closed the connection before its response was sent.
+      // Tolerate an unknown outcome, because the node may have closed the connection before
+      // responding.
       if (!(error instanceof RingsetError) || error.outcome !== 'unknown') throw error
     }
   }
 
-  /** The command has its own process group, so that Ctrl-C does not interrupt the restart. */
+  /** Runs the restart command in its own process group, so that Ctrl-C does not interrupt it. */
   async #run(command: string, { nodeId, peerAddress }: NodeStatus): Promise<void> {
     const host = peerAddress.slice(0, peerAddress.lastIndexOf(':')).replace(/^\[(.*)\]$/, '$1')
     const child = spawn(command, {
@@ -84,7 +86,10 @@ export class Restarts {
     throw new RingsetError('RESTART_FAILED', text, { node: nodeId })
   }
 
-  /** Samples the whole cluster, because the node may come back at another address. */
+  /**
+   * Waits for the node's new process. It samples the whole cluster, because the node may come back
+   * at another address.
+   */
   async #replaced({ nodeId, bootId }: NodeStatus): Promise<NodeStatus> {
     const { timeoutMs } = this.#options
     const look = async (isLast: boolean) => {

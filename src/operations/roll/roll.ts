@@ -216,7 +216,7 @@ export class Roll {
     return (await waitUntil(look, { timeoutMs: withinMs, intervalMs: pollMs }))!
   }
 
-  /** Resolves with the status of the new process. */
+  /** Restarts one node, and resolves with the status of the new process. */
   async #restart(before: NodeStatus, startMs: number): Promise<NodeStatus> {
     const id = before.nodeId
     const { table } = await this.#cluster.control.sample()
@@ -234,7 +234,7 @@ export class Roll {
         )
       })
       .catch(async error => {
-        // The old process may still be running.
+        // Undrain the gateways, because the old process may still be running.
         for (const gateway of gateways) await this.#operator.undrain(gateway).catch(() => {})
         throw error
       })

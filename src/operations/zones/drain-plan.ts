@@ -121,8 +121,9 @@ function entryBlocker(entries: readonly { node: string }[], remains: Remains): s
 }
 
 /**
- * Assumes identical machines, and that all work of the zone moves. That is conservative, because
- * its replicas continue to store their logs.
+ * Checks whether the remaining machines have enough CPU. It assumes identical machines, and that
+ * all work of the zone moves. That is conservative, because its replicas continue to store their
+ * logs.
  */
 function cpuBlocker(
   { nodes }: ClusterSample,
@@ -141,7 +142,8 @@ function cpuBlocker(
   if (remaining.size === 0 || remaining.size === shares.size) return []
   const usual =
     [...remaining].reduce((sum, machine) => sum + shares.get(machine)!, 0) / remaining.size
-  // A machine in the zone may be busy because it is faulty, and that load will not move.
+  // Cap the load of a machine in the zone: it may be busy because it is faulty, and that load will
+  // not move.
   const total = [...shares].reduce(
     (sum, [machine, share]) => sum + (remaining.has(machine) ? share : Math.min(share, 2 * usual)),
     0

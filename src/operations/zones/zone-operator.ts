@@ -57,7 +57,7 @@ export class ZoneOperator {
     this.#timeoutMs = timeoutMs
   }
 
-  /** Makes no changes. Throws ZONE_UNKNOWN, UNREACHABLE. */
+  /** Plans a drain without making changes. Throws ZONE_UNKNOWN, UNREACHABLE. */
   async plan(zone: string): Promise<DrainPlan> {
     return await this.#planOf(await this.#sample(), zone)
   }

@@ -35,7 +35,8 @@ export async function findBackup(
     const text = 'the repository has no such complete backup: see `ringset backup list`'
     throw new RingsetError('USAGE', text)
   }
-  // After the loss of a cluster, its empty replacement may already have made a backup.
+  // Check that the newest backups are related: after a cluster is lost, its empty replacement may
+  // already have made a backup.
   if (newest.every(({ clusterId }) => familyOf(backup).includes(clusterId))) return backup
   const names = newest.map(({ name }) => name).join(', ')
   throw new RingsetError(
@@ -51,7 +52,7 @@ const familyOf = ({ clusterId, position }: DatedBackup): string[] => [
   clusterId
 ]
 
-/** The complete backups of related clusters that follow `chosen`, in the order of `all`. */
+/** The complete backups of related clusters that are newer than `chosen`, in the order of `all`. */
 export function laterBackups(all: readonly StoredBackup[], chosen: DatedBackup): StoredBackup[] {
   const at = all.findIndex(({ name }) => name === chosen.name)
   const family = [chosen, ...all]
@@ -59,7 +60,7 @@ export function laterBackups(all: readonly StoredBackup[], chosen: DatedBackup):
     .flatMap(familyOf)
   return all.filter((backup, i) => {
     if (!backup.isComplete || !familyOf(backup).some(id => family.includes(id))) return false
-    // The log orders one cluster's backups, even if its clock was wrong.
+    // Within one cluster, compare by log position, which is correct even if the clock was wrong.
     return at >= 0 && backup.clusterId === chosen.clusterId ? i < at : backup.atMs > chosen.atMs
   })
 }

@@ -39,20 +39,23 @@ export function openObjectStore(settings: BackupSettings, reserveBytes = 0): Obj
   return new Bucket(new URL(to), region, readKeyFile(credentialsFile))
 }
 
-/** Throws DATA_INACCESSIBLE: an unreadable directory must not be mistaken for an empty one. */
+/**
+ * Whether a path exists. Throws DATA_INACCESSIBLE, so that an unreadable directory is not mistaken
+ * for an empty one.
+ */
 function exists(path: string): boolean {
   try {
     return statSync(path, { throwIfNoEntry: false }) !== undefined
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'EACCES') throw error
-    // The reader is often a service, which cannot use sudo.
+    // Do not suggest sudo, because the reader is often a service.
     const text = `user id ${process.getuid?.()} cannot read ${path}: it must be owned by the user that runs the nodes, and read by that user or root`
     throw new RingsetError('DATA_INACCESSIBLE', text, { path })
   }
 }
 
 function folderStore(root: string, reserveBytes: number): ObjectStore {
-  // Creating the directory would mask an unmounted disk.
+  // Do not create the directory, because that would hide an unmounted disk.
   if (!exists(root)) {
     throw new RingsetError('REPOSITORY_FAILED', `${root} does not exist: create it, or mount it`)
   }
@@ -77,7 +80,7 @@ function folderStore(root: string, reserveBytes: number): ObjectStore {
       try {
         rmdirSync(join(root, dirname(name)))
       } catch {
-        // The directory still contains other objects.
+        // The directory still contains other objects, so keep it.
       }
     }
   }
@@ -145,7 +148,7 @@ class Bucket implements ObjectStore {
     }
   }
 
-  /** Undefined if the object does not exist. */
+  /** Sends a request and returns the response body, or undefined if the object does not exist. */
   async #request(method: string, path: string, body?: Buffer): Promise<Buffer | undefined> {
     try {
       return (await this.#client.request(this.#url + path, { method, ...(body && { body }) })).body

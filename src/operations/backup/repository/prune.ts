@@ -20,7 +20,7 @@ export function keptOf<T extends Pick<StoredBackup, 'atMs'>>(backups: T[], polic
     for (const backup of newest.slice(0, count)) kept.add(backup)
   }
   keep(policy.keepDaily, atMs => Math.floor(atMs / dayMs))
-  // 1970 began on a Thursday.
+  // Add three days so that weeks start on Monday: 1970 began on a Thursday.
   keep(policy.keepWeekly, atMs => Math.floor((atMs / dayMs + 3) / 7))
   keep(policy.keepMonthly, atMs => new Date(atMs).toISOString().slice(0, 7))
   return kept
@@ -48,7 +48,7 @@ export async function prune(
   )
   for (const backup of all) if (backup.name === newest.name) kept.add(backup)
   const unused = new Set(running.length > 0 ? [] : earlierFiles)
-  // A damaged index aborts pruning before anything is deleted.
+  // Read all indexes first, so that a damaged index aborts pruning before anything is deleted.
   for (const { name, clusterId } of kept) {
     const { files, recipients } = await repository.index(name)
     const prefix = filesPrefix(clusterId, recipients)

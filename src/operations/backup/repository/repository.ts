@@ -71,7 +71,10 @@ export function partsOf(name: string, sizeBytes: number): string[] {
   return Array.from({ length: Math.ceil(sizeBytes / partBytes) }, (_, i) => `${name}.${i}`)
 }
 
-/** Calls reject with REPOSITORY_FAILED, BACKUP_DAMAGED and BACKUP_KEY_MISSING. */
+/**
+ * A backup repository. Its methods reject with REPOSITORY_FAILED, BACKUP_DAMAGED and
+ * BACKUP_KEY_MISSING.
+ */
 export class Repository {
   readonly store: ObjectStore
   writtenBytes = 0
@@ -120,13 +123,17 @@ export class Repository {
   }
 
   /**
-   * The index is deleted first, so that a partially deleted backup is not mistaken for a valid one.
+   * Deletes a backup. The index goes first, so that a partially deleted backup is not mistaken for
+   * a valid one.
    */
   async remove({ name, objects }: StoredBackup): Promise<void> {
     for (const one of new Set([`backups/${name}/index`, ...objects])) await this.store.remove(one)
   }
 
-  /** The last part is written only if `pieces` ends without an error. */
+  /**
+   * Writes `pieces` as a series of parts. The last part is written only if `pieces` ends without an
+   * error.
+   */
   async writeParts(
     name: string,
     pieces: AsyncIterable<Buffer>,
@@ -193,7 +200,10 @@ export class Repository {
   }
 }
 
-/** Timestamps are used only across clusters and to break ties. A future timestamp ranks lowest. */
+/**
+ * Sorts backups newest first. Timestamps are used only across clusters and to break ties. A future
+ * timestamp ranks lowest.
+ */
 function newestFirst(backups: readonly StoredBackup[]): StoredBackup[] {
   const nowMs = Date.now()
   const timeOf = ({ atMs }: StoredBackup): number => (atMs > nowMs ? -1 / atMs : atMs)

@@ -98,7 +98,7 @@ const abandonedMs = 12 * 3_600_000
 /** Creates a temporary folder, in `spareDirectory` if the usual place is read-only. */
 export function scratchFolder(spareDirectory: string | undefined): string {
   try {
-    // /tmp is often memory-backed.
+    // Prefer /var/tmp, because /tmp is often memory-backed.
     return mkdtempSync(join(process.env.TMPDIR ?? '/var/tmp', scratchPrefix))
   } catch (error) {
     if (spareDirectory === undefined || (error as NodeJS.ErrnoException).code !== 'EROFS')

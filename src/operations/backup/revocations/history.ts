@@ -30,7 +30,9 @@ export interface History {
   readonly isRecording: boolean
   /** Whether the history contains everything that the Raft groups had committed. */
   readonly isComplete: boolean
-  /** The backup time, if this is a backup. The cluster kept running after that. */
+  /**
+   * The backup time, if this history comes from a backup. The cluster kept running after that time.
+   */
   readonly backupAtMs?: number | undefined
 }
 

@@ -34,7 +34,7 @@ import type { RoutingTable } from '@ringset/core/protocol/table/table.ts'
 import { type ChosenData, type History, isUnexpired } from './history.ts'
 import { isDeletion, type MissedRevocations, missedRevocations } from './missed-revocations.ts'
 
-/** What the operator has decided. */
+/** The operator's choices for a revocation replay. */
 export interface ReplayChoices {
   /** The wall-clock cut-off time. Later records are not replayed. */
   readonly untilMs?: number | undefined
@@ -45,7 +45,7 @@ export interface ReplayChoices {
    * period.
    */
   readonly isBreakIn?: boolean | undefined
-  /** Whose passwords are deleted as a precaution. */
+  /** Selects the users whose passwords are deleted as a precaution. */
   readonly resetPasswords?: 'administrators' | 'all' | undefined
 }
 

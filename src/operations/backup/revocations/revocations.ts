@@ -163,7 +163,7 @@ export class RevocationReplay {
     return `${this.chosen.table.clusterId} ${this.chosen.backupAtMs}`
   }
 
-  /** What a run would do, as far as that is known before the repair. */
+  /** Returns the replay plan, as far as it can be determined before the repair. */
   plan(): ReplayPlan {
     const { settings } = this.chosen.table
     const lists = new Map(settings?.values.map(({ name, json }) => [name, JSON.parse(json)]))
@@ -309,7 +309,10 @@ function* batchesOf<T extends AccessChange>(items: readonly T[]): Generator<[T[]
   }
 }
 
-/** A rejection, for example because the ban list is full, does not stop the other changes. */
+/**
+ * Applies a batch of changes. If one is rejected, for example because the ban list is full, the
+ * others still proceed.
+ */
 async function apply(
   control: ClusterControl,
   batch: readonly AccessChange[],

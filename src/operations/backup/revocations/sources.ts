@@ -148,7 +148,7 @@ export async function readNodeFolders(
     const replicas = own.flatMap(({ replicas }) => replicas)
     const known = [...tables.filter(({ clusterId }) => clusterId === id), ...tablesIn(replicas)]
     const table = known.reduce((a, b) => (b.epoch > a.epoch ? b : a))
-    // Each committed entry is in a majority of the logs.
+    // A majority of the logs is enough, because it contains every committed entry.
     const hasMajority = (set: string, members: readonly unknown[]): boolean => {
       const holders = own.filter(({ replicas }) => replicas.some(one => one.set === set))
       return 2 * new Set(holders.map(({ node }) => node)).size > members.length
@@ -168,7 +168,7 @@ export async function readNodeFolders(
  * evidence.
  */
 async function readDatabase(folder: string, sets: readonly string[]) {
-  // /tmp is often memory-backed.
+  // Prefer /var/tmp, because /tmp is often memory-backed.
   const directory = mkdtempSync(join(process.env.TMPDIR ?? '/var/tmp', 'ringset-folders-'))
   const cleanUp = removeAtExit(directory)
   let database: Database | undefined
@@ -196,7 +196,7 @@ async function readDatabase(folder: string, sets: readonly string[]) {
     return replicas
   }
   try {
-    // After a failure of the disk, a database calls only `onFatal`.
+    // Reject from `onFatal`, which is the only callback that a database runs after a disk failure.
     const replicas = await new Promise<ReplicaData[]>((resolve, reject) =>
       read(reject).then(resolve, reject)
     )

@@ -1,5 +1,5 @@
 /**
- * What the console's page and its server exchange below `/console/api/`. Both come from one
+ * The types that the console's page and server exchange under `/console/api/`. Both come from one
  * release, so this is not a stable interface. Times that end in `AtMs` are in ms since 1970.
  */
 
@@ -180,7 +180,7 @@ export interface Choices {
   }[]
 }
 
-/** What an action will do. Nothing has changed yet. */
+/** A description of what an action would do, produced before anything is changed. */
 export interface Plan {
   readonly title: string
   readonly effects: readonly string[]

@@ -16,7 +16,7 @@ import { withoutSecrets } from '../without-secrets.ts'
 
 export type Webhook = ClusterConfig['events']['webhooks'][number]
 
-/** A mistake in these settings can lock operators out of the console. */
+/** The settings in which a mistake can lock operators out of the console. */
 const accessSettings = /^(console\.enabled|entry\.(administrators|publicUrl|requestsPer.*))$/
 
 export const pendingText = (pending: readonly string[]): string =>
@@ -79,7 +79,7 @@ export function webhookOf({ place }: Scene, name: string): Webhook | undefined {
   return place.parts.config.events.webhooks.find(({ id }) => id === name)
 }
 
-/** Also deletes an address and a secret that are no longer used. */
+/** Replaces a webhook, and deletes its address and secret if they are no longer used. */
 export async function replaceWebhook(scene: Scene, name: string, next: Webhook[]): Promise<string> {
   const before = webhookOf(scene, name)
   const result = await editList<Webhook>(scene, 'events.webhooks', all => [
