@@ -100,7 +100,7 @@ function addPosts(routes: ServiceRoutes, webhooks: IncomingWebhooks, parser: Pos
       const body = (request.body as Buffer | undefined) ?? Buffer.alloc(0)
       const type = request.headers['content-type']
       const unreached = await webhooks.post(parser, { group, secret }, body, type)
-      // Programs compare the body with `ok`.
+      // Keep warnings out of the response body, which programs compare with `ok`.
       if (unreached.length > 0) {
         const names = unreached.map(name => encodeURIComponent(name.slice(0, 64).toWellFormed()))
         reply.header('ringset-not-notified', names.join(', '))

@@ -63,7 +63,10 @@ export class Bots {
       : bot.value
   }
 
-  /** Returns the secrets. Rejects with ACCOUNT_EXISTS, UID_RETIRED, BANNED and BAD_PROFILE. */
+  /**
+   * Creates a bot and returns its secrets. Rejects with ACCOUNT_EXISTS, UID_RETIRED, BANNED and
+   * BAD_PROFILE.
+   */
   async create(uid: string, name: string | undefined, change: Omit<BotChange, 'newKey'>) {
     const { directory } = this.#context
     this.#checkUrl(change)
@@ -81,7 +84,7 @@ export class Bots {
     return secrets
   }
 
-  /** Returns the new secrets. Rejects with ACCOUNT_NOT_FOUND. */
+  /** Updates a bot and returns any new secrets. Rejects with ACCOUNT_NOT_FOUND. */
   update(uid: string, change: BotChange) {
     this.#checkUrl(change)
     return compareAndSet(async () => this.#write(uid, await this.#existing(uid), change))
@@ -98,7 +101,7 @@ export class Bots {
         'an incoming webhook cannot be signed out: remove or ban it instead'
       )
     }
-    // The new key is discarded.
+    // Revoke the key by generating a new one and discarding it.
     const change = { newKey: true, isTrusted: false }
     await this.update(uid, change).catch(ignoring('ACCOUNT_NOT_FOUND'))
   }

@@ -73,7 +73,9 @@ export class IncomingWebhooks {
     )
   }
 
-  /** Write the record first, so that an admin can clean up after a failure. */
+  /**
+   * Creates a webhook. The record is written first, so that an admin can clean up after a failure.
+   */
   async create(admin: string, group: string, given: string): Promise<{ id: string; path: string }> {
     const { asBackend, asUser, clock, directory } = this.#context
     await this.#requireAdmin(admin, group)
@@ -231,8 +233,8 @@ export class IncomingWebhooks {
   }
 
   /**
-   * `revoked` means that the user is banned, is a guest now, or was erased. A deactivation also
-   * bans the user, but not for abuse.
+   * Returns a user's state. `revoked` means that the user is banned, is a guest now, or was erased.
+   * A deactivation also bans the user, but not for abuse.
    * @param sinceMs an erasure since this time counts even if version 3.0 has reused the uid.
    */
   async #stateOf(

@@ -18,7 +18,7 @@ import { IncomingWebhooks } from './incoming-webhooks.ts'
 import { rateLimits } from './rate-limits.ts'
 import { Streams, streamLimits } from './streams.ts'
 
-/** A piece is charged as one extra call per this many members. */
+/** A stream piece is charged as one extra call for each batch of this many members. */
 const membersPerCall = 100
 /** The maximum number of bots per group whose commands are offered. */
 const botsMax = 50
@@ -136,7 +136,7 @@ export const botApi: ApiExtension<{ webhooks: IncomingWebhooks; commandReads: Li
       streams: await new Streams(call).of(uid, sessionAt(uid, place))
     })),
     listCommands: onBehalf(async ({ uid, ...place }, call, { commandReads }) => {
-      // Each request may read all members of a large group.
+      // Rate-limit this, because each request may read all members of a large group.
       commandReads.of(uid).take()
       const parts = parseSession(sessionAt(uid, place))
       const ofGroup = () =>

@@ -108,7 +108,7 @@ export const botRecords = {
   /** The last msgid delivered to the webhook, keyed by session. */
   cursor: collection({
     name: 'bot-cursor',
-    // There is one cursor for each conversation. Hitting a quota would stop deliveries.
+    // No quota: there is one cursor per conversation, and hitting a quota would stop deliveries.
     quota: noQuota,
     schema: z.number(),
     erasure: 'owner',

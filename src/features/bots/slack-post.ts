@@ -82,7 +82,7 @@ async function multipartPayload(request: Buffer, contentType: string): Promise<B
   const body = new Response(Uint8Array.from(request), { headers: { 'content-type': contentType } })
   const field = (await body.formData().catch(() => undefined))?.get('payload') ?? undefined
   if (typeof field !== 'string') return field && Buffer.from(await field.arrayBuffer())
-  // The parser replaces bytes that are not UTF-8, and so would change the text.
+  // Check for invalid UTF-8, which the parser would silently replace, changing the text.
   if (!field.includes('\ufffd') || isUtf8(request)) return Buffer.from(field)
   throw new RingsetError('BAD_REQUEST', 'the form field `payload` is not UTF-8')
 }

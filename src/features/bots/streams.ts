@@ -259,7 +259,10 @@ export class Streams {
     return stream
   }
 
-  /** Each step is idempotent. The stream's record remains a task until the last step. */
+  /**
+   * Ends a stream. Each step is idempotent, and the stream's record remains a task until the last
+   * step.
+   */
   async #end({ owner, key }: Place, stream: StoredStream): Promise<StreamEnd> {
     const { clock, records } = this.#context
     // Chunks are deleted only after the end is stored, so until then this text is complete.
@@ -301,8 +304,8 @@ export class Streams {
   }
 
   /**
-   * The hook runs only on the complete message. Until then, readers see only that the bot is
-   * writing.
+   * Whether the partial text is hidden from readers. The hook runs only on the complete message.
+   * Until then, readers see only that the bot is writing.
    */
   #isWithheld({ from }: StoredStream): boolean {
     return hookWants(this.#context.config.hook, 'message', from)

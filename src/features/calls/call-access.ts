@@ -97,7 +97,10 @@ export class CallAccess {
     }
   }
 
-  /** Also applies the quotas and the hook. Resolves with false if the callee must not be rung. */
+  /**
+   * Checks that a user may start a call, applying the quotas and the hook. Resolves with false if
+   * the callee must not be rung.
+   */
   async checkStart(uid: string, place: CallTarget, numbers: readonly string[]): Promise<boolean> {
     const { config } = this.#context
     if (!this.isOffered(uid, place)) throw new RingsetError('CALL_NOT_ALLOWED')
@@ -109,7 +112,7 @@ export class CallAccess {
     const caller = this.#context.asUser(uid)
     const mayRing = place.kind !== 'pair' || (await this.mayRing(uid, place))
     await caller.check(place.id, 'Call')
-    // A hook that decides who may write to whom also governs calls.
+    // Call the hook, so that its rules on who may write to whom also apply to calls.
     await caller.examine({ place: place.id, text: 'Call' })
     return mayRing
   }

@@ -27,8 +27,8 @@ export const checkMs = 5_000
  */
 const outageMs = 20_000
 /**
- * After a device has been silent this long, its user is no longer busy and a new call replaces its
- * call.
+ * The time after which a silent device no longer makes its user busy, so that a new call can
+ * replace its call.
  */
 const doubtMs = 15_000
 /** After this long, a device can no longer declare that the call never connected. */
@@ -195,7 +195,7 @@ function answer(call: StoredCall, device: SignedInDevice, nowMs: number): Stored
   return addMember(call, device, nowMs)
 }
 
-/** The device replaces any other device of the same user. */
+/** Adds a device to a call, replacing any other device of the same user. */
 function addMember(call: StoredCall, device: SignedInDevice, nowMs: number): StoredCall {
   const legs = [...call.members.map(({ leg }) => leg), ...call.formerLegs, ...call.unrevoked]
   if (legs.includes(device.leg)) throw new RingsetError('CALL_OVER')
@@ -230,7 +230,7 @@ function report(
 
 type Filter = (member: StoredMember) => boolean
 
-/** Only a conference continues after a member leaves. */
+/** Removes members from a conference, or ends any other kind of call when a member leaves. */
 function removeOrEnd(
   call: StoredCall,
   leaves: Filter,

@@ -86,7 +86,7 @@ export class CallStore {
   async apply(place: CallTarget, event: CallEvent, withNew?: RecordChange): Promise<StoredCall> {
     let hasEffects = false
     const change = (before: StoredCall | undefined): StoredCall => {
-      // A new call would overwrite the previous call's pending work.
+      // Finish the previous call's pending work first, because a new call would overwrite it.
       const isStart = event.type === 'start' || event.type === 'dial-out'
       const mustWait = isStart && before?.end && !isSettled(before)
       const after = mustWait ? before : applyEvent(before, event, this.nowMs())
@@ -164,7 +164,7 @@ export class CallStore {
       const wasErased = await this.#areNumbersErased(call)
       const shown = wasErased ? noticesOf(withoutNumbers(call)) : notices
       for (const notice of shown.slice(call.announced)) await this.#announce(place, notice)
-      // An erasure that has begun meanwhile may have missed these notices.
+      // Rerun an erasure that began in the meantime, because it may have missed these notices.
       if (!wasErased && (await this.#areNumbersErased(call)))
         await this.#context.asBackend().eraseUser(call.from)
     }
@@ -192,7 +192,8 @@ export class CallStore {
         await asBackend().publish({ ...notice, room: owner, body: streamAnnouncement })
       else await asBackend().append({ ...notice, session: id, notice: true, uncounted })
     } catch (error) {
-      // The conversation may accept no more messages, for example after a block.
+      // Ignore a final refusal: the conversation may no longer accept messages, for example after a
+      // block.
       if (!isFinalRefusal(error)) throw error
     }
   }
@@ -200,7 +201,7 @@ export class CallStore {
   /** Closes the links of the legs that have left, and the room of a call that has ended. */
   async revoke(call: StoredCall): Promise<void> {
     const { unrevoked, members, end } = call
-    // Links on an unreachable server expire on their own.
+    // Skip an unreachable server, where the links expire on their own.
     if (unrevoked.length === 0 || (end && (await this.servers.problemOf(call.server!)))) return
     const server = this.servers.get(call.server)
     for (const leg of unrevoked) {

@@ -24,7 +24,7 @@ beforeAll(async () => {
     tenants: [{ id: 'acme', prefix: 'acme-', slots: 1 }],
     isolateTenants: true
   }
-  // An ordinary message would not be pushed during the test.
+  // Use a delay so long that no ordinary message is pushed during the test.
   const push = { delayMs: 20_000, pauseMs: 300_000 }
   test = await TestCluster.startSmall({
     ...allowLoopback,

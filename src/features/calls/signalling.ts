@@ -93,7 +93,7 @@ export class Signalling {
       (await this.#activeCalls.isBusy(place.names.find(name => name !== uid)!, place))
     const isUnlimited = wanted.hasEncoder && isNamedStreamer(this.#config.calls.streamers, uid)
     if (!isUnlimited) await this.#activeCalls.take({ uid, leg }, place)
-    // The first attempts may merely end the previous call and announce its end.
+    // Retry, because the first attempts may only end the previous call and announce that it ended.
     for (let attempt = 0; attempt < 3; attempt++) {
       const call = await store.apply(place, {
         type: 'start',

@@ -71,7 +71,10 @@ export class ClickHouseSink implements Sink {
     }
   }
 
-  /** Checks for the table first, because the user may lack the permission to create tables. */
+  /**
+   * Creates the table if it is missing. It checks first, because the user may lack permission to
+   * create tables.
+   */
   async #ensureTable(table: string, columns: string): Promise<void> {
     const exists = await this.#query(`EXISTS TABLE ${table}`, /^[01]$/)
     if (exists === '0') await this.#query(`CREATE TABLE IF NOT EXISTS ${table} ${columns}`, /^$/)

@@ -5,7 +5,7 @@ import pMap from 'p-map'
 import { requestsAtOnce } from './origin.ts'
 import { importRecords } from './records.ts'
 
-/** This many uids fit into the value of a record, even if JSON escapes each character. */
+/** The number of uids that fit in one record, even if JSON escapes every character. */
 const uidsPerTask = 30
 
 /**

@@ -140,7 +140,10 @@ class Preparation {
     return mayRead && this.#former.length === 0
   }
 
-  /** Never uses an existing group: any user could have created it to receive a private history. */
+  /**
+   * Creates a new group. An existing group is never used, because any user could have created it to
+   * receive private history.
+   */
   async #newGroup(part: number): Promise<Stored> {
     const { asBackend, directory } = this.#context
     const request = this.#request

@@ -40,7 +40,7 @@ export const importLimits = {
   stepBytes: 128 * 1024
 } as const
 
-/** This many index entries fit in one record. */
+/** The number of index entries that fit in one record. */
 const indexEntries = 100
 
 /** The content of one IMPORT. */
@@ -171,7 +171,8 @@ class Batch {
       changes
     })
     this.#latest = answer.latest
-    // The response may belong to a retried packet.
+    // Check the stored progress, because this response may be for a retry of a packet that was
+    // already applied.
     if (!answer.isApplied && (await this.#part.progress()).version !== id) return conflict
     for (const [at, msgid] of [...step.index, ...step.roots]) this.#msgids.set(at, msgid)
     this.losses.push(...step.losses)

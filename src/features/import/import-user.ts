@@ -46,7 +46,10 @@ export async function importUser(
   return { uid, handle, role, state: !isComplete ? 'new' : known ? 'known' : 'matched' }
 }
 
-/** Only an administrator can create an account whose name has an `@`, so that name is verified. */
+/**
+ * Chooses the user for an imported person. Only an administrator can create an account whose name
+ * has an `@`, so that name is verified.
+ */
 async function chooseUser(context: ServiceContext, person: Person) {
   const { config, directory, records } = context
   const { prefix, source, handle } = person

@@ -345,7 +345,7 @@ it('an erasure during an import leaves no text of the user', async () => {
     }
     return await call
   }
-  // The reactions divide one call into many steps.
+  // The many reactions force the call to be split into many steps.
   const reactions = Array.from({ length: 400 }, (_, i) => ({ name: `r${i % 10}`, users: ['Ubob'] }))
   const messages = old(25, 'Uida').map(message => ({ ...message, reactions }))
   const { losses } = await run(

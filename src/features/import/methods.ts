@@ -14,7 +14,7 @@ export const importMethods = {
     names: ({ prefix, users }) => [prefix, ...users.flatMap(({ uid }) => uid ?? [])],
     async run({ prefix, source, dryRun, users: people }, call) {
       const users = []
-      // Sequentially, because two people may want the same name.
+      // Import sequentially, because two people may want the same name.
       for (const person of people)
         users.push(await importUser(call, { ...person, prefix, source }, dryRun))
       return { users, signIn: call.config.entry.signIn }

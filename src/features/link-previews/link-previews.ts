@@ -29,7 +29,10 @@ export class LinkPreviews {
     )
   }
 
-  /** Undefined if there is no preview, or the user may not add it. */
+  /**
+   * Adds the preview and returns it. Returns undefined if there is none, or if the user may not add
+   * it.
+   */
   async add(
     requester: Requester,
     session: string,

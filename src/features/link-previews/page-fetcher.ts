@@ -39,7 +39,10 @@ export class PageFetcher {
     this.#publicHttp = new PublicHttpClient({ ...config.outbound, allowedNetworks: [] })
   }
 
-  /** Every fetch failure yields undefined, because the cause could reveal private hostnames. */
+  /**
+   * Fetches a page's preview. Every fetch failure yields undefined, because the cause could reveal
+   * private hostnames.
+   */
   async previewOf({ uid, isGuest }: Requester, url: string): Promise<LinkPreview | undefined> {
     const own = this.#running.filter(user => user === uid)
     if (this.#running.length >= previewLimits.fetches || own.length >= previewLimits.fetchesOfUser)

@@ -59,7 +59,7 @@ export function pageSummary(
   contentType: string
 ): { title: string; description: string } | undefined {
   const certain = getBOMEncoding(page) ?? encodingOfType(contentType)
-  // The page may have been cut within its last character.
+  // Ignore the last character, because the page may have been truncated in the middle of it.
   const first = certain ?? (isUtf8(withoutLastCharacter(page)) ? 'utf-8' : 'windows-1252')
   let head = headOf(legacyHookDecode(page, first))
   // HTML Standard, "Changing the encoding while parsing".

@@ -71,7 +71,7 @@ export function numberOf<T>(property: unknown, min: number, fallback: T): number
   throw violation('protocolError', 'a property is repeated or has an invalid value')
 }
 
-/** The prefix separates MQTT clients from the other devices of the user. */
+/** The device id for an MQTT client. Its prefix distinguishes it from the user's other devices. */
 function deviceIdOf(clientId: string): string {
   const plain = `mqtt:${clientId}`
   return isUid(plain) ? plain : `mqtt#${createHash('sha256').update(clientId).digest('base64url')}`

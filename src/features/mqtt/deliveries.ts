@@ -87,7 +87,7 @@ export class Deliveries {
     if (this.#waiting.size === 0) this.#mayRepeat = false
   }
 
-  /** Messages are written only between `open` and `stop`. */
+  /** Starts delivery. Messages are written only between `open` and `stop`. */
   open(): void {
     this.#isOpen = true
     this.#progressAtMs = this.#parts.clock.nowMs()

@@ -8,7 +8,7 @@ import {
 } from 'mqtt-packet'
 import { violation } from './reasons.ts'
 
-// Otherwise the first packet allocates a buffer for each of 65,536 numbers.
+// Disable the number cache, or the first packet would allocate a buffer for each of 65,536 numbers.
 writeToStream.cacheNumbers = false
 
 /** The maximum size of a Variable Byte Integer (section 1.5.5). */
@@ -54,7 +54,10 @@ export class MqttCodec {
     return this.#take(this.#unread.length)
   }
 
-  /** Undefined until a packet is complete. Throws FRAME_TOO_LARGE and BAD_PACKET. */
+  /**
+   * Returns the next packet, or undefined if it is incomplete. Throws FRAME_TOO_LARGE and
+   * BAD_PACKET.
+   */
   next(): ReadPacket | undefined {
     if (this.#partial === undefined) {
       const sizeBytes = this.#nextSizeBytes()

@@ -363,7 +363,8 @@ export class MqttConnection implements ClientWire {
     const nowMs = this.#env.clock.nowMs()
     const session = this.#session!
     const { keepAliveMs } = this.#request!
-    // While reading is paused, the client's packets may be waiting unread.
+    // Do not count silence while reading is paused, because the client's packets may be waiting
+    // unread.
     if (this.#isAccepted && !(this.takesPackets && this.#link.reading)) this.#heardAtMs = nowMs
     const limitMs = this.#isAccepted ? keepAliveMs * keepAliveFactor : startTimeoutMs
     if (limitMs > 0 && nowMs - this.#heardAtMs > limitMs) {

@@ -139,8 +139,9 @@ export class MqttSession {
   }
 
   /**
-   * A session from a backup would redeliver everything that its client has acknowledged since. It
-   * is replaced by a new session, which MQTT reports as Session Present 0.
+   * Opens the stored session. A session from a backup would redeliver everything that its client
+   * has acknowledged since. It is replaced by a new session, which MQTT reports as Session Present
+   * 0.
    */
   async #open(cluster: ConnectedCluster): Promise<StoredSession | undefined> {
     const { uid, deviceId, assignedClientId, cleanStart, sessionSeconds } = this.#request

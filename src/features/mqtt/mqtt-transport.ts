@@ -159,8 +159,8 @@ export class MqttTransport implements Transport, MqttLink {
     if (this.#isClosing) return
     this.#isClosing = true
     this.#upstream?.destroy()
-    // Unread data would turn the close into a TCP reset, and the client might lose the last
-    // packets.
+    // Discard unread data. It would turn the close into a TCP reset, and the client might lose the
+    // last packets.
     this.#socket.unpipe().end().resume()
     this.#destroyAfter(closingMs)
     this.wake()
@@ -190,7 +190,8 @@ export class MqttTransport implements Transport, MqttLink {
     const { bytesRead } = this
     this.codec.push(chunk)
     this.#run()
-    // A heavily fragmented packet costs more than its size suggests.
+    // Charge for each fragment, because a heavily fragmented packet costs more than its size
+    // suggests.
     if (bytesRead === this.bytesRead && !this.#isClosed) this.charge(0)
   }
 

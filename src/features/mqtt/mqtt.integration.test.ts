@@ -79,7 +79,8 @@ it.each([
     const ann = await sdkClient(ofS1.pop()!)
     const bob = ofS2.pop()!
     await ann.send({ to: bob }, 'before')
-    // A new session skips only the messages that have reached its user's set.
+    // Wait for the outboxes to drain, because a new session skips only the messages that have
+    // reached its user's set.
     await expect
       .poll(async () => (await cluster.status()).sets.flatMap(set => set.outboxes))
       .toEqual([])

@@ -121,7 +121,10 @@ function bytesAsBase64(this: Record<string, unknown>, name: string, value: unkno
   return own instanceof Uint8Array ? Buffer.from(own).toString('base64') : value
 }
 
-/** Undefined for a message that MQTT does not expose, such as a membership change. */
+/**
+ * Converts a message to a publication. Returns undefined if MQTT does not expose it, as with a
+ * membership change.
+ */
 export function publicationOf(
   session: string,
   message: Message,

@@ -126,8 +126,9 @@ export class Publishes {
   }
 
   /**
-   * Only MQTT 5 can refuse a message, and only with QoS 1. A client does not retry a refused
-   * message, so a temporary error or an unknown outcome also closes the connection.
+   * Acknowledges the completed publishes. Only MQTT 5 can refuse a message, and only with QoS 1. A
+   * client does not retry a refused message, so a temporary error or an unknown outcome also closes
+   * the connection.
    */
   #acknowledge(): void {
     const { wire } = this.#parts

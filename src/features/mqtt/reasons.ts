@@ -121,7 +121,7 @@ export function returnCodeOf(reason: Reason): number {
   return returnCodes[reason] ?? notAuthorized
 }
 
-/** The properties that explain an error. A hook may have written its text. */
+/** The properties that explain an error, whose text may come from a hook. */
 export function problemOf({ code, message }: RingsetError) {
   const text = message.slice(0, 200).toWellFormed()
   const reasonString = text.replace(/[\p{Cc}\p{Noncharacter_Code_Point}]/gu, ' ')

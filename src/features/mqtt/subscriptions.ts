@@ -69,7 +69,7 @@ export class Subscriptions {
     return subscription.qos
   }
 
-  /** False if there is no such subscription. */
+  /** Removes a subscription. Returns false if it does not exist. */
   remove(text: string): boolean {
     const room = this.#byFilter.get(text)?.[1].room
     if (!this.#byFilter.delete(text)) return false

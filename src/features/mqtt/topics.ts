@@ -77,7 +77,7 @@ export function roomTopic(room: string): string {
   return `rooms/${escapeLevel(room)}/messages`
 }
 
-/** A topic filter that can match a topic. */
+/** A validated MQTT topic filter. */
 export class TopicFilter {
   readonly text: string
   /** Undefined for an inbox filter. */

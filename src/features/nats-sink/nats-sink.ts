@@ -126,7 +126,10 @@ export class NatsSink implements Sink {
     await (await link?.catch(() => undefined))?.connection.close()
   }
 
-  /** After a failure the connection is closed, so that nothing from that batch is sent later. */
+  /**
+   * Runs `work` on the connection, and closes it after a failure, so that nothing from that batch
+   * is sent later.
+   */
   async #use<T>(work: (link: Link) => Promise<T>): Promise<T> {
     this.#link ??= this.#connect()
     const link = this.#link

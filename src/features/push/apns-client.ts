@@ -100,7 +100,7 @@ export class ApnsClient implements PushClient {
       }
       return { status: headers[':status'], headers, body: answer }
     } catch (cause) {
-      // The connection may have been dropped silently.
+      // Close the connection, because it may have been dropped silently.
       if (this.#session === used) this.close()
       throw new RingsetError('HTTP_FAILED', reasonOf(cause))
     }

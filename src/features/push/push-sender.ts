@@ -18,7 +18,10 @@ import type { Subscriptions } from './subscriptions.ts'
 const freshMs = 1_000
 /** After this many failed requests in a row, `doctor` warns. */
 const failuresToWarn = 3
-/** Some services accept less than the standard requires. This size is tried after status 413. */
+/**
+ * The payload size to retry with after status 413. Some services accept less than the standard
+ * requires.
+ */
 const shortPayloadBytes = 1_536
 
 export interface SenderOptions extends Instruments {

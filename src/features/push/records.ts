@@ -9,7 +9,7 @@ const holder = z.object({ uid: z.string(), atMs: z.number().default(0) })
 
 const claim = z.object({ address: z.string(), atMs: z.number() })
 
-/** The collections that only senders use. `pushRecords` has those that leaders read too. */
+/** The collections that only senders use. Those that leaders also read are in `pushRecords`. */
 export const senderRecords = {
   /** The user who has subscribed with an address most recently. */
   holder: collection({

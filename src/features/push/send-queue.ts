@@ -130,7 +130,7 @@ export class SendQueue<T> {
     this.#schedule()
   }
 
-  /** One job per event loop turn, because encryption takes about a millisecond. */
+  /** Schedules one job per event loop turn, because encryption takes about a millisecond. */
   #schedule(): void {
     if (this.#isScheduled || this.#turns.size === 0) return
     this.#isScheduled = true

@@ -115,7 +115,10 @@ export class Subscriptions {
     await this.#change(uid, all => all.filter(one => one.address !== address))
   }
 
-  /** A record in an unavailable set remains until it expires. It has no effect. */
+  /**
+   * Releases the addresses of removed subscriptions. A record in an unavailable set remains until
+   * it expires, which is harmless.
+   */
   async #release(uid: string, removed: readonly Subscription[]): Promise<void> {
     for (const { address, expiresAtMs } of removed) {
       const found = await this.#holders.get(ownerOf(address)).catch(ignoreUnavailable)

@@ -27,7 +27,7 @@ export class VapidKeys {
   async get(): Promise<KeyPair> {
     const keys = await this.#read()
     const { sets } = this.#records
-    // The copies should exist before the first browser depends on the keys.
+    // Distribute the copies now, before the first browser depends on the keys.
     if (sets && !this.#wasUsed) await this.#distribute(sets, keys).catch(ignoreUnavailable)
     this.#wasUsed = true
     return keys
@@ -56,7 +56,10 @@ export class VapidKeys {
   }
 }
 
-/** Avoids the Web Push library, which only sending entry points need to load. */
+/**
+ * Generates a key pair without the Web Push library, so that only entry points that send have to
+ * load it.
+ */
 function newKeys(): KeyPair {
   const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
   const point = publicKey.export({ type: 'spki', format: 'der' }).subarray(-65)

@@ -18,7 +18,9 @@ import { VapidKeys } from './vapid-keys.ts'
  */
 const signatureMs = 3_600_000
 const signaturesMax = 1_000
-/** Apple refuses a request without a subject, or with `localhost` in it. */
+/**
+ * The fallback contact. Apple refuses a request whose subject is missing or contains `localhost`.
+ */
 const placeholderContact = 'mailto:operator@example.org'
 
 export interface WebPushOptions {

@@ -130,7 +130,10 @@ export class ScheduleTasks {
     this.#context.records.onDue(this.#store.items, item => this.#run(item))
   }
 
-  /** Resolving without a write deletes the item, so that must happen only for a finished item. */
+  /**
+   * Runs a due item. Resolving without a write deletes the item, which must happen only if it is
+   * finished.
+   */
   async #run(item: StoredItem): Promise<void> {
     if (hasEnded(item.value)) return
     const msgid = await this.#store.settle(item)
@@ -208,7 +211,7 @@ export class ScheduleTasks {
     return this.#attempt(due, append, item => this.#pause(item))
   }
 
-  /** Rejects after a temporary error, so that the task runs again. */
+  /** Makes one send attempt. Rejects after a temporary error, so that the task runs again. */
   async #attempt(
     due: StoredItem,
     append: (permit: number) => Promise<{ readonly msgid: number }>,

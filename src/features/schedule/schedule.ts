@@ -58,7 +58,7 @@ export class Schedule {
   }
 
   /**
-   * Has no effect if the id is in use. Rejects with BAD_REQUEST, BODY_TOO_LARGE,
+   * Adds an item, unless the id is in use. Rejects with BAD_REQUEST, BODY_TOO_LARGE,
    * FILE_NOT_ATTACHABLE, STORAGE_QUOTA_EXCEEDED, and any error with which the message would be
    * refused now.
    */
@@ -181,7 +181,7 @@ export class Schedule {
     const limitBytes = Math.min(this.#context.config.limits.bodyBytes, scheduleLimits.bodyBytes)
     if (sent.body.length > limitBytes) throw new RingsetError('BODY_TOO_LARGE')
     const user = this.#context.asUser(owner)
-    // These errors may no longer apply by the time the message is sent.
+    // Ignore these errors, which may no longer apply by the time the message is sent.
     await user.check(session).catch(ignoring('SLOW_MODE', 'MEMBER_MUTED'))
     if (kind === 'message') await user.checkRecipient(session).catch(ignoring('SET_UNAVAILABLE'))
     await this.#keepFiles(owner, session, content, atMs + scheduleLimits.filesMs)

@@ -11,7 +11,7 @@ interface EmojiEntry {
 
 let loading: Promise<EmojiOf> | undefined
 
-/** Loads the names on the first call. */
+/** Returns the emoji lookup function. The names are loaded on the first call. */
 export function slackEmoji(): Promise<EmojiOf> {
   loading ??= load()
   return loading

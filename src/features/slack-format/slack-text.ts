@@ -40,7 +40,7 @@ const lines = (parts: readonly string[]): string =>
     .join('\n')
 const fenced = (code: string): string => `\`\`\`\n${code.replace(/^\n|\n$/g, '')}\n\`\`\``
 
-/** Formatting markers must be adjacent to their text and cannot span lines. */
+/** Applies a formatting marker. Markers must be adjacent to their text and cannot span lines. */
 function styled(text: string, mark: string): string {
   return text
     .split('\n')
@@ -163,7 +163,7 @@ class Converter {
       case 'rich_text_section':
         return children().join('')
       case 'rich_text_quote':
-        // The chat page supports only one level of quotes.
+        // Flatten nested quotes, because the chat page supports only one level.
         return children()
           .join('')
           .replace(/^(?:> )?/gm, '> ')

@@ -59,8 +59,8 @@ export class SmsGateway {
   }
 
   /**
-   * Resolves when the gateway has accepted the text. An attempt counts even if it fails. Rejects
-   * with BAD_REQUEST, RATE_LIMITED and HTTP_FAILED.
+   * Sends a text, and resolves when the gateway has accepted it. An attempt is charged to the
+   * budget even if it fails. Rejects with BAD_REQUEST, RATE_LIMITED and HTTP_FAILED.
    * @param payer identifies the budget to charge. For a tenant, it starts with the tenant's prefix.
    */
   async send(
@@ -81,7 +81,7 @@ export class SmsGateway {
     throw new RingsetError('HTTP_FAILED', `the SMS gateway returned status ${status}`)
   }
 
-  /** Returns what is left of the budget. */
+  /** Charges the payer, and returns the remaining budget. */
   async #charge(payer: string, parts: number): Promise<number> {
     const { partsPerDay } = this.#config.sms
     const day = Math.floor(this.#wallMs() / dayMs)
@@ -119,7 +119,7 @@ export class SmsGateway {
         ...requestLimits
       })
     }
-    // Without the coding, Kannel accepts any text and sends question marks.
+    // Specify the coding. Otherwise Kannel accepts any text but sends question marks.
     const coding = sevenBitText.test(text) ? '0' : '2'
     const query = new URLSearchParams({ to, ...(from && { from }), text, charset: 'UTF-8', coding })
     return this.#http.request(

@@ -3,7 +3,8 @@ import { timeUnits } from '@ringset/core/base/units/units.ts'
 import { dayOf, type GatewayReport } from '@ringset/core/protocol/statistics/set-stats.ts'
 
 /**
- * All sets sample their connections at the end of the same intervals, so the samples can be summed.
+ * The sampling interval. All sets sample their connections at the same boundaries, so the samples
+ * can be summed.
  */
 const intervalMs = 5 * timeUnits.min
 

@@ -4,7 +4,10 @@ import { timeUnits } from '@ringset/core/base/units/units.ts'
 export const statisticsDays = 731
 export const weekDays = 7
 export const monthDays = 30
-/** Computing monthly active users for the oldest day needs the preceding month. */
+/**
+ * Records are kept for an extra month, which is needed to compute monthly active users for the
+ * oldest day.
+ */
 export const keptDays = statisticsDays + monthDays
 
 /** Stands for all users of the cluster. No tenant can have this name. */

@@ -57,7 +57,7 @@ export const statisticsMethods = {
   }
 } satisfies Partial<Methods>
 
-/** A mistyped name must not look like a set or a tenant without statistics. */
+/** Rejects an unknown set or tenant, so that a typo is not mistaken for empty statistics. */
 function refuseUnknown(call: Call, setId: string | undefined, tenantId: string | undefined): void {
   const table = call.table().table!
   if (tenantId !== undefined && !table.tenants.some(({ id }) => id === tenantId))

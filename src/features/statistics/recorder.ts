@@ -78,7 +78,7 @@ export class StatisticsRecorder {
     this.#meter.measure(stats.gateways(), wallMs)
     if (this.#isBusy) return
     const hasSlots = table.runs.some(run => run.setId === setId)
-    // A set's nodes are stopped soon after its last slot has left.
+    // Save as soon as the last slot has left, because the set's nodes will be stopped soon.
     const isLast = this.#hadSlots && !hasSlots
     this.#hadSlots = hasSlots
     this.#isBusy = true
@@ -156,7 +156,7 @@ export class StatisticsRecorder {
     saved.set(key, input)
     if (this.#saved.get(key) === input) return
     const days = records.collection(statisticsRecords.day)
-    // Older statistics of the partition may belong to a former tenant with this prefix.
+    // Skip the partition's older statistics, which may belong to a former tenant with this prefix.
     if (tenant && day < today - 1 && (await days.get(owner, key)) === undefined) return
     const dueAtMs = (day + keptDays) * timeUnits.d
     // Write the sketch first, so that every day with a record also has its user counts.
@@ -196,7 +196,7 @@ function withStats(stored: SetDay | undefined, stats: DayStats): SetDay {
   for (const [interval, count] of stats.intervals) connections[interval] = count
   const length = connections.findLastIndex(count => count > 0) + 1
   const { layout, sets, databaseBytes, fileBytes } = { ...stored, ...stats.present }
-  // `Collection.update` detects an unchanged value only with the fields in schema order.
+  // Keep the fields in schema order, or `Collection.update` cannot detect an unchanged value.
   return {
     layout: layout ?? 0,
     sets: sets ?? [],

@@ -18,7 +18,7 @@ import { type SetDay, statisticsRecords } from './records.ts'
 
 export type DayStatistics = ApiResponse<'getStatistics'>['days'][number]
 
-/** A record is at most 4 KiB, so a page is at most 256 KiB. */
+/** The records per page. A record is at most 4 KiB, so a page is at most 256 KiB. */
 const pageRecords = 64
 /** Yield to the event loop after processing this many days, which takes about 2 ms. */
 const daysPerTurn = 8
@@ -88,7 +88,8 @@ export async function readStatistics(
       ...unknownStats,
       date: dateOf(day),
       ...(bySet && { ...activeUsersOn(day, users), ...totalsOf(bySet, setId) }),
-      // After a day without statistics, the counting may have begun late.
+      // A day is also partial if the previous day has no statistics, because counting may have
+      // begun late.
       isPartial: lacksSet || day >= today || day === query.restoredDay || !figures.has(day - 1)
     })
   }

@@ -24,7 +24,10 @@ import {
 
 /** The backoff after status 410, with which a receiver asks for no more requests. */
 const goneMs = 300_000
-/** Larger batches are split. Many frameworks refuse a body of more than 100 KiB by default. */
+/**
+ * The maximum request size; larger batches are split. Many frameworks refuse a body of more than
+ * 100 KiB by default.
+ */
 const requestBytes = 96 * 1024
 /** The size of a request without its events. */
 const envelopeBytes = 80
@@ -111,7 +114,7 @@ export class WebhookSink implements Sink {
       const text = `${result} for a request of ${sizeBytes} bytes: raise the receiver's body size limit`
       throw new RingsetError('SINK_FAILED', text)
     }
-    // A receiver may insist on at least one event.
+    // Tolerate these statuses, because a receiver may reject a request with no events.
     if (![400, 422, 500].includes(small.status)) throw failureOf(small)
   }
 

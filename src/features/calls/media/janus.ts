@@ -168,7 +168,10 @@ export class Janus implements MediaServer {
     return { linkTimeoutMs: seconds * 1_000 }
   }
 
-  /** The two plugins exchange audio over a WebRTC connection from Janus to itself. */
+  /**
+   * Dials a phone into the mixer. The two plugins exchange audio over a WebRTC connection from
+   * Janus to itself.
+   */
   async dialIntoMixer(
     link: MediaLink,
     trunk: Trunk,
@@ -193,7 +196,7 @@ export class Janus implements MediaServer {
   }
 
   async mix(link: MediaLink, handle: number, sdp: string): Promise<void> {
-    // Waiting for the result would consume the call's events.
+    // Do not wait for the result, because that would consume the call's events.
     await this.#post(link, handle, { request: 'configure' }, { type: 'answer', sdp })
   }
 
@@ -218,7 +221,8 @@ export class Janus implements MediaServer {
       request: 'register',
       type: 'guest',
       username: `sip:${user}@${host}`,
-      // A redirect would otherwise reach any host, which could ask for a digest of the password.
+      // Force all requests through the trunk. A redirect could otherwise reach any host, which
+      // could ask for a digest of the password.
       outbound_proxy: `sip:${host}`
     })
     const body = {

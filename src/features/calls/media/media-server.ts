@@ -58,7 +58,9 @@ export interface MediaServer {
   /** Completes `subscribe`. */
   accept(link: MediaLink, handle: number, answer: string): Promise<void>
   dial(link: MediaLink, trunk: Trunk, number: string, offer: string): Promise<OpenLink>
-  /** A link that no longer exists reports the end reason `lost`. */
+  /**
+   * Returns a phone call's progress. For a link that no longer exists, the end reason is `lost`.
+   */
   progress(link: MediaLink, handle: number): Promise<PhoneProgress>
   /** Restarts ICE for a call to a phone. `progress` returns the SDP answer. */
   redirect(link: MediaLink, handle: number, offer: string): Promise<void>

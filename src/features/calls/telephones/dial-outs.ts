@@ -59,10 +59,10 @@ export class DialOuts {
   }
 
   /**
-   * Resolves when the call is stored. Only the attempt that has stored it dials, so each number is
-   * dialed at most once. Rejects with BAD_REQUEST, CALL_NOT_ALLOWED, LINE_BUSY, MEDIA_FAILED,
-   * RATE_LIMITED, IDEMPOTENCY_KEY_REUSED, and any error with which the user's messages would be
-   * refused.
+   * Starts a phone conference, and resolves when the call is stored. Only the attempt that has
+   * stored it dials, so each number is dialed at most once. Rejects with BAD_REQUEST,
+   * CALL_NOT_ALLOWED, LINE_BUSY, MEDIA_FAILED, RATE_LIMITED, IDEMPOTENCY_KEY_REUSED, and any error
+   * with which the user's messages would be refused.
    */
   async start(request: DialRequest): Promise<Dialed> {
     const { uid, numbers, idempotency } = request
@@ -88,8 +88,8 @@ export class DialOuts {
     const { contentId } = idempotency
     const own = { id: call.id, limitAtMs: call.dialOut.limitAtMs, contentId }
     const receipt = await this.#write(place, call, idempotency.id, own).catch(async error => {
-      // A concurrent retry may have won, or the write may have succeeded and only its response been
-      // lost.
+      // Look for the receipt: a concurrent retry may have won, or the write may have succeeded and
+      // its response been lost.
       const stored = await this.#receipts.get(uid, idempotency.id).catch(() => {})
       if (stored) return stored.value
       if (error.code !== 'STORAGE_QUOTA_EXCEEDED') throw error
@@ -140,7 +140,7 @@ export class DialOuts {
   async #write(place: CallTarget, call: DialOut, key: string, receipt: Receipt): Promise<Receipt> {
     const dueAtMs = call.startedAtMs + receiptKeptMs
     const change = this.#receipts.putting(key, receipt, { version: 0, dueAtMs })
-    // The first attempts may merely end the previous call and announce its end.
+    // Retry, because the first attempts may only end the previous call and announce that it ended.
     for (let attempt = 0; attempt < 3; attempt++) {
       const { id } = await this.#store.apply(place, { type: 'dial-out', call }, change)
       if (id === call.id) return receipt
@@ -149,7 +149,10 @@ export class DialOuts {
   }
 }
 
-/** The error messages omit the phone number, because the audit log stores them. */
+/**
+ * Validates the phone numbers. Error messages omit the number, because they are stored in the audit
+ * log.
+ */
 function checkNumbers(numbers: readonly string[]): void {
   const { length } = numbers
   if (length < 2 || length > callLimits.telephones || new Set(numbers).size < length) {

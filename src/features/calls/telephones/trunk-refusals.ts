@@ -34,7 +34,7 @@ export class TrunkRefusals {
     this.#log.warn(`${sipStatus}`, { call: callId, sipStatus })
     if (wrongNumber.includes(sipStatus)) return
     const atMs = Math.floor(clock.wallMs())
-    // If the write fails, the log and the event still have the status.
+    // Ignore a failed write, because the log and the event still record the status.
     this.#stored.put(owner, `${sipStatus}`, atMs, { dueAtMs: atMs + keptMs }).catch(() => {})
   }
 

@@ -29,7 +29,7 @@ export async function callChecks(control: ClusterControl): Promise<Finding[]> {
     .getCallServers({})
     .catch((error: Error & { code?: string }) => error)
   if (servers instanceof Error) {
-    // Other checks report nodes that are old, or that do not answer.
+    // Report only configuration errors. Other checks cover nodes that are outdated or unresponsive.
     return servers.code === 'CONFIG_INVALID'
       ? [fail(check, servers.message, 'Correct `calls.turn.secretFile`.')]
       : []

@@ -86,7 +86,7 @@ class Encoder {
     )
       .on('error', ({ message }) => fail(`ffmpeg cannot be started: ${message}`))
       .on('exit', code => (code === 0 ? this.#end.abort() : fail('ffmpeg failed')))
-    // A second Ctrl-C or a closed pipe exits without the usual cleanup.
+    // Kill ffmpeg on exit, because a second Ctrl-C or a closed pipe skips the usual cleanup.
     process.once('exit', () => this.#child?.kill())
   }
 

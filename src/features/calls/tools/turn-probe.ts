@@ -59,7 +59,7 @@ function decode(message: Buffer): Attributes {
   return found
 }
 
-/** 0 for a success. */
+/** A response's error code, or 0 on success. */
 function statusOf(answer: Attributes): number {
   const [, , hundreds = 0, rest = 0] = answer.get(types.error) ?? []
   return 100 * hundreds + rest

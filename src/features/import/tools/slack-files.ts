@@ -37,8 +37,8 @@ export class SlackFiles {
   }
 
   /**
-   * Returns the reason if the file can never be copied. Other failures reject with IMPORT_STOPPED,
-   * because a file cannot be attached later.
+   * Copies a file. Returns the reason if the file can never be copied. Other failures reject with
+   * IMPORT_STOPPED, because a file cannot be attached later.
    */
   async copy(
     file: JsonFields,
@@ -86,7 +86,8 @@ export class SlackFiles {
       return 'above files.maxBytes'
     if (included) return await zip.read(included)
     const url = asText(file.url_private_download ?? file.url_private)
-    // The archive must not choose where this machine sends requests and the token.
+    // Check the origin, so that the archive cannot make this machine send requests, or the token,
+    // to another host.
     if (!URL.canParse(url) || new URL(url).origin !== fileOrigin) return 'not stored at Slack'
     const headers = token ? { authorization: `Bearer ${token}` } : {}
     const {

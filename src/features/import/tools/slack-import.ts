@@ -47,7 +47,7 @@ const withRole =
   'e-mail address'
 /** The title limit, which leaves room for the source's name. */
 const titleBytes = 100
-/** These errors affect only one conversation. */
+/** The errors that affect only one conversation. */
 const conversationRefusals = [
   'USER_BLOCKED',
   'USER_UNKNOWN',
@@ -159,7 +159,7 @@ class SlackImport {
       )
         warn('the import will FAIL for messages that are older than those of an earlier run', name)
       if (last <= position) return
-      // The members depend on the position.
+      // Prepare again, because the member list depends on the position.
       if (position > 0) target = await this.#prepare(conversation, true)
       const { session, inUse, maxAgeMs = Infinity, maxCount = Infinity } = target
       const group = parseSession(session).routingKey
@@ -233,7 +233,7 @@ class SlackImport {
     return this.#options.uids.get(id) ?? this.#options.uids.get(handle)
   }
 
-  /** Returns the sign-in method. */
+  /** Imports the users, and returns the cluster's sign-in method. */
   async #importUsers(dryRun: boolean): Promise<string> {
     const { api, prefix, signal, uids, onProgress } = this.#options
     // People get their handles before bots do.
@@ -344,7 +344,10 @@ class SlackImport {
   }
 }
 
-/** A direct conversation cannot hold messages from an integration. */
+/**
+ * Whether this can be imported as a direct conversation, which cannot contain messages from an
+ * integration.
+ */
 function isPair({ kind, members, lastActivity }: SlackConversation): boolean {
   const hasOthers = [...lastActivity.keys()].some(id => !members.has(id))
   return kind === 'direct conversation' && members.size <= 2 && !hasOthers

@@ -30,12 +30,13 @@ export class ZipArchive {
     this.#zip = zip
   }
 
-  /** Like `read`, it rejects with EXPORT_INVALID. */
+  /** Opens an archive. Like `read`, it rejects with EXPORT_INVALID. */
   static async open(path: string): Promise<ZipArchive> {
     let archive: ZipArchive | undefined
     try {
       const { size } = await stat(path)
-      // Slack writes UTF-8 file names without setting the UTF-8 flag.
+      // Decode names manually, because Slack writes UTF-8 file names without setting the UTF-8
+      // flag.
       const options = { lazyEntries: true, autoClose: false, decodeStrings: false }
       archive = new ZipArchive(await promisify<string, object, ZipFile>(open)(path, options))
       await archive.#list(zipLimits.expansion * size + zipLimits.jsonBytes)
@@ -107,7 +108,7 @@ export class ZipArchive {
       const next = once(zip, 'entry')
       zip.readEntry()
       const [entry] = (await next) as [Entry]
-      // Some Windows tools write backslashes.
+      // Convert the backslashes that some Windows tools write.
       const name = `${entry.fileName}`.normalize().replaceAll('\\', '/')
       totalBytes += entry.uncompressedSize
       if (totalBytes > limitBytes)
