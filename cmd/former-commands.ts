@@ -98,7 +98,7 @@ export const removedCommands: Readonly<Record<string, readonly string[]>> = {
   'set recover': ['recover'],
   takeover: ['restore'],
   thread: ['api list-threads', 'api follow-thread', 'api list-messages'],
-  // These never existed, but are common guesses.
+  // These commands never existed, but users often guess them.
   logs: ['node logs'],
   'node drain': ['node gateway drain', 'node zone drain'],
   restart: ['node restart'],

@@ -74,7 +74,10 @@ async function listAll(): Promise<void> {
   tableLines(['command', 'summary'], rows).forEach(print)
 }
 
-/** Loaded on demand, because the list of commands and the version need no schemas. */
+/**
+ * Registers the features' settings. They are loaded on demand, because printing the command list or
+ * the version needs no schemas.
+ */
 async function registerFeatureSettings(): Promise<void> {
   const { nodeFeatures } = await import('@ringset/features/node-features.ts')
   const { registerSettings } = await import('@ringset/server/config/feature-settings.ts')

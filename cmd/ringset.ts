@@ -22,7 +22,10 @@ function warn(warning: string): void {
   else note(`warning: ${warning}`)
 }
 
-/** gRPC cannot cancel a connection attempt, which lasts for minutes if the machine is gone. */
+/**
+ * Exits if a connection attempt is pending. gRPC cannot cancel one, and it lasts for minutes if the
+ * machine is gone.
+ */
 function abandonConnecting(): void {
   if (process.getActiveResourcesInfo().includes('ConnectWrap')) exitAfterOutput()
 }
@@ -42,7 +45,7 @@ process.once('beforeExit', reportUnfinished)
 void main(words)
   .catch(error => {
     process.exitCode = reportFailure(error, words.includes('--json'))
-    // A thread or a socket that the command left behind must not keep a failed service active.
+    // Force an exit, so that a leftover thread or socket cannot keep a failed service running.
     setTimeout(exitAfterOutput, 1_000).unref()
   })
   .finally(() => {

@@ -96,7 +96,10 @@ export function eraseLine(): void {
 
 const findingIndent = ' '.repeat('unknown  '.length)
 
-/** A finding may quote JSON or a program's output, so words longer than a line are broken too. */
+/**
+ * Prints a finding. It may quote JSON or a program's output, so words longer than a line are broken
+ * too.
+ */
 function printFinding(head: string, text: string): void {
   const indent = `${findingIndent}  `
   const longWord = new RegExp(`[^ ]{${columnsOf() - indent.length}}(?=[^ ])`, 'gu')

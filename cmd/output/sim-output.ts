@@ -24,7 +24,7 @@ export interface SimSummary {
   readonly missing: readonly CoveragePoint[]
 }
 
-/** Only the last events are shown: the violation is at the end. */
+/** The number of events shown. They are the last events of the run, where the violation is. */
 const storyLinesMax = 30
 
 export function printVerdict(verdict: SimVerdict): void {

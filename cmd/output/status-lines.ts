@@ -251,7 +251,7 @@ function entryLine(status: ClusterStatus): string[] {
   return urls.length === 0 ? [] : [`web ${urls.join(' ')}`]
 }
 
-/** A lost set has no leader. */
+/** Describes a set's leader. A lost set has none. */
 function leaderText({ state, router, isAway }: SetView): string {
   if (isAway) return paint(`${router.leader} (away)`, 'yellow')
   return router.leader ?? (state === 'lost' ? '' : paint('none', 'red'))

@@ -115,7 +115,7 @@ async function bundle(
     build: {
       outDir,
       emptyOutDir: true,
-      // The Content-Security-Policy does not allow data URLs.
+      // Never inline assets, because the Content-Security-Policy does not allow data URLs.
       assetsInlineLimit: 0,
       // The first view is deliberately one file, and a test limits its compressed size.
       chunkSizeWarningLimit: 700,
@@ -124,10 +124,10 @@ async function bundle(
       cssTarget: ['chrome123', 'firefox120', 'safari17.5'],
       modulePreload: { polyfill: false },
       rolldownOptions: {
-        // A busy machine would get a warning about slow plugins.
+        // Disable the warning about slow plugins, which a busy machine would trigger.
         checks: { bundlerTimings: false },
-        // Otherwise the first view would include everything that the SDK exports and any part of
-        // the page uses.
+        // Declare the SDK free of side effects. Otherwise the first view would include every SDK
+        // export that any part of the page uses.
         treeshake: { moduleSideEffects: [{ test: /src\/sdk\/client\//, sideEffects: false }] },
         output: {
           // Use one file for the first view, because several small files compress worse.

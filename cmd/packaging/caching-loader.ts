@@ -1,6 +1,6 @@
 import type { Script } from 'node:vm'
 
-// An `import` would also load the parts of these modules that Node loads on demand.
+// Avoid `import`, which would eagerly load the parts of these modules that Node loads on demand.
 const fs = process.getBuiltinModule('node:fs')
 const vm = process.getBuiltinModule('node:vm')
 const { createRequire } = process.getBuiltinModule('node:module')

@@ -90,7 +90,8 @@ async function bundle(folder: string): Promise<void> {
     splitting: true,
     plugins: [withoutRequire, withoutToolErrors]
   })
-  // Jest cannot load ES modules by default. CommonJS has no chunks, so one file has all parts.
+  // Also build CommonJS, because Jest cannot load ES modules by default. It has no chunks, so one
+  // file contains everything.
   const contents = Object.entries(node).map(([name, path]) => `export * as ${name} from '${path}'`)
   await build({
     absWorkingDir: dist,

@@ -37,7 +37,8 @@ export function selfContained({ installed, unused, searching }: Outside): Plugin
   }
   return {
     name: 'self-contained',
-    // The bundler follows only the calls of a `require` that the file has not declared.
+    // Remove the declaration, because the bundler follows `require` calls only if the file does not
+    // declare its own.
     transform: { filter: { code: ownRequire }, handler: code => code.replace(ownRequire, '') },
     generateBundle(_, bundle) {
       const problems = Object.values(bundle).flatMap(chunk => {

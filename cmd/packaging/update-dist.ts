@@ -62,7 +62,8 @@ export async function updateDist(options: BuildOptions): Promise<void> {
     remove(join(dist, manifestName))
     moveFiles(staging, dist, files)
     if (!options.mayBeRunning()) removeOthers(dist, files)
-    // If an input has changed meanwhile, the result may contain either version of it.
+    // Do not mark the build as current if an input changed meanwhile, because the output may
+    // reflect either version.
     if (fingerprintOf(root, inputs) !== fingerprint) return
     const manifest: Manifest = { fingerprint, files }
     writeFileSync(join(staging, manifestName), JSON.stringify(manifest))

@@ -17,7 +17,7 @@ import type { RevocationReplay } from '@ringset/operations/backup/revocations/re
 
 type Lists = Readonly<Record<string, readonly string[]>>
 
-/** A longer list is truncated. The JSON output has all items. */
+/** The maximum number of list items shown. The JSON output includes all items. */
 const shownItemsMax = 30
 
 /** Returns the heading and the item text under which a plan lists each kind of change. */

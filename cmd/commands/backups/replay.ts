@@ -174,7 +174,7 @@ async function openSource(
   return name
 }
 
-/** Deletions cannot be undone, so `--yes` does not confirm them. */
+/** Decides whether to replay deletions. They cannot be undone, so `--yes` does not confirm them. */
 async function decideDeletions(
   replay: RevocationReplay,
   plan: ReplayPlan,

@@ -304,7 +304,7 @@ function restoreStores(
     if (!(await confirm(title, plan, replay, options))) return
     await run()
     if (replay === undefined && isClosed((await control.sample()).table!)) {
-      // The nodes noticed the other owner only after the plan was made.
+      // Start over, because the nodes noticed the other owner only after the plan was made.
       return await restoreStores(backupDirectory, options)
     }
     await replay?.run(control)

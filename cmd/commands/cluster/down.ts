@@ -19,7 +19,7 @@ export function configureDown(command: Command): void {
 
 async function down({ data, json }: DataOptions & JsonOptions): Promise<void> {
   const cluster = openCluster(data)
-  // Ctrl-C or a closed output pipe must not leave half of the cluster running.
+  // Catch Ctrl-C and a closed output pipe, so that they cannot leave half of the cluster running.
   const signals = new StopSignals({ exitsOnHurry: false })
   try {
     const stopped = await cluster.stopAll({

@@ -82,7 +82,7 @@ function notePending({ pending }: KeyChange): void {
 
 async function create(name: string, options: CreateOptions): Promise<void> {
   const { scope: scopes, tenant = '', expires, rateLimit: callsPerSecond = 0 } = options
-  // An unset shell variable must not create a key for all tenants.
+  // Reject an empty value, so that an unset shell variable cannot create a key for all tenants.
   if (options.tenant === '') throw new RingsetError('USAGE', '--tenant must name a tenant')
   if (tenant !== '' && scopes.includes(rolesScope)) {
     throw new RingsetError('USAGE', `a key with a tenant cannot have the scope ${rolesScope}`)

@@ -208,8 +208,8 @@ async function rotateStep(key: RotatedKey, step: RotationStep, options: RotateOp
 }
 
 /**
- * A device that has been offline since the switch has only a renewal secret signed with the old
- * key.
+ * Refuses to drop the old key too early. A device that has been offline since the switch has only a
+ * renewal secret signed with that key.
  */
 function refuseToSignOut({ folder }: Pki): void {
   const settings = existsSync(folder.configFile) ? loadConfig(folder.configFile).entry : undefined

@@ -77,7 +77,7 @@ function withOperator<T>(
   return withControl(options, control => work(new SettingsOperator(control)))
 }
 
-/** Values are YAML, as in the configuration file. */
+/** Parses the settings on the command line. Values are YAML, as in the configuration file. */
 function valuesOf(words: readonly string[]): Record<string, unknown> {
   if (words.length % 2 === 1) throw new RingsetError('USAGE', `${words.at(-1)} has no value`)
   const values = new Map<string, unknown>()

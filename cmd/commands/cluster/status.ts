@@ -47,7 +47,7 @@ async function status(options: ClusterOptions): Promise<void> {
   else for (const line of statusLines(picture, false)) print(line)
 }
 
-/** If all nodes are responding, a problem is reported only if it persists. */
+/** Samples the cluster. If all nodes are responding, a problem is reported only if it persists. */
 async function settledSample(control: ClusterControl): Promise<ClusterSample> {
   const sample = await sampleOf(control)
   const silent = sample.nodes.some(({ status }) => status === undefined)

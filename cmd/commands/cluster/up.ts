@@ -84,7 +84,7 @@ async function up(options: UpOptions): Promise<void> {
       `the cluster in ${options.data} already has ports assigned: omit --free-ports`
     )
   }
-  // A parent with an IPC channel, such as `ringset/testing`, must not leave a cluster behind.
+  // Stop when the IPC parent, such as `ringset/testing`, exits, so that no cluster is left behind.
   process.once('disconnect', () => process.kill(process.pid, 'SIGTERM'))
   process.channel?.unref()
   const cluster = await startCluster({

@@ -121,7 +121,8 @@ async function upgrade(target: Target, options: UpgradeOptions, site?: Site): Pr
   const changes = [...(installation?.changes ?? []), ...versionLines(status, roll.left, version)]
   await restart.run(changes, async () => {
     await installation?.run(roll.hosts)
-    // The installation may have introduced a configuration that a node refuses.
+    // Check again, because the installation may have introduced a configuration that a node
+    // rejects.
     await roll.check(settleMs)
   })
 }

@@ -87,7 +87,7 @@ function sendAsUser(session: string, content: Content, options: SendOptions): Pr
   const sendWith = async (client: BasicClient, files: readonly Attachment[]): Promise<Result> => {
     const sent = await timed(() => client.send(session, { ...content, files }, { timeoutMs }))
     if (preview) {
-      // The message is stored, so the command must not fail.
+      // The message is already stored, so a failed preview must not fail the command.
       const added = await new Personal(client).addPreview(sent, preview).catch(String)
       if (typeof added !== 'object')
         note(`the link has no preview${added ? `: ${clean(added)}` : ''}`)

@@ -73,7 +73,7 @@ function fileReader(path: string, count: number): LogReader {
   return async () => {
     const { size } = statSync(path)
     const isFirst = offset === undefined
-    // A rotation truncates the file.
+    // Start over if the file has shrunk, because a log rotation truncates it.
     const start = offset === undefined || offset > size ? Math.max(0, size - readBytesMax) : offset
     const file = await open(path)
     const buffer = Buffer.alloc(Math.min(size - start, readBytesMax))
@@ -87,7 +87,10 @@ function fileReader(path: string, count: number): LogReader {
   }
 }
 
-/** Polls, so that no process stays behind on the machine if this command is killed. */
+/**
+ * Reads a unit's journal by polling, so that no process is left on the machine if this command is
+ * killed.
+ */
 function journalReader(host: string, unit: string, options: LogsOptions): LogReader {
   const { shell } = accessTo(options.data, options)
   let start = `--lines=${options.lines}`

@@ -129,7 +129,8 @@ async function runHere(id: string, options: RunOptions): Promise<void> {
       `${options.config} has no node ${id}; its nodes are ${known}`
     )
   }
-  // A supervisor may run the node as root on purpose, for example on a container's volume.
+  // Check only under sudo, because a supervisor may run the node as root on purpose, for example on
+  // a container's volume.
   if (process.env.SUDO_UID !== undefined) refuseOtherOwner(dataFolder(options.data))
   const { tuneV8 } = await import('@ringset/server/node/v8-flags.ts')
   const { runNode } = await import('@ringset/server/node/run-node.ts')
@@ -163,7 +164,8 @@ async function runHere(id: string, options: RunOptions): Promise<void> {
   })
   setTimeout(() => {
     channel('ringset:started').publish(id)
-    // V8 accepts cached code only with the flags with which it was compiled.
+    // Change the flags only now, because V8 accepts cached code only under the flags it was
+    // compiled with.
     tuneV8()
   }, warmUpMs).unref()
   recordStart(dataFolder(options.data), own, options.config, options.secrets)

@@ -57,7 +57,10 @@ async function top(control: ClusterControl, options: TopOptions): Promise<void> 
   }
 }
 
-/** Throws UNREACHABLE if no node responds. Later samples show unreachable nodes instead. */
+/**
+ * Takes the first sample, and throws UNREACHABLE if no node responds. Later samples show
+ * unreachable nodes instead.
+ */
 async function firstLook(control: ClusterControl): Promise<ClusterSample> {
   const sample = await look(control)
   if (sample.nodes.some(({ status }) => status !== undefined)) return sample

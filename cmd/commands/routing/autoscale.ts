@@ -69,7 +69,8 @@ class Autoscaler {
     const { apply, once } = this.#options
     const { stop: signal } = this.#signals
     if (!apply || once) return await this.#turn()
-    // A wrong option or credential fails immediately. Cluster failures may be transient.
+    // Fail immediately on a wrong option or credential, but tolerate cluster failures, which may be
+    // transient.
     await withSetTarget(this.#options, ({ control }) => sampleOf(control), true).catch(error => {
       if (!['UNREACHABLE', 'TIMEOUT'].includes(error.code)) throw error
     })
@@ -96,7 +97,8 @@ class Autoscaler {
     }
     await withSetTarget(this.#options, target =>
       inMaintenance(target.control, 'autoscaling', {}, async () => {
-        // Another command may have changed the cluster before this one got the lease.
+        // Look again, because another command may have changed the cluster before this one acquired
+        // the lease.
         const { advice, isPossible, coolDownMs } = await this.#look(target)
         if (!isPossible) return
         this.#show(advice, 'started')
@@ -123,7 +125,7 @@ class Autoscaler {
     return { advice, isPossible, coolDownMs: settings.autoscale.coolDownMs }
   }
 
-  /** Prints nothing if only numbers have changed. */
+  /** Prints the advice, unless only its numbers have changed. */
   #show({ text, step }: Advice, state: 'advice' | 'started' | 'done' | 'failed'): boolean {
     const { json, apply } = this.#options
     const gist = state + text.replace(/ \d+/g, '')

@@ -269,7 +269,10 @@ const servicesOf = (rows: readonly HandlerStatsView[]): string[] => [
   ...new Set(rows.map(({ name }) => serviceOfHandler(name)))
 ]
 
-/** Throws USAGE if there are several rules, which may belong to different teams. */
+/**
+ * Returns the version of the only rule. Throws USAGE if there are several rules, which may belong
+ * to different teams.
+ */
 function onlyVersionOf(rules: readonly RuleView[]): string | undefined {
   if (rules.length <= 1) return rules[0]?.version
   const versions = rules.map(({ version }) => version).join(', ')

@@ -378,7 +378,8 @@ async function runScenario(
       handlers: options.handlers,
       programFaults: options.programFaults,
       onKept: options.keep && onKept,
-      // Only the operator knows when external faults are over.
+      // With external faults, the signal finishes the drill, because only the operator knows when
+      // they are over.
       ...(externalFaults ? { finish: signal, signal: new AbortController().signal } : { signal })
     })
   try {

@@ -14,7 +14,7 @@ const colours: Partial<Record<Step['kind'], Colour>> = {
 
 /** Prints what happened to a message. Throws USAGE if the recording does not have it. */
 export function printJourney(recording: Recording, message: string, isJson: boolean): void {
-  // The text of a violation may be copied from wrapped output.
+  // Remove line breaks, because the violation text may have been copied from wrapped output.
   const [journey] = follow(recording, [message.replaceAll(/\n */g, ' ')])
   if (journey === undefined) {
     throw new RingsetError('USAGE', `the run has no message ${message}: specify ${messageHelp}`)

@@ -117,8 +117,8 @@ export async function saveFile(directory: string, name: string, body: ReadableSt
 }
 
 /**
- * The sender chooses the name, so it must not escape the directory, create a hidden file or
- * overwrite an existing file.
+ * Creates a file for a download. The sender chose its name, so the name must not escape the
+ * directory, hide the file or overwrite another.
  */
 async function createFile(directory: string, name: string) {
   const plain = safeName(name).replace(/^[.-]/, '_')

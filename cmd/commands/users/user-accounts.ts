@@ -101,7 +101,7 @@ async function createLink(
   }
   const { page, isBanned, ...created } = await withControl(options, async control => {
     const [page, link] = [await pageOf(control), await linkOf(control)]
-    // The link must be printed even if this fails.
+    // Ignore a failure, because the link must be printed in any case.
     const found = await control.api.getUsers({ uids: [link.uid] }).catch(() => undefined)
     return { page, isBanned: Boolean(found?.users[0]?.bannedSinceMs), ...link }
   })
@@ -215,5 +215,5 @@ async function showSignIns(uid: string, options: ClusterOptions & { end?: number
 
 export const timeOf = (atMs: number): string => new Date(atMs).toISOString()
 
-/** These strings are user-supplied, so they must not be able to control the terminal. */
+/** Sanitizes user-supplied text, so that it cannot control the terminal. */
 const plain = (text: string): string => text.replace(/[\p{Cc}\p{Bidi_Control}]/gu, '\ufffd') || '-'

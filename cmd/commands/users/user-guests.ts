@@ -22,7 +22,7 @@ function expiryMs(text: string): number {
   if (text === 'never') return 0
   const date = /^\d{4}-\d\d-\d\d/.exec(text)?.[0]
   const atMs = Date.parse(text)
-  // `Date.parse` accepts the 30th of February.
+  // Round-trip the date, because `Date.parse` accepts the 30th of February.
   if (date && atMs > 0 && new Date(date).toJSON().startsWith(date)) {
     return date === text ? atMs + dayMs : atMs
   }

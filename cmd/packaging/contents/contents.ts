@@ -60,7 +60,7 @@ function notices(artefact: string, components: readonly Component[]): string {
   const entries = components.map(
     ({ name, version, license, notice }) => `==== ${name} ${version} (${license})\n\n${notice}`
   )
-  // Browsers may get the file without a charset, and then need the byte order mark.
+  // Add a byte order mark, because the file may be served to browsers without a charset.
   return `\uFEFF${[head, ...entries].join('\n\n')}\n`
 }
 

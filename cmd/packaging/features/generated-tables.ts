@@ -100,7 +100,10 @@ export function generatedTables(features: readonly NodeFeature[]): Record<string
   }
 }
 
-/** Throws if the tables lack a declaration. The rows of a deleted feature do no harm. */
+/**
+ * Throws if a declaration is missing from the tables. Leftover rows from a deleted feature are
+ * harmless.
+ */
 export function requireGeneratedTables(features: readonly NodeFeature[]): void {
   for (const [path, text] of Object.entries(generatedTables(features))) {
     const present = readFileSync(packagePath(path), 'utf8')
