@@ -9,7 +9,10 @@ import { type FaultAction, isOperation, movesSlots, type Scenario } from './scen
 
 export interface Claim {
   readonly text: string
-  /** The first check must have data. The others refute the claim if they fail. */
+  /**
+   * The checks behind the claim. The first must have data; the others only refute the claim if they
+   * fail.
+   */
   readonly checks: readonly [string, ...string[]]
 }
 
@@ -70,7 +73,7 @@ export function claimsOf({ faults, workload, expect, roundTripMs }: Scenario): C
   const has = (is: (action: FaultAction) => boolean): boolean => faults.some(fault => is(fault.do))
   const claims = [...commonClaims]
   const add = (text: string, ...checks: Claim['checks']) => claims.push({ text, checks })
-  // A set that is rolled back loses its connection records.
+  // Omit this claim after a rollback, in which a set loses its connection records.
   if (!has(action => action === 'rollBack')) add('Lookups find connected devices.', 'presence')
   if (workload.groups > 0) add('Groups deliver to exactly their members.', 'groups')
   if (workload.handlerRequestsPerSecond)

@@ -286,7 +286,7 @@ class ChaosRun {
       }
       return
     }
-    // Otherwise the drill would wait for a node that is starting.
+    // Give up on the cluster, or the drill would wait for a node that is still starting.
     if (this.#options.signal.aborted) await this.#arena.giveUp()
     await this.#schedule.abandon()
   }
@@ -308,7 +308,8 @@ class ChaosRun {
       plan
     }
     const entries = await entryUrls(cluster)
-    // Only entry points direct users to the gateways in their set's home site.
+    // With sites, connect through the entry points, because only they direct users to the gateways
+    // in their set's home site.
     const entry = scenario.roundTripMs === undefined ? config.entry.publicUrl : entries
     const history = this.#history
     const workload = new Workload({ ...shared, secret, credential, entry, history, seed })
@@ -473,8 +474,8 @@ class ChaosRun {
 
   get #patienceMs(): number {
     if (this.#failures.length > 0) return failedSettleMs
-    // A device discovers the last message of a session with its next heartbeat, if the push was
-    // lost.
+    // Wait for at least one heartbeat, which is how a device discovers a session's last message if
+    // the push was lost.
     return Math.max(settleMs, this.#arena.cluster.config.presence.heartbeatMinMs + settleMs / 2)
   }
 
@@ -488,7 +489,10 @@ class ChaosRun {
     return await work
   }
 
-  /** While slots move, the newest table of any node decides which set a message belongs to. */
+  /**
+   * Keeps the workload on the newest table of any node, so that messages are attributed to the
+   * right set while slots move.
+   */
   async #followTable(workload: Workload): Promise<void> {
     if (this.#tableAsked || this.#watch.epoch <= this.#tableEpoch) return
     this.#tableAsked = true
@@ -497,13 +501,15 @@ class ChaosRun {
       this.#tableEpoch = view.epoch
       workload.adopt(view)
     } catch {
-      // The next poll asks again.
+      // Ignore the failure, because the next poll retries.
     } finally {
       this.#tableAsked = false
     }
   }
 
-  /** Slots may have moved after the end of the load, and sets may have been added. */
+  /**
+   * Runs the service check. Slots may have moved and sets may have been added since the load ended.
+   */
   async #checkService(workload: Workload): Promise<void> {
     const { cluster } = this.#arena
     this.#phase = 'trying all functions'
@@ -526,7 +532,8 @@ class ChaosRun {
     const traffic = workload.readBack()
     this.#unread = await this.#unlessStopped(traffic.byCalls(isSettled, settleMs))
     if (!isSettled || this.#unread.length > 0) return this.#unread
-    // On a running cluster, only its operators choose the leaders.
+    // Do not transfer leadership on an existing cluster, where only its operators choose the
+    // leaders.
     const control = lasting ? undefined : cluster.control
     return this.#unlessStopped(readEachReplica(traffic, control, settleMs))
   }

@@ -141,7 +141,7 @@ export const roundTripMaxMs = 500
 export const scenarioSchema = z.strictObject({
   name: z.string().regex(/^[a-z][a-z0-9-]{0,40}$/),
   topic: z.enum(topics).optional(),
-  /** What happens in the drill. Its claims follow from its checks: see `claimsOf`. */
+  /** A description of the drill. Its claims are derived from its checks: see `claimsOf`. */
   about: z.string().max(300).default(''),
   /** Duration of the load, during which all faults occur. */
   seconds: seconds.default(30),

@@ -117,7 +117,7 @@ function write({ reportDirectory }: SuiteOptions, report: SuiteReport): void {
 }
 
 /**
- * A scenario that cannot run counts as failed and does not end the suite.
+ * Runs one scenario. A scenario that cannot run counts as failed and does not end the suite.
  * @param several whether the scenario has several runs. If so, passing runs keep only
  *   `report.json`.
  */

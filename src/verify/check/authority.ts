@@ -87,7 +87,7 @@ export class Authority {
     const { slot, set, epoch } = claim
     const before = `${quote(known.set)} under epoch ${known.epoch} (line ${known.line})`
     const now = `line ${line}: slot ${slot} is with ${quote(set)} under epoch ${epoch}`
-    // The release of a slot that another set owns now adds no information.
+    // Ignore the release of a slot that another set already owns.
     if (claim.released === true && set !== known.set) return false
     if (epoch < known.epoch) {
       this.#ownership.bad(() => `${now}, after ${before}`)

@@ -25,7 +25,8 @@ export class HistoryReads {
   }
 
   /**
-   * Messages from other users come from the copy in the user's set, so stale pages have them too.
+   * Records a received message. Messages from other users come from the copy in the user's set, so
+   * even stale pages must contain them.
    */
   received({ session, uid, sender, msgid }: Receive): void {
     if (uid === undefined || uid === sender) return

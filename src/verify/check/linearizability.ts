@@ -146,7 +146,7 @@ class Searcher<State, Input> {
     for (;;) {
       const node = this.#cursor
       if (!this.#tryUnknown && node >= count) {
-        // The first return ends the candidates: operations that were called after it cannot precede
+        // Stop at the first return, because operations called after it cannot be linearized before
         // it.
         this.#tryUnknown = true
         this.#cursor = this.#lastUnknownBefore(this.#operation(node - count).return)

@@ -22,7 +22,7 @@ interface Answered {
 
 const positionNames = ['readTo', 'peerReadTo', 'peerDeliveredTo'] as const
 const none: Positions = { readTo: 0, peerReadTo: 0, peerDeliveredTo: 0 }
-/** A session with a break may span billions of msgids. */
+/** The longest msgid range to examine. A session with a break may span billions of msgids. */
 const spanMax = 1_000_000
 
 /**
@@ -78,7 +78,8 @@ export class ReadStates {
     const sessions = new Set<string>()
     for (const [i, state] of states.entries()) {
       this.#answered(read, state, line)
-      // The pages of a list are read one after the other, and sessions may be reordered meanwhile.
+      // Skip unsettled lists: their pages are read one at a time, and sessions may be reordered in
+      // between.
       if (!settled) continue
       if (sessions.has(state.session)) this.#bad(read.uid, state, line, 'is in the list twice')
       if (i > 0 && (states[i - 1]!.atMs ?? 0) < (state.atMs ?? 0)) {
@@ -161,7 +162,7 @@ export class ReadStates {
     if (latest < newest) this.#bad(uid, state, line, `ends at ${latest} instead of ${newest}`)
     for (const { uid: peer, state: theirs } of this.#settled) {
       if (peer === uid || theirs.session !== session || theirs.readTo === peerReadTo) continue
-      // The cursor of a user who has never written there is hidden.
+      // A user's read cursor is hidden until they have written in the session.
       if (peerReadTo === 0 && !messages.hasFrom(peer)) continue
       const text = `says that ${quote(peer)} has read up to ${peerReadTo} instead of ${theirs.readTo}`
       this.#bad(uid, state, line, text)

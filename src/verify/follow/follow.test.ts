@@ -16,7 +16,7 @@ const got = (clientMsgId: number, msgid: number) => {
   return { uid: 'bob', device: 'd', session, sender: 'ann b', clientMsgId, msgid }
 }
 
-/** Message 7 is in flight when a leader crashes. Message 8 is acknowledged, and never arrives. */
+/** Message 7 is in flight when a leader crashes. Message 8 is acknowledged but never delivered. */
 const history = [
   line(0, 'members', 'ok', 'member', { session, uid: 'bob', device: 'd' }),
   line(1_000, 'ann b#0', 'invoke', 'send', sent(7)),

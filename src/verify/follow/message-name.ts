@@ -69,7 +69,7 @@ function labelIn(text: string): string | undefined {
 function msgidIn(text: string): number | undefined {
   const found = /(?:^#|\b(?:msgids?|lacks|received|got|message) )(\d+)\b(?! of ")/.exec(text)
   if (found !== null) return Number(found[1])
-  // A device that has N messages waits for the next one.
+  // A device that has N messages is waiting for message N + 1.
   const held = /\bhas (\d+) of \d+ messages/.exec(text)
   return held === null ? undefined : Number(held[1]) + 1
 }

@@ -131,7 +131,7 @@ export class LabTraffic {
     void round.probe.end(this.#ground.wasDown).then(({ acked, lost, duplicated, findings }) => {
       round.checked = { messages: acked, lost, duplicated }
       this.#checked = sum(this.#checked, round.checked)
-      // The checker gives no verdict on a round without messages.
+      // Skip a round without messages, on which the checker gives no verdict.
       if (acked > 0) this.#note(findings.map(explained))
     })
   }

@@ -76,7 +76,7 @@ export interface SimVerdict {
   readonly acked: number
   readonly received: number
   readonly elections: number
-  /** Faults that happened. */
+  /** The faults that were injected. */
   readonly faults: readonly DueFault[]
   /** Counts of faults, state changes and warnings of roles. */
   readonly counts: Readonly<Record<string, number>>
@@ -94,7 +94,7 @@ const pollMs = 100
 const servedMs = 1_000
 const unbannedMs = 60_000
 /**
- * A device or replica that lags may continue after the limit if it receives a page or chunk at
+ * A lagging device or replica may exceed the deadline as long as it receives a page or chunk at
  * least this often.
  */
 const pageMs = 5_000
@@ -107,7 +107,10 @@ const writtenMs = 20_000
 /** The simulation checks these directly, without the history. */
 const notRecorded: readonly JudgeName[] = ['ownership', 'epochs', 'terms', 'leaders']
 
-/** These checks allow neither lost messages nor a message that is stored again after a break. */
+/**
+ * The checks that do not apply after data loss, because they allow neither lost messages nor a
+ * message stored again after a break.
+ */
 const notAfterLoss: readonly JudgeName[] = [
   'loss',
   'duplicates',
@@ -145,8 +148,8 @@ export function recordRun(options: SimOptions): { verdict: SimVerdict; recording
 }
 
 /**
- * A REGISTER that arrives long after the end of its connection shows the user as online until the
- * next message. Only a slow link can cause this.
+ * Whether a packet was delayed for long, which only a slow link can cause. A REGISTER that arrives
+ * long after its connection closed shows the user as online until the next message.
  */
 function hasLatePacket({ kernel, network }: World): boolean {
   const byMs = kernel.nowMs() + latePacketMs
@@ -158,7 +161,10 @@ class Run {
   readonly #trace: Trace
   #world: World | undefined
   #nemesis: Nemesis | undefined
-  /** The history ends before the permanent faults, under which some messages never arrive. */
+  /**
+   * The number of history lines to check. It excludes the permanent faults, under which some
+   * messages never arrive.
+   */
   #judgedLines: number | undefined
 
   constructor(options: SimOptions, trace: Trace) {
@@ -192,7 +198,8 @@ class Run {
     if (world.accessWatch.restricted.length > 0) this.#endBans(world)
     const byMs = world.kernel.nowMs() + calmMs
     this.#untilCalm(world, byMs)
-    // The recovery may have used all of its time, and the next steps cause new traffic.
+    // Extend the deadline, because the recovery may have used it up and the next steps cause new
+    // traffic.
     const settledByMs = (): number => Math.max(byMs, world.kernel.nowMs() + settleMs)
     if (world.groups !== undefined) {
       world.groups.touch()
@@ -216,8 +223,8 @@ class Run {
   }
 
   /**
-   * Keeps users banned until every gateway must know it, and lets all devices send once. Then
-   * unbans them.
+   * Keeps users banned until every gateway must have learned of the bans, and lets all devices send
+   * once. Then unbans them.
    */
   #endBans(world: World): void {
     const { accessWatch, devices, kernel, seed } = world
@@ -268,7 +275,7 @@ class Run {
     return undefined
   }
 
-  /** Describes what has not recovered yet. */
+  /** Describes a part of the world that has not recovered yet; undefined if all have. */
   #missing(world: World): string | undefined {
     for (const device of world.devices) {
       const waits = unserved(world, device)
@@ -333,7 +340,7 @@ class Run {
     }
   }
 
-  /** Every acknowledged message must be in the set of every member. */
+  /** Checks that every acknowledged message is stored in the set of every member. */
   #compareCopies(world: World, rollback: SetRollback | undefined): void {
     const view = world.nodes.find(({ retired }) => !retired)!.keeper.view()
     for (const [key, message] of world.acks) {

@@ -50,13 +50,13 @@ const buffers: readonly (readonly [name: string, holder: RegExp, ceilingBytes: n
 ]
 
 /**
- * Whether each third of the values lies above the one before, and the last by more than the
- * tolerance above the first. Noise, a single step and a cache that has filled do not count.
+ * Whether the values grow from each third of the series to the next, and by more than the tolerance
+ * overall. Noise, a single step and a cache that has filled do not count.
  */
 export function isGrowing(values: readonly number[], tolerance: number): boolean {
   const third = Math.floor(values.length / 3)
   const parts = [values.slice(0, third), values.slice(third, -third), values.slice(-third)]
-  // Temporary objects only add to a size, so the minimum has the least noise.
+  // Use the minimum, which has the least noise because temporary objects only add to a size.
   const [first, middle, last] = parts.map(part => Math.min(...part)) as [number, number, number]
   return last - first > tolerance && Math.min(middle - first, last - middle) > (last - first) / 5
 }

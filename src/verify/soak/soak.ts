@@ -136,8 +136,8 @@ function* problemsOf({
   for (const [node, series] of Object.entries(nodes)) {
     for (const problem of series.flatMap(one => problemOf(one) ?? [])) yield `${node}: ${problem}`
   }
-  // A busy machine can cause an election in some rounds. A line that is logged per request would
-  // appear in every round.
+  // Fail only if the logs grew in every round, as they would with a line per request. A busy
+  // machine can cause an election in some rounds.
   if (Math.min(...quietLogBytes) > 0) yield 'the logs grew in every round while there was no fault'
   for (const [name, { succeeded, failed }] of Object.entries(operations)) {
     const total = Object.values(failed).reduce((sum, count) => sum + count, succeeded)

@@ -29,7 +29,7 @@ export const connectPatiently = (client: BasicClient): Promise<boolean> =>
 export const isConnected = ({ client }: { readonly client: BasicClient }): boolean =>
   client.status.state === 'connected'
 
-/** Closes the clients. It never rejects, because a client may have stopped already. */
+/** Closes the clients, and ignores errors, because some may have stopped already. */
 export async function closeAll(clients: readonly { close(): Promise<unknown> }[]): Promise<void> {
   await Promise.allSettled(clients.map(client => client.close()))
 }

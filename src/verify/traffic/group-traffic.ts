@@ -43,8 +43,7 @@ const firstMembers = 20
 /** Out of this many operations, one changes a membership and one moves a read cursor. */
 const operationsPerChange = 10
 /**
- * The checker's model retains every membership interval, so the number of joins per group is
- * limited.
+ * The limit on joins, which is needed because the checker's model keeps every membership interval.
  */
 const joinsMax = 4
 const timeoutMs = 120_000
@@ -98,7 +97,7 @@ export class GroupTraffic {
       } else await this.#send(group, uid, members[random.below(members.length || 1)])
     } catch (error) {
       const code = codeOf(error)
-      // The sender may have been removed in the meantime.
+      // Do not count NOT_MEMBER, because the sender may have been removed in the meantime.
       if (code !== 'NOT_MEMBER') errors.set(code, (errors.get(code) ?? 0) + 1)
     }
   }

@@ -15,7 +15,7 @@ import type { MessageSample } from './message-sample.ts'
 import { usersOfEachSet } from './user-names.ts'
 import { Workload } from './workload.ts'
 
-/** What the users of the probe experienced. */
+/** The results observed by the probe's users. */
 export interface Proof {
   readonly acked: number
   readonly lost: number

@@ -25,8 +25,8 @@ export interface CountsOptions extends BenchOptions, LayoutOptions {
 }
 
 /**
- * Optimised code allocates less. The warm-up is measured in messages so that it also suffices on a
- * slow machine.
+ * The warm-up length. It lets V8 optimise the code, which then allocates less, and is counted in
+ * messages so that it also suffices on a slow machine.
  */
 const warmUpMessages = 20_000
 const warmUpLoad = { inFlight: 64 }

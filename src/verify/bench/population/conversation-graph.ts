@@ -22,7 +22,7 @@ export function uidOf(user: number): string {
 
 /**
  * The pairs of users that have a conversation. A shape always gives the same pairs in the same
- * order. The users form a ring, and each starts conversations with the following ones. Most
+ * order. The users form a ring, and each starts conversations with the next users in the ring. Most
  * partners of a user who is online are therefore online too.
  */
 export class ConversationGraph {
@@ -85,7 +85,10 @@ function distanceMax(users: number): number {
   return Math.floor((users - 1) / 2)
 }
 
-/** The conversations that do not fit into the ring are with additional users, who are offline. */
+/**
+ * Plans a uniform population. Conversations that do not fit into the ring of online users are with
+ * additional, offline users.
+ */
 function uniform(shape: { conversationsEach: number; online: number }): GraphPlan {
   const { conversationsEach, online } = shape
   const inRing = Math.min(Math.floor(conversationsEach / 2), distanceMax(online))

@@ -18,7 +18,7 @@ import { type ConversationGraph, uidOf } from './conversation-graph.ts'
 export type BenchTransport = 'tcp' | 'ws'
 
 const bodyBytes = 128
-/** Each body begins with the number of its message, which identifies it on arrival. */
+/** The size of the message number that starts each body and identifies the message on arrival. */
 const idBytes = 6
 const untrackedBody = Buffer.alloc(bodyBytes, 'x').fill(0, 0, idBytes)
 const messageTimeoutMs = 30_000

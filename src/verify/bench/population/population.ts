@@ -149,9 +149,10 @@ export class Population {
     const send = (_n: number, dueMs: number, onDone: OnDone): void =>
       this.#users.acknowledgedMessage(dueMs, timeoutMs, onDone)
     const { disconnections } = this.#users
-    // The measurement begins when the queues are full.
+    // Extend the warm-up, so that the queues are full when the measurement begins.
     const times = { warmupSeconds: warmupSeconds + timeoutMs / 1_000, seconds }
-    // Most messages end with an error, and their stack traces would saturate the generator.
+    // Disable stack traces: most messages fail, and capturing their traces would saturate the load
+    // generator.
     const { stackTraceLimit } = Error
     Error.stackTraceLimit = 0
     const run = await measured('overload', this.#own.cluster.control, plan =>

@@ -20,12 +20,12 @@ export interface DrillCluster {
   waitReady(options?: WaitOptions): Promise<unknown>
 }
 
-/** The cluster of a drill, and what the drill may do to it. */
+/** The cluster that a drill runs against, and the drill's means of controlling it. */
 export interface Arena {
   readonly cluster: DrillCluster
   /** Undefined if the drill cannot reach the processes. */
   readonly processes: RunningCluster | undefined
-  /** Undefined if unknown. In that case the drill skips the service check. */
+  /** The cluster secret. If it is unknown, the drill skips the service check. */
   readonly secret: Buffer | undefined
   /** The credential for back ends. */
   readonly credential: string

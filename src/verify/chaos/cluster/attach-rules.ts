@@ -14,7 +14,8 @@ import {
 import { plannedNames } from './cluster-plan.ts'
 
 /**
- * These faults have lasting effects, rewrite the configuration, or need disks made for the drill.
+ * The faults allowed only on a temporary cluster, because they have lasting effects, rewrite the
+ * configuration, or need dedicated disks.
  */
 const throwAwayOnly: readonly FaultAction[] = [
   'nearlyFullDisk',
@@ -196,7 +197,7 @@ export function tooTight({ workload }: Scenario, { limits, entry }: ClusterConfi
     const value = entry.requestsPerMinutePerAddress
     needs.push({ name: 'entry.requestsPerMinutePerAddress', value, leastValue: 120 })
   }
-  // 0 turns a limit off.
+  // Skip limits of 0, which are disabled.
   return needs
     .filter(({ value, leastValue }) => value > 0 && value < leastValue)
     .map(

@@ -53,7 +53,8 @@ export async function withRunningCluster<T>(
   try {
     const { cluster, processes } = reached
     const scenario = fitted(options.scenario, cluster.config)
-    // An observe-only drill must not block the operator from injecting the faults.
+    // An observe-only drill takes no lease, so that it does not block the operator who injects the
+    // faults.
     const needs = { dryRun: scenario.externalFaults }
     const exclusively = (inner: () => Promise<T>) =>
       alone(processes, () =>

@@ -12,7 +12,7 @@ import { join } from 'node:path'
 import { type DataFolder, dataFolder } from '@ringset/server/config/data-folder.ts'
 import { logFolder } from '../report/report-folder.ts'
 
-/** Only the end of each log is kept, because a log may be larger than memory. */
+/** How much of the end of each log is kept. A whole log may not fit in memory. */
 const keptBytes = 64 * 1024 * 1024
 
 /** Keeps the logs of all nodes, including nodes that were removed. */

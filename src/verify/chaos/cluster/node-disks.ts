@@ -62,7 +62,7 @@ export class NodeDisks {
     const place = this.#folder.nodeFolder(nodeId)
     const logFile = this.#folder.nodeLogFile(nodeId)
     const log = readFileSync(logFile)
-    // From now on the file system writes nothing, not even when it is unmounted.
+    // Abort the file system, so that it writes nothing more, even when it is unmounted.
     await runTool('mount', ['-o', 'remount,abort', place])
     await detach(place)
     await replaceByCopy(join(imagesIn(this.#folder), nodeId))

@@ -35,7 +35,7 @@ export async function removeTestData({
 }: Pick<Arena, 'cluster' | 'credential' | 'changes'>): Promise<string[]> {
   const all = [...changes.of('group'), ...changes.of('user')]
   if (all.length === 0) return []
-  // The names may come from a file, which must not be able to erase a real user.
+  // Accept only test names. They may come from a file, which must not be able to erase a real user.
   const named = (kind: string): string[] =>
     all.flatMap(one => (one.kind === kind && one.id.startsWith(probePrefix) ? [one.id] : []))
   const addresses = routerAddresses(cluster.config)

@@ -193,7 +193,7 @@ export class FaultInjector {
   /** Copies a node's data atomically, because the copy will become the node's only data. */
   #copy(id: string): void {
     const copy = this.#copyOf(id)
-    // A killed drill may have left a copy.
+    // Remove any copy left by a killed drill.
     rmSync(copy, { recursive: true, force: true })
     try {
       cpSync(this.#folder(id), copy, { recursive: true, filter: isData })

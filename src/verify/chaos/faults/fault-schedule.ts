@@ -70,7 +70,7 @@ export interface FaultScheduleOptions {
 
 const unfinished = { text: 'not finished when the load ended', ok: false, isUnfinished: true }
 
-/** Faults after which no new leader is expected. */
+/** The faults that are not expected to cause a leader change. */
 const keepLeaders: readonly FaultAction[] = [
   'slowDisk',
   'clockOffset',
@@ -206,15 +206,15 @@ export class FaultSchedule {
   }
 
   /**
-   * Faults with `alone` run one after the other, and each waits until the cluster has recovered
-   * from the one before.
+   * Injects a fault marked `alone`. Such faults run one at a time, each after the cluster has
+   * recovered from the previous fault.
    */
   #injectAlone(fault: ScenarioFault, selection: Selection): Promise<void> {
     const mine = this.#alone.then(async () => {
       if (this.#ended.signal.aborted) return
       await this.#inject(fault, selection)
-      // A fault from another scenario entry may still be active. The final check finds nodes that
-      // did not recover.
+      // Ignore a failure, because a fault from another scenario entry may still be active. The
+      // final check finds nodes that did not recover.
       await this.#cluster.waitReady({ signal: this.#options.signal }).catch(() => {})
       // A restarted node is ready before it has opened its links and compiled its code. On a small
       // machine, that work would delay the next failover.

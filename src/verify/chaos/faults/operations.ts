@@ -100,7 +100,7 @@ export class OperatorActions {
     const zone = this.#zoneOf(nodes)
     const operator = new ZoneOperator(this.#cluster.control)
     let left: string[] = []
-    // A client that is about to be redirected counts as a connection for a moment.
+    // Poll, because a client that is about to be redirected briefly counts as a connection.
     const isEmpty = async (): Promise<boolean> => {
       left = await operator.workLeft(zone)
       return left.length === 0
@@ -172,7 +172,7 @@ export class OperatorActions {
     const gateways = this.#gateways(nodes)
     if (gateways.length === 0)
       throw new RingsetError('DRILL_UNABLE', 'the target nodes have no gateway')
-    // A gateway that an operator has drained must stay drained after the drill.
+    // Exclude gateways that an operator has drained, which must stay drained after the drill.
     const draining = await this.#draining()
     const own = gateways.filter(id => !draining.includes(id))
     this.#changes.begin(own.map(id => ({ kind: 'gateway', id })))

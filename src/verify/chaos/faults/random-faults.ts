@@ -41,15 +41,18 @@ export function withRandomFaults(scenario: Scenario, seed: number): Scenario {
     const node = pick(nodes)
     const seconds = pick(lengthsSeconds)
     const group = nodes.filter(other => other.startsWith(node.replace(/[^-]*$/, '')))
-    // A wiped replica needs all the others to recover its data.
+    // A wipe reserves the whole group, because the wiped replica needs all the others to recover
+    // its data.
     const taken = action === 'wipe' ? group : [node]
     if (action === 'moveSlots') {
       if (scenario.sets === 1 || at > scenario.seconds / 2) continue
       faults.push({ ...plainFault(action), at })
     } else if (taken.every(one => freeAt.get(one)! <= at)) {
-      // A drill destroys the data of only one router at a time, and its repair has no fixed length.
+      // Allow only one wipe: a drill destroys one router's data at a time, and the repair time is
+      // unpredictable.
       const mayWipe = /-[abc]$/.test(node) && faults.every(fault => fault.do !== 'wipe')
-      // A wipe waits until all nodes run, and the load might end before that.
+      // Skip a wipe while a node is down. It would wait until all nodes are running, and the load
+      // might end first.
       if (action === 'wipe' && (!mayWipe || at < allRunAt)) continue
       if (action === 'kill' || action === 'terminate')
         allRunAt = Math.max(allRunAt, at + seconds + restSeconds)

@@ -8,7 +8,10 @@ import type { ProcessAction, ScenarioFault } from '../scenario.ts'
  */
 const restartMs = 330_000
 const pollMs = 100
-/** A paused process cannot confirm the pause. The request is assumed to arrive within this time. */
+/**
+ * The time within which a pause request is assumed to arrive, since a paused process cannot
+ * acknowledge it.
+ */
 const requestDelayMs = 50
 
 interface FaultRequest {

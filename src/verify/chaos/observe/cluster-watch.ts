@@ -16,7 +16,7 @@ const silentMs = 1_000
 /** Interval for recording the memory of a process. */
 const memoryMs = 1_000
 
-/** A node was seen as leader in a new term, or again after an interruption. */
+/** Records that a node was seen as leader in a new term, or again after an interruption. */
 export interface LeaderChange {
   readonly atMs: number
   /** Set id or `arbiter`. */
@@ -55,8 +55,8 @@ export interface NodeSights {
 }
 
 /**
- * Polls the table epoch, term and leader of each node, and records them in a history for the checks
- * of authority.
+ * Polls the table epoch, term and leader of each node, and records them in a history for the
+ * `Authority` checks.
  */
 export class ClusterWatch {
   readonly leaderChanges: LeaderChange[] = []

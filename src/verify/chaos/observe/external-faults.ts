@@ -13,7 +13,10 @@ interface Period {
   readonly certainMs: number
 }
 
-/** A node reports ten times per second, so its fault began at most this long after a report. */
+/**
+ * The longest time between a node's last report and the start of its fault. A node reports ten
+ * times per second.
+ */
 const reportMs = 120
 /** Symptoms on one node that are less than this far apart are attributed to the same fault. */
 const joinMs = 1_000

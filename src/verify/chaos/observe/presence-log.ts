@@ -9,7 +9,10 @@ export interface WrongOnline {
   readonly transfer: string
   /** How long after the fault lookups still returned the gateway; 0 if none did. */
   readonly totalMs: number
-  /** The longest part of that time without an election. A new leader grants a full lease. */
+  /**
+   * The longest part of that period without an election. Elections matter because a new leader
+   * grants a full lease.
+   */
   readonly ms: number
   /** False if the last lookup of the drill still returned the gateway. */
   readonly isDropped: boolean
@@ -33,8 +36,8 @@ interface Life {
 }
 
 /**
- * A response shows the state at the time of the request. After a longer gap between responses, a
- * gateway may have been returned during the whole gap.
+ * The longest gap between lookup responses that is ignored. A response shows only the state at the
+ * time of its request, so a gateway may have been listed throughout a longer gap.
  */
 const silentMs = 1_000
 

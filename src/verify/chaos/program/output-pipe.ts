@@ -50,7 +50,7 @@ export class OutputPipe {
   /** Flushes any remaining output and closes the pipe. */
   close(): void {
     clearInterval(this.#timer)
-    // With larger memory pages, a pipe holds up to sixteen times as much.
+    // Read repeatedly, because with larger memory pages a pipe holds up to sixteen times as much.
     for (let i = 0; i < 16; i++) this.#read()
     closeSync(this.#reader)
     closeSync(this.#filler)

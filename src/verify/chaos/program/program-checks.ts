@@ -66,7 +66,7 @@ export function meetingCheck(lives: readonly Life[], faultsMs: readonly number[]
   }
 }
 
-/** Messages that a crashed program left unfinished count as undecided rather than late. */
+/** Marks the messages that a crashed program left unfinished as undecided rather than late. */
 export function afterCrash(check: ReportCheck): ReportCheck {
   if (!check.timeLimit) return check
   const detail = 'the program crashed before it had finished its messages'

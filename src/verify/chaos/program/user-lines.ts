@@ -93,7 +93,7 @@ export class UserLines {
     return new Map([...this.#orders.values()].map(({ from, to }) => [p2pSession(from, to), from]))
   }
 
-  /** Whether a longer wait cannot change the verdict. */
+  /** Whether the verdict is final, so that waiting longer cannot change it. */
   get isSettled(): boolean {
     const isOver = (command: SendCommand): boolean =>
       command.state === 'done' && !this.#isUnderWay(command)

@@ -35,8 +35,8 @@ export interface Comparison {
 }
 
 /**
- * Thresholds for a single run. Medians of one build differed by less on an idle machine; see
- * docs/operate/chaos.md and docs/operate/failover.md.
+ * The regression thresholds for a single run. They exceed the run-to-run variation of one build's
+ * medians on an idle machine; see docs/operate/chaos.md and docs/operate/failover.md.
  */
 const single = { times: 3, ms: 300 }
 /** Thresholds if both reports have at least `runs` runs and their values do not overlap. */

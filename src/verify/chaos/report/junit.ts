@@ -72,6 +72,6 @@ function suiteOf(scenario: string, seconds: number, cases: readonly TestCase[]):
 function documentOf(suites: readonly Markup[]): string {
   const { text } =
     html`<?xml version="1.0" encoding="UTF-8"?>\n<testsuites>\n${suites}</testsuites>\n`
-  // XML cannot escape these characters, and corrupted messages may contain them.
+  // Replace the characters that XML cannot escape, which corrupted messages may contain.
   return text.replaceAll(/(?!\n)[\p{Cc}\p{Cs}\ufffe\uffff]/gu, '\ufffd')
 }

@@ -11,8 +11,8 @@ interface Disturbance {
 }
 
 /**
- * A fault can drop the pushes for messages that were acknowledged shortly before it. After its
- * repair, sets elect leaders and devices reconnect for this long.
+ * The margin around a fault. A fault can drop the pushes for messages that were acknowledged
+ * shortly before it. After its repair, sets elect leaders and devices reconnect for this long.
  */
 const marginMs = 1_000
 /** After an outage, a set may need this much longer to clear its backlog. */

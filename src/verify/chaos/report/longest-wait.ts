@@ -43,7 +43,7 @@ interface Wait {
 }
 
 const longMs = 1_000
-/** After a fault, its effects continue for this long: devices reconnect and queues drain. */
+/** How long a fault's effects last after it ends, while devices reconnect and queues drain. */
 const aftermathMs = 5_000
 /**
  * A consistently slow user may wait up to this multiple of their normal time even without a fault.
@@ -90,7 +90,7 @@ export function longestWait(facts: RunFacts, usual: UsualWaits): LongestWait | u
     from: Math.round(Math.max(0, fromMs - startMs)) / 1_000,
     fault,
     otherFaults: faults.flatMap((other, i) => (i !== fault && overlaps(other) ? i : [])),
-    // Crashes are detected with a delay.
+    // Allow some slack, because crashes are detected with a delay.
     died: unexpectedCrashes(facts).findLast(({ atMs }) => atMs < fromMs + longMs)?.node ?? null,
     usualMs: isUsual ? slowMs : null,
     users: longest.size,

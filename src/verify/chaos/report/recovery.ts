@@ -75,8 +75,8 @@ const rateWindowMs = 500
 const rateBeforeMs = 3_000
 const fullRate = 0.95
 /**
- * The baseline period before the first fault. Any earlier, processes are still warming up and
- * connecting.
+ * The length of the baseline period before the first fault. Before that period, processes are still
+ * warming up and connecting.
  */
 const usualMs = 20_000
 
@@ -130,7 +130,7 @@ export function recoveries(
   const traffics = new Map([...sets].map(set => [set, new SetTraffic(set, samples, firstMs)]))
   return faults.flatMap((record, fault) => {
     const { atMs, inForceMs, undoneMs, sets: own } = record
-    // Acknowledgements before the fault was in force say nothing about it.
+    // Ignore acknowledgements from before the fault took effect.
     const fromMs = Math.max(atMs, inForceMs)
     const since = (seenMs: number | null | undefined): number | null => {
       return inForceMs === 0 || seenMs === undefined || seenMs === null ? null : seenMs - atMs
@@ -141,7 +141,7 @@ export function recoveries(
       const led = succession(faults, record, set, leadership, endMs)
       const firstAckMs = traffic.firstAck(fromMs, endMs)
       const later = faults.filter(fault => fault.atMs > atMs && fault.sets.includes(set))
-      // The repair and the next fault delay messages for unrelated reasons.
+      // Stop at the repair or the next fault, which delay messages for unrelated reasons.
       const aloneMs =
         Math.min(undoneMs || endMs, ...later.map(fault => fault.atMs)) - traffic.inTimeMs
       return {
@@ -218,8 +218,8 @@ function fullRateAt(
 }
 
 /**
- * How long acknowledgements took before the first fault, from there until the last fault ended, and
- * afterwards, while restarted processes catch up.
+ * The acknowledgement latency in three periods: before the first fault, until the last fault ended,
+ * and afterwards, while restarted processes catch up.
  */
 export interface AroundFaults {
   readonly before: Waits

@@ -41,7 +41,7 @@ export function recordingOf(
 /** The journeys of the messages mentioned in violations, and of the slowest messages. */
 export function journeysOf(report: ChaosReport, recording: Recording): ChaosReport['journeys'] {
   const open = report.checks.filter(({ ok }) => ok !== true)
-  // A history that cannot be checked cannot be read either.
+  // Trace nothing if the history is invalid, because it cannot be read.
   if (open.some(({ name }) => name === 'history')) return []
   const lists = [
     ...open.map(({ examples }) => examples),

@@ -250,7 +250,10 @@ function timedFaultText(index: number, { faults }: ChaosReport): string {
   return `fault ${index + 1}: ${faultText(fault)}, ${fault.from.toFixed(1)} to ${fault.to.toFixed(1)} s`
 }
 
-/** What may explain the wait. A planned fault that was over is the least likely cause. */
+/**
+ * Describes the likely cause of a wait. A planned fault that had already ended is the least likely
+ * cause.
+ */
 function causeText(wait: LongestWait, report: ChaosReport): string {
   const { faults, conditions } = report
   const { from, fault, died, usualMs } = wait

@@ -301,7 +301,7 @@ function recoveryTable(
   return table
 }
 
-/** These checks read earlier messages, and cannot tell an expiry from a loss. */
+/** The checks that read earlier messages, and so cannot tell an expiry from a loss. */
 const needsOldMessages = ['loss', 'groups', 'settled', 'service', 'features', ...needsEveryMsgid]
 
 function afterExpiry(check: ReportCheck): ReportCheck {

@@ -77,7 +77,7 @@ function firstOf(
   let first = Number.POSITIVE_INFINITY
   for (let i = firstWhere(samples, ({ dueMs }) => dueMs > atMs); i < samples.length; i++) {
     const sample = samples[i]!
-    // No message is acknowledged or delivered before it is due.
+    // Stop here, because no message is acknowledged or delivered before it is due.
     if (sample.dueMs >= first) break
     const seenMs = sample[seen]
     if (seenMs > 0 && seenMs <= endMs) first = Math.min(first, seenMs)

@@ -50,8 +50,8 @@ export function pathCells({ path, ack, delivery }: PathRow, roundTripMs: number 
 }
 
 /**
- * Latency between sites must not cause an election by itself, and leaders must return to their home
- * sites.
+ * Checks that latency between sites causes no election by itself, and that leaders return to their
+ * home sites.
  */
 export function homeChecks(facts: RunFacts): ReportCheck[] {
   const { homes, leaderChanges, faults, startMs, endMs } = facts

@@ -83,8 +83,8 @@ export function measuresOf(runs: readonly SeenTimes[]): SuiteMeasures {
 }
 
 /**
- * Individual message latencies are not stored. Returns the median of the medians, and the maximum
- * of the other percentiles.
+ * Combines the percentiles of several runs. Individual latencies are not stored, so this returns
+ * the median of the medians, and the maximum of the other percentiles.
  */
 function together(all: readonly Percentiles[]): Percentiles {
   const some = all.filter(({ count }) => count > 0)

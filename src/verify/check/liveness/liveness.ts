@@ -30,7 +30,7 @@ export interface TimedFaults extends Faults {
 
 const waitKinds = ['send', 'delivery', 'read', 'lookup'] as const
 
-/** Something that a user or a back end has waited for. */
+/** A request or delivery that a user or back end waited for. */
 export interface Wait extends Needs {
   readonly kind: (typeof waitKinds)[number]
   readonly who: string
@@ -79,7 +79,7 @@ interface Phase {
   readonly hasSilentGateway: boolean
 }
 
-/** Votes can split, so a failover may need this many elections. */
+/** The number of elections that a failover may need, because votes can split. */
 const elections = 3
 
 /** The time to detect a failed leader and to elect another. */
@@ -219,8 +219,8 @@ function phasesOf(layout: Layout, faults: readonly TimedFaults[], needs: Needs):
 }
 
 /**
- * A fast error does not count as service either. Consecutive failures of one caller within one
- * phase count as one wait, as if the caller had retried.
+ * Merges a caller's consecutive failures within one phase into a single wait, as if the caller had
+ * retried. A fast error does not count as service.
  */
 function* withRetries(waits: readonly Wait[], phases: readonly Phase[]): Generator<Wait> {
   const failingSinceMs = new Map<string, number>()

@@ -31,7 +31,7 @@ export interface Faults {
   readonly degraded?: readonly string[]
 }
 
-/** What a request depends on (I-5). */
+/** The parts of the cluster that a request depends on (I-5). */
 export interface Needs {
   /** The set of the user, and then the home set of the conversation if the request needs it. */
   readonly sets: readonly string[]

@@ -96,7 +96,8 @@ export class PresenceRecorder {
     const askedStep = ++this.#step
     return (uid, seen) => {
       const user = this.#users.get(uid)
-      // If a device connected or disconnected meanwhile, either result is correct.
+      // Skip the lookup if a device connected or disconnected meanwhile, because either result
+      // would be correct.
       if (user === undefined || user.changedStep > askedStep) return
       const routes = seen.flatMap(route => {
         const own = user.open.get(route.deviceId)

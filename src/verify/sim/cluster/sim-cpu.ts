@@ -58,7 +58,7 @@ export class SimCpu {
     return this.#lag.lagMs(this.#kernel.nowMs())
   }
 
-  /** Forgets the lag, because a new process has seen no delay. */
+  /** Resets the measured lag when the process restarts. */
   restarted(): void {
     this.#lag = new RecurringLag()
   }

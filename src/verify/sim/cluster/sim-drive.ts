@@ -60,7 +60,7 @@ export class SimDrive {
     })
   }
 
-  /** Writes do not complete until `free`. */
+  /** Blocks all writes until `free` is called. */
   stick(): void {
     this.#stuck = true
   }
@@ -76,7 +76,7 @@ export class SimDrive {
     this.disk = this.disk.crash(keepUnsynced)
   }
 
-  /** Whether other replicas can rely on its data. An earlier copy must first be repaired. */
+  /** Whether other replicas can rely on this drive's data. A stale copy must be repaired first. */
   get sound(): boolean {
     const { alive, replicas } = this.#process
     const trusted = alive && replicas.every(({ api }) => !api.status().quarantined)

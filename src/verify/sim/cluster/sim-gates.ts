@@ -271,7 +271,8 @@ export class Gate implements ClientLinks {
     if (sent.kind === 'CONNECTED' || sent.kind === 'TOKEN_OK') connection.tokenAsked = false
     if (sent.kind === 'TOKEN_EXPIRES') connection.tokenAsked = true
     if (sent.kind === 'TOKEN_OK') marks.hit('token renewed')
-    // Tokens expire by wall-clock time, and a paused process cannot close connections.
+    // Skip the expiry check if there are clock jumps or pauses: tokens expire by wall-clock time,
+    // and a paused process cannot close connections.
     const timed = !swarm.faults.some(({ kind }) => kind === 'pause' || kind === 'wallJump')
     if (sent.kind === 'ERROR') {
       if (sent.payload.code !== errorCodes.TOKEN_EXPIRED.number) return

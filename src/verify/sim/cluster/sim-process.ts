@@ -431,7 +431,8 @@ export class SimProcess<C extends ProcessContext = ProcessContext> {
     this.after(waitMs / this.#rate + this.#random.float() * 0.2, () => {
       if (dueMs !== this.#ticks.dueMs) return
       this.#tick()
-      // A separate turn would cost one event for every tick of an idle process.
+      // Run the turn inline. Scheduling it would cost one extra event for every tick of an idle
+      // process.
       if (!this.#turnDue) this.#turn()
       this.#scheduleTick()
     })

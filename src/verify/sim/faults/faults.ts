@@ -236,7 +236,8 @@ export class Fault {
       case 'syncError':
         node.drive.fails = () => {
           node.drive.fails = undefined
-          // The result of a failed sync on the disk is undefined.
+          // Keep a random number of writes, because the state of the disk is undefined after a
+          // failed sync.
           node.crash('killed', pick(random, [0, 1, 3]))
           this.#startLater(node, forMs)
         }

@@ -102,8 +102,8 @@ function allowed<T>(world: World, rule: () => T): T | undefined {
 }
 
 /**
- * Picks two of three voters, or three of five. A removed replica never comes back, so groups of
- * three keep all replicas.
+ * Picks a target membership with two of three voters, or three of five. A removed replica never
+ * comes back, so groups of three keep all replicas.
  */
 function drawTarget(status: RaftStatus, random: Random): MembershipTarget | undefined {
   const { voters, learners } = status.membership

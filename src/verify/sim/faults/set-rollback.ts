@@ -12,7 +12,7 @@ import { recoverSet } from './set-recovery.ts'
 const pollMs = 100
 /** The timeout of each step. */
 const stepMs = 120_000
-/** The set runs for this time before its rollback, so the arbiters know its position. */
+/** How long the set runs before its rollback, so that the arbiters learn its log position. */
 const lostMs = 2_000
 /** How long the replicas stay down, so that their last packets can arrive. */
 const downMs = 1_000
@@ -84,7 +84,8 @@ export class SetRollback {
     )
     this.#write(lostMs)
     this.#until('the cluster is not serving requests', isServing)
-    // A set without users may have no log entries to lose. A new leader logs its branch.
+    // A set without users may have no log entries to lose, so force a new leader, which logs its
+    // branch.
     if (this.#lastIndex() === this.#snapshotIndex) {
       const leader = this.#leader()!
       leader.crash('killed', 0)
@@ -123,7 +124,8 @@ export class SetRollback {
     const { kernel } = world
     const view = this.#view()
     for (const node of this.#nodes) node.crash('killed', 0)
-    // An acknowledgement that arrives later would be mistaken for one from the outdated set.
+    // Wait for packets in flight. A later acknowledgement would be mistaken for one from the
+    // outdated set.
     kernel.runUntil(Math.max(kernel.nowMs(), world.gates.lastArrivalMs) + downMs)
     // Crash again, because a restart scheduled by an earlier fault may have run meanwhile.
     for (const node of this.#nodes) node.crash('killed', 0)

@@ -13,7 +13,7 @@ import type { World } from '../world.ts'
 export function changeZone(world: World, random: Prng): void {
   const zone = pick(random, zones)
   const step = random.below(2) === 0 ? 'drain' : 'undrain'
-  // An operator may not know all nodes. The others must report themselves.
+  // Omit some nodes, as an operator might. The omitted nodes must then report themselves.
   const nodes = nodesIn(world, zone).filter(() => random.below(5) > 0)
   askArbiters(world, step, zone, nodes)
 }

@@ -72,7 +72,8 @@ const deadlineMs = 30_000
 const idsPerRun = 1_000_000
 const unfinishedMax = 20
 /**
- * The checker's model keeps every membership interval, so the number of joins per group is limited.
+ * The limit on membership changes, which is needed because the checker's model keeps every
+ * membership interval.
  */
 const changesPerDevice = 12
 const unexpectedErrors = ['BAD_PACKET', 'FORBIDDEN', 'INTERNAL', 'MESSAGE_ID_REUSED']

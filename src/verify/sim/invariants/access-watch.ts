@@ -5,8 +5,8 @@ import type { FaultKind } from '../swarm.ts'
 import { SimFailure } from './invariants.ts'
 
 /**
- * A gateway that missed a ban receives it with the response to its next heartbeat, which may take
- * this long.
+ * How long a gateway's heartbeat response may take. A gateway that missed a ban learns of it from
+ * that response.
  */
 const answerMs = 5_000
 /** Faults that never separate a gateway from the leader of its set for long. */

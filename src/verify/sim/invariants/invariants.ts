@@ -152,8 +152,8 @@ export class Invariants {
   }
 
   /**
-   * A leader without contact with a majority of voters must step down. Its messages may still
-   * arrive, which would prevent an election.
+   * Checks that a leader steps down when it loses contact with a majority of voters. Otherwise its
+   * messages could still arrive and prevent an election.
    */
   #checkQuorum(replica: string, marks: ReplicaMarks, tick: number, status: RaftStatus): void {
     const { membership, progress } = status

@@ -181,7 +181,7 @@ class Probes {
     )
   }
 
-  /** Tries again after an error, and after a restart of the device, which forgets its requests. */
+  /** Retries a request after an error, or after a device restart has dropped it. */
   #retry(request: Request, device: SimDevice, attempt: (end: (ok: boolean) => void) => void): void {
     const { kernel } = this.#world
     let core: SimDevice['core']

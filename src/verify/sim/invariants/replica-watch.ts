@@ -211,7 +211,7 @@ export class ReplicaWatch {
     const { commit, lastIndex, membership } = api.status()
     const facts = this.#factsOf(group)
     if (membership.outgoing.length > 0) marks.hit('leader changed in joint state')
-    // The entry that begins its term does not count.
+    // Do not count the entry with which the leader begins its term.
     if (lastIndex - 1 > commit) marks.hit('leader elected with an uncommitted tail')
     if (facts.electedTerm > 0 && term > facts.electedTerm + 1) marks.hit('term without a leader')
     if (facts.successor === replicaId) marks.hit('leadership handed over')
@@ -229,8 +229,8 @@ export class ReplicaWatch {
   }
 
   /**
-   * A leader may commit by counting replicas only for entries of its own term (§5.4.2 of the Raft
-   * paper).
+   * Checks that a leader commits by counting replicas only for entries of its own term (§5.4.2 of
+   * the Raft paper).
    */
   #judgeCommit(api: ReplicaApi, term: number, before: number, { process, group }: Site): void {
     const { commit } = api.status()
@@ -256,8 +256,8 @@ export class ReplicaWatch {
   }
 
   /**
-   * When an entry is first applied, a majority of the disks must have it, unless the group was
-   * abandoned.
+   * Checks that an entry is on a majority of the disks when it is first applied, unless the group
+   * was abandoned.
    */
   #judgeDisks(api: ReplicaApi, index: number, data: Buffer, site: Site): void {
     const { group } = site

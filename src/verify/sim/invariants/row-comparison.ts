@@ -49,7 +49,7 @@ export function compareRows(world: World, group: string): boolean {
 
 export function storedRows({ nodeId, disk }: Node, group: string, api: ReplicaApi): StoredRows {
   disk.completeAll()
-  // A snapshot makes the replica write the rows that it holds in memory.
+  // Open a snapshot to make the replica write the rows that it holds in memory.
   api.openSnapshot(opened => opened?.close())
   disk.completeAll()
   let rows = new Map<string, Buffer>()

@@ -29,7 +29,8 @@ export function checkService(world: World): void {
   for (const { drive } of nodes) drive.mayStall = false
   const promptMs = usualMs + (swarm.diskSpikes > 0 ? swarm.diskSpikeMs : 0)
   const dead = nodes.filter(({ powered }) => !powered).length
-  // The addresses of a retired process refuse at once, but a device pauses after each of them.
+  // Allow extra time for retired processes. Their addresses refuse connections at once, but a
+  // device backs off after each refusal.
   const refusing = nodes.filter(({ retired }) => retired).length
   const connectMs = dead > 0 ? withDeadMs + dead * perDeadMs : promptMs + refusing * usualMs
   if (swarm.rooms) checkRooms(world, promptMs)

@@ -147,7 +147,7 @@ export class TrafficWatch {
     }
   }
 
-  /** E-4: a request may be refused as stale only after a change of its own slot. */
+  /** Checks E-4: a request may be refused as stale only after its own slot has changed. */
   #judgeStale(from: EndpointId, { slot, slotEpoch }: Packet): void {
     const own = this.#ownership.get(from)?.(slot)
     // A request without a slot may be refused because of an old table.

@@ -147,7 +147,7 @@ export class TimeTravel implements Rollback {
     const setId = homeOf(newestView(world), pick(this.#random, allSessions(world)))
     const nodes = topology.replicasOf(setId).map(({ nodeId }) => world.node(nodeId))
     const snapshot = this.#snapshot()
-    // A conflict needs a session to which both histories have written.
+    // Write to many sessions, because a conflict needs one to which both histories have written.
     const writeWidely = (): void => {
       for (const device of world.devices) if (device.state === 'connected') device.sendSome(8)
       this.#write(contactMs)

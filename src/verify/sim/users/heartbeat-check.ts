@@ -2,7 +2,7 @@ import type { Packet } from '@ringset/core/protocol/packets/packet.ts'
 import type { Inbox } from '@ringset/sdk/client/receiving/inbox.ts'
 import { SimFailure } from '../invariants/invariants.ts'
 
-/** What a user's set has applied. */
+/** The progress of a user's set in applying messages. */
 export interface SetProgress {
   /** The ownership epoch of the user's slot. */
   readonly slotEpoch: number

@@ -19,7 +19,7 @@ const requestMs = 5_000
 /** The probability per tick that a user toggles their visibility. */
 const changeShare = 0.005
 
-/** Who has written to whom, and who hides their presence. */
+/** Tracks who has written to whom, and who hides their presence. */
 export class ContactWatch {
   /** The `FROM SESSION` pairs with a message that may have been stored, or definitely was. */
   readonly #tried = new Set<string>()

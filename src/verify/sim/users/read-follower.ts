@@ -37,7 +37,7 @@ interface List {
 }
 
 /**
- * The part of a device that marks messages as read, and follows the read state of its sessions as a
+ * The part of a device that marks messages as read, and tracks the read state of its sessions as a
  * conversation list does.
  */
 export class ReadFollower {

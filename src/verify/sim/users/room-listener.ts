@@ -16,7 +16,7 @@ const sendChance = 0.05
 const leaveChance = 0.005
 const joinChance = 0.1
 
-/** What was sent to rooms. A message's body is its number. */
+/** Records the messages sent to rooms. Each body is the message's number. */
 export class RoomWatch {
   readonly #sent: { readonly room: string; readonly from: string; id?: number }[] = []
   /** Room and id → number. */

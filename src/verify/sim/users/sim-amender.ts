@@ -110,7 +110,10 @@ export class SimAmender implements Role {
     }))
   }
 
-  /** Undefined once all scripts have ended, and all copies match the model. */
+  /**
+   * Describes the outstanding work. Undefined once all scripts have ended and all copies match the
+   * model.
+   */
   get problem(): string | undefined {
     const [first] = this.#running.values()
     return first && `the amending users wait for ${first.request.kind} ${this.#lag}`

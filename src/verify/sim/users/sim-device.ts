@@ -47,7 +47,7 @@ type DeviceContext = ReaderContext &
 const tickMs = 100
 const idBlock = 1_000
 const sendDeadlineMs = 3_600_000
-/** Some messages have this deadline, so that a fault makes the device give up on them. */
+/** A short deadline for some messages, so that a fault makes the device give up on them. */
 const shortDeadlineMs = 700
 /** Maximum clock error of nodes, with some margin. */
 const clockErrorMs = 250

@@ -8,8 +8,8 @@ import { SimFailure } from '../invariants/invariants.ts'
 import type { Swarm } from '../swarm.ts'
 
 /**
- * Events are deleted soon after the sinks have them. Simulated routers cannot read an archive, so
- * a world with retention has none.
+ * The event options for a world. Events are deleted soon after the sinks have them. Simulated
+ * routers cannot read an archive, so a world with retention has no archive.
  */
 export function simEvents({ retention }: Swarm): EventOptions {
   const archives = retention ? [] : [{ id: 'archive', isArchive: true }]

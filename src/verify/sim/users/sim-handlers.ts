@@ -101,7 +101,7 @@ export class SimHandlers {
     })
   }
 
-  /** What has not recovered yet. */
+  /** Describes the problem while the handlers have not recovered; otherwise undefined. */
   get problem(): string | undefined {
     return this.#isServed ? undefined : 'no request to a handler is answered'
   }
@@ -113,8 +113,8 @@ export class SimHandlers {
   }
 
   /**
-   * The first instance is never faulted, so the stable version is always running and must remain
-   * stable.
+   * Schedules the next fault. The first instance is never faulted, so the stable version is always
+   * running and must remain stable.
    */
   #faultLater(): void {
     const { kernel } = this.#world

@@ -36,9 +36,9 @@ interface Round {
 
 /**
  * Sends messages with permits, as the schedule does (ADR 380). Two attempts race with each other,
- * and possibly with a cancellation, and a third one follows the decision. Each attempt has a
- * different message id, so deduplication cannot help. The model: the session has exactly one
- * message for each permit that was used, and none for a revoked one.
+ * and possibly with a cancellation, and a third one is made after the outcome is settled. Each
+ * attempt has a different message id, so deduplication cannot help. The model: the session has
+ * exactly one message for each permit that was used, and none for a revoked one.
  */
 export class SimScheduler extends RouteRole {
   working = true

@@ -51,7 +51,7 @@ export class Features {
   readonly samples: OperationSample[] = []
   /** Wrong results, as text. */
   readonly wrong: string[] = []
-  /** What could not be done before the first fault or after the last one. */
+  /** The operations that failed before the first fault or after the last one. */
   readonly failed: { readonly what: string; readonly error: string }[] = []
   /** Features that the cluster does not offer, each with the reason. */
   readonly omitted: string[] = []
@@ -60,7 +60,7 @@ export class Features {
   readonly #features: Feature[] = []
   readonly #credentials = new Map<string, Credentials>()
   readonly #clients = new Set<BasicClient>()
-  /** Callbacks that each re-read a confirmed result. */
+  /** Callbacks that each re-read an acknowledged result. */
   readonly #kept: { readonly what: string; isIntact(): Promise<boolean> }[] = []
   #teams: readonly Team[] = []
 

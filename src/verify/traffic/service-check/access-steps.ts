@@ -14,8 +14,8 @@ import {
 } from './check-users.ts'
 
 /**
- * Tokens that have expired, or that another cluster has signed, must not be accepted. A connection
- * must end when its token expires.
+ * Checks that expired tokens and tokens signed by another cluster are rejected, and that a
+ * connection closes when its token expires.
  */
 export async function tryInvalidTokens(
   users: CheckUsers,

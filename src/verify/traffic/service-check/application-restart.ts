@@ -5,8 +5,9 @@ import type { ClientSettings } from '@ringset/sdk/client/api.ts'
 import { type CheckUsers, onMessage } from './check-users.ts'
 
 /**
- * An application stops before it has processed message two or sent message four, and misses message
- * three. After a restart with the same store it must have each message exactly once.
+ * Tests an application restart. The application stops before it has processed message two or sent
+ * message four, and misses message three. After a restart with the same store it must have each
+ * message exactly once.
  */
 export async function restartApplication(
   users: CheckUsers,

@@ -24,7 +24,8 @@ export class Contacts {
   /** Makes the users contacts of each other. Rejects if a cluster request fails. */
   async meet(backend: LogicClient): Promise<void> {
     const othersOf = (uid: string): string[] => this.#uids.filter(other => other !== uid)
-    // Users see the presence only of those who have sent a message to them.
+    // Exchange messages first, because users see the presence only of those who have written to
+    // them.
     const messages = this.#uids.flatMap(to => {
       return othersOf(to).map(uid => backend.append({ uid, to, body: 'hello' }))
     })

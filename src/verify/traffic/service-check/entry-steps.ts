@@ -109,7 +109,7 @@ const proofOf = (user: string) => ({ user, password: undefined, credential: unde
 /** Checks that the chat page loads, and that its policy permits connections to the gateways. */
 export async function openPage(users: CheckUsers, entry: string, user: string): Promise<void> {
   const response = await fetch(entry)
-  // The page is not part of every build.
+  // Accept a 404, because some builds do not include the page.
   if (response.status === 404) return
   const html = await response.text()
   const scripts = [...html.matchAll(/src="([^"]+\.js)"/g)].map(([, path]) => new URL(path!, entry))

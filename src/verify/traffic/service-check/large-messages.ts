@@ -16,7 +16,7 @@ const readsPerSecond = 32
  */
 export function largeMessageBytes(limits: Limits): number {
   const { bodyBytes, sendBytesPerSecondPerUser, readBytesPerSecondPerUser } = limits
-  // 0 turns a limit off.
+  // Skip limits of 0, which are disabled.
   const budgets = [sendBytesPerSecondPerUser, readBytesPerSecondPerUser / readsPerSecond]
   return Math.floor(Math.min(largestBytes, bodyBytes, ...budgets.filter(bytes => bytes > 0)))
 }

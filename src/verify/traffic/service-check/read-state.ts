@@ -69,7 +69,8 @@ async function markEarlier(
   await users.connect(browser)
   await users.soon('a new device receives old messages', () => hasMessage)
   browser.markRead(session, msgid)
-  // The response arrives after the read cursor update has been processed.
+  // Wait for a round trip, whose response arrives only after the read cursor update has been
+  // processed.
   await browser.conversations()
   await browser.close()
 }

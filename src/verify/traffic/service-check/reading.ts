@@ -128,7 +128,7 @@ export async function reopenQuickly(
   for (let i = 0; i < reopenCount; i++) {
     const phone = await open()
     void phone.client.history(session).catch(() => {})
-    // The request is written at the end of this turn of the event loop.
+    // Yield, because the request is written only at the end of this event loop turn.
     await turn()
     phone.cut(address!)
     await phone.client.close()

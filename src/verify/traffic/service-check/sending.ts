@@ -29,8 +29,8 @@ const largeCount = 5
 const clockErrorMs = 10_000
 
 /**
- * Each message must reach all devices of both users, unchanged and with the right time. `between`
- * runs after the first message.
+ * Sends messages, and checks that each reaches all devices of both users, unchanged and with the
+ * right time. `between` runs after the first message.
  */
 export async function send(
   users: CheckUsers,

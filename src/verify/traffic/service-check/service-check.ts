@@ -193,7 +193,7 @@ export class ServiceCheck {
     this.#backend = backend
     let stop = (): void => {}
     const stopped = new Promise<void>(resolve => {
-      // Requests in progress then fail with CANCELLED.
+      // Closing makes the requests in progress fail with CANCELLED.
       stop = () => resolve(this.close())
     })
     signal.addEventListener('abort', stop, { once: true })

@@ -25,13 +25,13 @@ export class SilentUser {
   async connect(): Promise<void> {
     const device = this.#users.metered(this.#uid)
     await device.client.connect()
-    // The response shows that the gateway has also received the first heartbeat.
+    // Wait for a round trip, which shows that the gateway has also received the first heartbeat.
     await device.client.conversations()
     device.freeze()
     this.#silentMs = performance.now()
   }
 
-  /** Whether the user must be offline by now. In a short drill, the gateway still waits. */
+  /** Whether the user must be offline by now. A short drill ends before the gateway's timeout. */
   get isOver(): boolean {
     return performance.now() - this.#silentMs > this.#patienceMs
   }

@@ -10,7 +10,7 @@ import type { ReadSample } from '#traffic/message-sample.ts'
 import { type CpuUsage, machineDuring, useText } from '../../observe/cpu-usage.ts'
 import { percentiles } from '../recovery.ts'
 
-/** What a drill has observed about its machine. */
+/** The drill's observations about the load on its machine. */
 interface Evidence {
   readonly lookups?: readonly ReadSample[] | undefined
   cpuUsageDuring?(fromMs: number, untilMs: number): CpuUsage | null

@@ -106,7 +106,7 @@ function timeoutsOf({ electionMinMs, heartbeatMs, scenario }: RunFacts): Timeout
   }
 }
 
-/** Judges the machine by its load during the late requests themselves. */
+/** Classifies the machine as busy or calm, based on its load during the late requests. */
 function causeOf(overdue: readonly Overdue[], facts: RunFacts): ReportCheck['machine'] {
   const causes = new Set(
     overdue.map(({ fromMs, untilMs, limitMs }) =>

@@ -63,7 +63,7 @@ function grown({ faults, samples, scenario, sights, startMs, endMs }: RunFacts):
   const { largeMessages } = scenario.workload
   const perMessage = growthBytesPerMessage + largeMessages * growthBytesPerLargeMessage
   const limitBytes = growthBytes + (perMessage * samples.length) / 2
-  // This fault fills the memory on purpose.
+  // Allow for `memoryPressure`, which fills the memory on purpose.
   const isHeld = faults.some(({ action }) => action === 'memoryPressure')
   const over = isHeld ? [] : nodes.filter(node => node.endBytes - node.beforeBytes > limitBytes)
   return {

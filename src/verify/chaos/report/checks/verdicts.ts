@@ -31,7 +31,10 @@ export function verdictsOf(checks: readonly ReportCheck[], facts: RunFacts): Ver
   return { verdict: safety === 'pass' ? time : safety, safety, time }
 }
 
-/** These checks also wait for something after the load, when the final reads keep the CPUs busy. */
+/**
+ * The checks that are still waiting after the load has ended, while the final reads keep the CPUs
+ * busy.
+ */
 const afterLoad = [
   'settled',
   'serving',
@@ -75,7 +78,7 @@ export function isFailure({ ok, timeLimit, machine }: ReportCheck, { time }: Ver
   return ok === false && (!timeLimit || (time === 'fail' && machine !== 'busy'))
 }
 
-/** A failure of these checks is final, because later events cannot correct it. */
+/** The checks whose failures are final, because later events cannot correct them. */
 const final = [
   'duplicates',
   'order',
@@ -95,10 +98,13 @@ const final = [
   'history',
   'processes'
 ]
-/** These checks describe the state at the end, so an earlier result has no meaning. */
+/** The checks of the final state, whose earlier results are meaningless. */
 const ofTheEnd = ['loss', 'settled', 'serving', 'features', 'homes']
 
-/** If the drill has ended early, the checks that need a complete drill are undecided or omitted. */
+/**
+ * Adjusts the checks for a drill that ended early. Those that need a complete drill become
+ * undecided or are omitted.
+ */
 export function untilEarlyEnd(checks: ReportCheck[], facts: RunFacts): ReportCheck[] {
   if (facts.failedBaseline !== undefined) {
     const detail = `the cluster did not serve the users before any fault: ${facts.failedBaseline}`
