@@ -30,7 +30,7 @@ export async function followTimeZone(chat: Chat): Promise<void> {
     hours !== undefined && !hours.keepsTimeZone && canonical(hours.timeZone) !== canonical(timeZone)
   if (!differs(await quietHoursOf(chat))) return
   const personal = new Personal(chat.client)
-  // Another device may have changed the hours since they were read.
+  // Reread the quiet hours, because another device may have changed them.
   const hours = await personal.quietHours()
   if (differs(hours)) await personal.setQuietHours({ ...hours, timeZone })
   forgetQuietHours(chat)
@@ -69,7 +69,8 @@ export async function sound(chat: Chat, { session, msgid, thread }: Message): Pr
 }
 
 export function playTone(): void {
-  // Browsers would defer the tone until the first click.
+  // Skip the tone before any user interaction, because browsers would defer it until the first
+  // click.
   if (navigator.userActivation?.hasBeenActive === false) return
   audio ??= new AudioContext()
   void audio.resume()

@@ -79,7 +79,7 @@ export class PageCache {
   async #keepPage(response: Response): Promise<boolean> {
     if (!response.ok || !(await response.clone().text()).includes(this.#release.script))
       return false
-    // A browser refuses to navigate to a response that was redirected.
+    // Copy the response, because a browser refuses to navigate to one that was redirected.
     const copy = new Response(await response.blob(), response)
     await (await caches.open(this.#name)).put(pageUrl, copy)
     return true

@@ -50,7 +50,8 @@ async function showPush(payload: PushPayload): Promise<void> {
   const { type, uid, session, msgid, atMs, unread, ...message } = readPush(payload)
   const store = await UserStore.find(uid)
   if (store === undefined) {
-    // The user signed out while offline, so the cluster still has the subscription.
+    // Unsubscribe here: the user signed out while offline, so the cluster still has the
+    // subscription.
     await (await self.registration.pushManager.getSubscription())?.unsubscribe()
     return
   }

@@ -30,7 +30,8 @@ export class UserStore {
 
   /** Opens a user's store. Returns undefined if the user is not signed in. */
   static async find(uid: string): Promise<UserStore | undefined> {
-    // Opening a cache creates it, so a deletion must not run between the two steps.
+    // Take a lock: opening a cache creates it, so a deletion must not run between the check and the
+    // open.
     return await navigator.locks.request(prefix + uid, async () =>
       (await caches.has(prefix + uid)) ? await UserStore.create(uid) : undefined
     )
@@ -85,6 +86,7 @@ export async function updateBadge(): Promise<void> {
     const counts = await (await UserStore.find(uid))?.get<UnreadCounts>('unread')
     for (const count of Object.values(counts ?? {})) sum += count
   }
-  // Firefox has no badges, and Safari refuses them without the permission for notifications.
+  // Ignore failures. Firefox has no badges, and Safari refuses them without the notification
+  // permission.
   await navigator.setAppBadge?.(sum).catch(() => {})
 }

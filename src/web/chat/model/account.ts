@@ -51,7 +51,7 @@ interface AccountOptions {
   readonly createClient: (options: ClientOptions) => BasicClient
 }
 
-/** After these errors the user has to sign in again. */
+/** The errors after which the user has to sign in again. */
 const sessionErrors = new Set([
   'TOKEN_EXPIRED',
   'TOKEN_REVOKED',

@@ -36,7 +36,7 @@ export class BrowserStorage {
       if (value !== undefined) this.#open().setItem(key, JSON.stringify(value))
       this.#unwritten.delete(key)
     } catch {
-      // The value remains in memory.
+      // Ignore the failure, because the value is still kept in memory.
     }
   }
 }

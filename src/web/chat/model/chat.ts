@@ -116,7 +116,8 @@ export class Chat {
     })
     client.on('message', message => {
       if (this.#isWanted(message)) this.incoming.value = message
-      // Each scheduled item results in a message from the user: the scheduled one, or a notice.
+      // Refresh the list, because a scheduled item ends in a message from the user: either the
+      // message itself or a notice.
       if (message.from === uid && (message.isDeferred || message.isReminder)) this.later.refresh()
       // Consider only recent messages, to exclude imported history.
       if (Date.now() - message.atMs < 60_000) this.people.noteWriter(message.from)

@@ -37,7 +37,8 @@ export class Connection {
     countWaiting()
     client.on('outgoing', countWaiting)
     client.on('state', value => {
-      // The client knows the messages of an earlier run once it has opened its store.
+      // Count again, because the client learns of an earlier run's messages only after opening its
+      // store.
       countWaiting()
       status.value = value
       this.#isProbing.value = false

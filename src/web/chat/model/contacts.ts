@@ -7,7 +7,7 @@ const typingMs = 5_000
 /** The minimum pause before screen readers announce typing again. */
 const announcedMs = 60_000
 
-/** Who is online, who is typing, and whom the user has blocked. */
+/** Tracks who is online, who is typing, and whom the user has blocked. */
 export class Contacts {
   /** Presence by uid. Users whose presence is not known yet are omitted. */
   readonly online = signal<ReadonlyMap<string, boolean>>(new Map())

@@ -2,7 +2,7 @@ import type { MessageItem } from '@ringset/sdk/client'
 import { type Conversation, groupSession, p2pSession } from '@ringset/sdk/client'
 import { nameOf } from './people/names.ts'
 
-/** What the page can open: the conversation with a user, a group or a room. */
+/** A place that the page can open: a direct conversation, a group or a room. */
 export interface Destination {
   readonly kind: 'user' | 'group' | 'room'
   readonly name: string

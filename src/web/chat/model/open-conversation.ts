@@ -391,7 +391,8 @@ export class OpenConversation {
     const { unread, loadedTo } = this.snapshot.peek()
     const isAbove = this.lacksUnread || (this.firstUnread() ?? oldest) < oldest
     this.hasSkipped.value = unread > 0 && isAbove
-    // The user's own message is shown after the range even if other messages lie between them.
+    // Cap at `loadedTo`, because the user's own message is shown after the loaded range even if
+    // other messages lie in between.
     this.#newestVisible = Math.min(newest, loadedTo)
     if (isSeen && !this.hasSkipped.peek())
       this.#seenTo = Math.max(this.#seenTo, this.#newestVisible)

@@ -31,7 +31,8 @@ export function eventText(
   if (given.action === 'join' && given.uids.length > 1) {
     return t.groupEvents.joinedTogether(usersText(given.uids, uid, labelOf, t.common.you))
   }
-  // A demotion also ends memberships with this event, so the user may not have chosen it.
+  // Use neutral wording: a demotion also produces this event, so the user may not have chosen to
+  // leave.
   if (given.action === 'leave' && given.from === uid) return t.groupEvents.ownEnd
   // An import keeps a group archived until its history is complete.
   if (

@@ -72,7 +72,8 @@ function styledRange(text: string, start: number, end: number, format: Format): 
 }
 
 /**
- * At the end of a styled text, the same shortcut moves the caret out of the style, past any spaces.
+ * Moves the caret out of a style, past any spaces, when its shortcut is pressed at the end of the
+ * styled text.
  */
 function leaveStyle(text: string, at: number, sign: string): Replacement {
   let start = at
@@ -89,7 +90,7 @@ function runOf(text: string, at: number, step: number, sign: string): number {
   return count
 }
 
-/** A style cannot span lines, so each line gets its own delimiters. */
+/** Toggles a style on each line separately, because a style cannot span lines. */
 function toggleLines(inner: string, start: number, sign: string): Replacement {
   const has = (line: string): boolean => line.startsWith(sign) && line.endsWith(sign)
   const content = /\S(?:.*\S)?/g

@@ -1,6 +1,9 @@
 import { LinkifyIt } from 'linkify-it'
 
-/** Longer URLs stay plain text, because a truncated URL would point to a different page. */
+/**
+ * The maximum length of a link. Longer URLs stay plain text, because a truncated URL would point to
+ * a different page.
+ */
 const maxLinkLength = 4_000
 
 const linkify = new LinkifyIt()

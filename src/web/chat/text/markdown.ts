@@ -45,7 +45,10 @@ type BasicBlock = Extract<Block, { kind: 'text' | 'code' }>
 const maxLinks = 100
 /** The maximum total length of a message's URLs, including invalid ones. */
 const maxLinksLength = 12_000
-/** Beyond this limit, `@` and `#` stay plain text. Each is compared with all mentioned names. */
+/**
+ * The maximum number of `@` and `#` signs to parse; the rest stay plain text. Each has to be
+ * compared with all mentioned names.
+ */
 const maxMentions = 200
 /**
  * The maximum delimiters per message. Further delimiters stay plain text. This bounds the work and
@@ -180,7 +183,8 @@ export class Parser {
   ): [Span, number] | undefined {
     if (mark[0] === '\\') return undefined
     if (mark[0] === '`') {
-      // Some people type a backtick as an apostrophe.
+      // Treat a backtick right after a word character as text, because some people type it as an
+      // apostrophe.
       const isText = mark.length > 3 || wordCharacter.test(text[index - 1] ?? '')
       const end = isText ? -1 : text.indexOf(mark, index + mark.length)
       if (end < 0) return undefined

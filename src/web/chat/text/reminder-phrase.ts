@@ -35,7 +35,8 @@ export function parseReminder(phrase: string, now: Date, locale: string): Remind
   const rest = phrase.trim().replace(/^(me\b|我)\s*/i, '')
   const unknown = { atMs: undefined, text: withoutLink(rest) }
   if (repetition.test(rest)) return { ...unknown, isRecurring: true }
-  // The library would mistake “9 to March” for a range.
+  // Parse only the part before the text, because the library would mistake “9 to March” for a
+  // range.
   const head = /^(?!to\s)(.+?)\s(?:to|that|about)\s/is.exec(rest)?.[1] ?? rest
   const first = timesIn(head, now, locale).find(({ index }) =>
     /^(on|at|在|于)?\s*(the\s+)?$/i.test(rest.slice(0, index))

@@ -62,7 +62,8 @@ export function App({ account }: { readonly account: Account }) {
 function Messenger({ account, chat }: SectionProps) {
   // Must run before the list creates its links.
   useMemo(() => beginAddresses(account.storesNothing), [chat])
-  // `useSignalEffect` would leave the previous composer in place until the next frame.
+  // Use a layout effect, because `useSignalEffect` would leave the previous composer in place until
+  // the next frame.
   useLayoutEffect(() => placeInAddress.subscribe(() => followAddress(chat)), [chat])
   useSignalEffect(() => {
     const unread = chat.unread.value
@@ -119,8 +120,8 @@ function Messenger({ account, chat }: SectionProps) {
 const refreshIntervalMs = 60_000
 
 /**
- * No event reports what another device has scheduled, or that a guest has become a member. So the
- * page asks when the user returns or opens a conversation, and periodically while it is in use.
+ * Refreshes data when the user returns or opens a conversation, and periodically while the page is
+ * in use. No event reports what another device has scheduled, or that a guest has become a member.
  */
 function useRefresh(chat: Chat): void {
   useSignalEffect(() => {

@@ -7,7 +7,8 @@ export function guardLeaving(account: Account): void {
   window.addEventListener('beforeunload', event => {
     if (account.wouldLoseWork) event.preventDefault()
   })
-  // The back button would show the cached page, still signed in, to the next person.
+  // End the session, or the back button would show the cached page, still signed in, to the next
+  // person.
   window.addEventListener('pagehide', () => account.leave())
 }
 

@@ -68,8 +68,8 @@ let followsList = false
 /** The number of navigations within the page. `replaceAddress` does not count. */
 export const navigations = signal(0)
 
-// `hashchange` fires in a later task, so keystrokes before it would go to the previous
-// conversation.
+// Use `popstate`, because `hashchange` fires in a later task, and keystrokes before it would go to
+// the previous conversation.
 window.addEventListener('popstate', () => {
   navigations.value++
   // Only a new history entry has no state; see `claimAddress`.

@@ -65,7 +65,7 @@ function turnPage(focused: Element, pages: number): (() => void) | undefined {
   const scroller = [
     ...(focused.closest('.conversation') ?? document).querySelectorAll('.scroller')
   ].at(-1)
-  // The pages overlap, so that no message is skipped.
+  // Scroll by less than a full page, so that no message is skipped.
   return scroller && (() => scroller.scrollBy(0, pages * 0.85 * scroller.clientHeight))
 }
 

@@ -23,9 +23,7 @@ export const mayAct = computed(() => overview.value?.operator.role === 'administ
 export const needsSignIn = computed(() => greeting.value !== undefined && !session.value)
 
 const pollMs = 400
-/**
- * An entry point that takes longer is considered stalled. The timeout doubles after each failure.
- */
+/** The time after which an entry point is considered stalled. It doubles after each failure. */
 const stalledMs = 2_500
 const isolatedRetryMs = 10_000
 

@@ -50,9 +50,7 @@ export function sentence(text: string): string {
   return text.charAt(0).toUpperCase() + text.slice(1) + (/[.!?]$/.test(text) ? '' : '.')
 }
 
-/**
- * Messages and remedies are shared with the command line. This strips their command-line advice.
- */
+/** Strips command-line advice from messages and remedies, which the console shares with the CLI. */
 export function withoutCommands(text: string, keepsFirst = true): string {
   const clauses = text.split(/(?<=[.;]) |(?<=:) (?=(?:\w+ )?`ringset )/)
   const kept = clauses.filter(

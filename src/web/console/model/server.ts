@@ -89,7 +89,10 @@ export async function read<Name extends keyof Reads>(
   })
 }
 
-/** Writes are not retried. After UNREACHABLE, the audit log shows whether the request arrived. */
+/**
+ * Sends a write request, without retries. After UNREACHABLE, the audit log shows whether it
+ * arrived.
+ */
 export function write<Name extends keyof Writes>(
   call: Name,
   body: Writes[Name][0]

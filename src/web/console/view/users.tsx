@@ -99,7 +99,10 @@ function Finder(props: {
   )
 }
 
-/** A user need not have a profile, so the text may also be a uid that the directory lacks. */
+/**
+ * Lists the people who match the text. A user need not have a profile, so the text may also be a
+ * uid that is not in the directory.
+ */
 function People({ text }: { readonly text: string }) {
   const answer = useRead('people', 30_000, text)
   const isMeant = ({ uid, handle }: Person) => text === uid || text === `@${handle}`

@@ -6,7 +6,9 @@ import type { DraftStore } from '../draft.ts'
 const groupsAtOnce = 100
 /** The recheck delay. The cluster flags a group a few seconds after a back end adds a guest. */
 const recheckMs = 5_000
-/** No event reports an expiry or a promotion, so all results are refreshed at this interval. */
+/**
+ * The interval for refreshing all results, since no event reports a guest's expiry or promotion.
+ */
 const keptMs = 300_000
 const storeKey = 'groups with guests'
 
@@ -43,7 +45,7 @@ export class GuestGroups {
       if (this.#memberCounts.has(name)) this.#rechecked.add(name)
       this.#memberCounts.set(name, memberCount)
     }
-    // A busy group changes all the time, so a known group waits for the next recheck.
+    // Skip known groups until the next recheck, because a busy group changes all the time.
     void this.#read(changed.map(({ name }) => name).filter(name => !this.#rechecked.has(name)))
     if (this.#rechecked.size === 0) return
     this.#recheck ??= setTimeout(() => {
@@ -59,13 +61,16 @@ export class GuestGroups {
   }
 
   stop(): void {
-    // A late response must not write to the store after a sign-out.
+    // Drop the store, so that a late response cannot write to it after a sign-out.
     this.#store = undefined
     clearInterval(this.#renewal)
     clearTimeout(this.#recheck)
   }
 
-  /** A group stays marked until a complete response omits it. */
+  /**
+   * Fetches which of these groups have guests. A group stays marked until a complete response omits
+   * it.
+   */
   async #read(names: readonly string[]): Promise<void> {
     for (let at = 0; at < names.length; at += groupsAtOnce) {
       const asked = names.slice(at, at + groupsAtOnce)

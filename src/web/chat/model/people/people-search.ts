@@ -38,7 +38,7 @@ export class PeopleSearch {
     }
   }
 
-  /** An exact handle or uid also finds a user who is not listed. */
+  /** Searches the directory. An exact handle or uid also finds an unlisted user. */
   async #search(text: string): Promise<void> {
     const { directory, own } = this.#people
     const answers = await Promise.allSettled([

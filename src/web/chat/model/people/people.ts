@@ -140,8 +140,9 @@ export class People {
   }
 
   /**
-   * A change of the user's groups may be part of a demotion or promotion. The profile can lag
-   * behind, so it is read now and once more after the changes have settled.
+   * Reloads the user's own profile after a group change, which may be part of a demotion or
+   * promotion. The profile can lag behind, so it is read now and once more after the changes have
+   * settled.
    */
   checkOwnRole(): void {
     if (this.#isStopped) return
@@ -202,7 +203,9 @@ export class People {
     for (const { pictureUrl } of this.#known.values()) URL.revokeObjectURL(pictureUrl.peek() ?? '')
   }
 
-  /** Each change reruns list searches, so the profiles from one response are updated in a batch. */
+  /**
+   * Batches the profile updates from one response, because each change reruns the list searches.
+   */
   async #changeWithOthers(change: () => void): Promise<void> {
     this.#changes.push(change)
     await Promise.resolve()

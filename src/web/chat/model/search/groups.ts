@@ -26,7 +26,7 @@ export class Groups {
   readonly #open = signal<ReadonlyMap<string, NamedGroup>>(new Map())
   /** The entry point's last search results, which include matches on the description. */
   readonly #found = signal({ text: '', groups: [] as readonly NamedGroup[] })
-  /** Kept as a string, so that a new message does not re-render the others. */
+  /** The group names as one string, so that a new message does not re-render the other messages. */
   readonly #names = computed(() =>
     JSON.stringify(
       this.all()

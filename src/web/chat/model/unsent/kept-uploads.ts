@@ -71,7 +71,7 @@ function describe(upload: Upload, waiting: WaitingMessage | undefined): KeptUplo
   return { place, name: file.name, type: file.type, details, isOriginal, result, message }
 }
 
-/** Operations run in order, so that a deletion follows the write of its file. */
+/** Run operations in order, so that a file is never deleted before it is written. */
 let lastOperation: Promise<unknown> = Promise.resolve()
 
 function withFiles<T>(

@@ -93,7 +93,8 @@ export class Later {
       return this.add({ ...item, atMs, content })
     }
     const body = item.kind === 'message' ? content : content.text
-    // Another device may have edited the text, so changing only the time must not overwrite it.
+    // Send the text only if it was changed here, so that a new time does not overwrite another
+    // device's edit.
     const change = { time: { atMs }, ...(content !== item.content && { body }) }
     await this.#schedule.change(item.id, change).finally(() => this.refresh())
   }

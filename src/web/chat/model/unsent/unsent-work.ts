@@ -105,7 +105,8 @@ export class UnsentWork implements DraftStore {
   async submitEdit(key: string, send: () => Promise<boolean>): Promise<void> {
     const text = this.draftOf(key)
     this.#submitted.value = [...this.#submitted.peek(), key]
-    // The user may have begun another edit of this message meanwhile.
+    // Clear the draft only if it is unchanged, because the user may have begun another edit of this
+    // message.
     if ((await send()) && this.draftOf(key) === text) this.saveDraft(key, '')
     this.withdrawEdit(key)
   }

@@ -53,7 +53,9 @@ export function CallScreens({ chat, wishes, isInCall }: ScreenProps) {
   )
 }
 
-/** The cards do not take focus, unless a modal dialog would make them unreachable. */
+/**
+ * Shows the call cards. They do not take focus, unless a modal dialog would make them unreachable.
+ */
 function Cards({ children }: { readonly children: ComponentChildren }) {
   const ref = useRef<HTMLDialogElement>(null)
   useLayoutEffect(() => {

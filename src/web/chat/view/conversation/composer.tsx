@@ -209,7 +209,7 @@ function useCommands({ chat, session, draft }: ComposerProps, typed: string): Ch
   const isWanted = draft.text[0] === '/'
   useLayoutEffect(() => {
     if (!isWanted || !session) return
-    // Without the list, a command can still be typed.
+    // Ignore a failure, because a command can still be typed without the list.
     import('../bots/commands.ts')
       .then(({ commandsOf }) => commandsOf(chat, session))
       .then(setCommands, () => {})

@@ -178,7 +178,8 @@ function onComposerKey(event: KeyboardEvent, { chat, open }: ConversationProps):
 }
 
 function RecordButton({ onClick }: { readonly onClick: () => void }) {
-  // The button replaces the send button, so a double click there must not begin a recording.
+  // Ignore the second click of a double click: this button replaces the send button, and must not
+  // start a recording by accident.
   const begin = ({ detail }: MouseEvent) => detail < 2 && onClick()
   return <IconButton icon={MicrophoneIcon} label={t.files.record} onClick={begin} />
 }

@@ -19,7 +19,7 @@ function applyFormat(field: HTMLTextAreaElement, format: Format): void {
   const { start, end, text, selection } = toggleFormat(value, selectionStart, selectionEnd, format)
   field.focus()
   field.setSelectionRange(start, end)
-  // Unlike `setRangeText`, this command can be undone. It also fires an `input` event.
+  // Use `execCommand`, which unlike `setRangeText` can be undone and fires an `input` event.
   if (text !== '' || start < end) document.execCommand(text ? 'insertText' : 'delete', false, text)
   field.setSelectionRange(...selection)
 }

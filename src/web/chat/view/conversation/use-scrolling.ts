@@ -75,7 +75,7 @@ export function useScrolling({ chat, open }: ConversationProps, rows: readonly R
     onScroll()
     isPlaced.value = true
   }, [rows, loaded, isStored])
-  // A short page does not fill the view, so no scroll event would fire.
+  // Call the handler directly: a page too short to fill the view fires no scroll event.
   useLayoutEffect(onScroll, [loading, hasNewer])
   useLayoutEffect(() => {
     if (showTarget(scroller.current!, open)) onScroll()
@@ -134,9 +134,9 @@ function useMarks(
 }
 
 /**
- * The Tab key enters the list at its first or last control, to which the browser would scroll. The
- * focus goes to a visible message instead. The end key jumps without the browser's animation, in
- * which the messages would count as seen. Returns a cleanup function.
+ * Handles Tab and End. Tab focuses a visible message instead of the list's first or last control,
+ * to which the browser would scroll. End jumps without animation, so that the skipped messages do
+ * not count as seen. Returns a cleanup function.
  */
 function handleKeys(scroller: HTMLElement): () => void {
   const ended = new AbortController()

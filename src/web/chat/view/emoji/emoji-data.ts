@@ -68,7 +68,7 @@ function newestVersion(all: readonly Emoji[]): number {
     context.clearRect(0, 0, 32, 32)
     context.fillText(emoji, 0, 24)
     const isColoured = context.getImageData(0, 0, 32, 32).data.some((v, i) => i % 4 < 3 && v > 64)
-    // A sequence that the font lacks is drawn as several emoji.
+    // Check the width, because a sequence that the font lacks is drawn as several emoji.
     return isColoured && context.measureText(emoji).width < 40
   }
   const firsts = new Map(all.toReversed().map(emoji => [emoji.version, emoji]))

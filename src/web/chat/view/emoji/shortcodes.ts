@@ -12,7 +12,7 @@ let triedAtMs = 0
 export function shortcodes(): ReadonlyMap<string, string> {
   if (known.peek().size === 0 && Date.now() - triedAtMs > retryMs) {
     triedAtMs = Date.now()
-    // Until they load, shortcodes stay plain text.
+    // Shortcodes stay plain text until the emoji data has loaded.
     load().catch(() => {})
   }
   return known.value

@@ -47,7 +47,7 @@ function listen(
   }
   const onPaste = (event: ClipboardEvent): void => {
     const data = event.clipboardData
-    // Office programs also put an image of the copied text on the clipboard.
+    // Prefer the text, because office programs also put an image of copied text on the clipboard.
     const isText = data?.types.includes('text/html') && data.types.includes('text/plain')
     if (isText || !hasFiles(data) || paneOf(event.target) !== paneOf(own)) return
     event.preventDefault()

@@ -18,7 +18,10 @@ interface AttachmentsProps {
 const largest = { widthPx: 360, heightPx: 320 }
 const smallestPx = 96
 
-/** The frames start at their final size, so the layout does not shift when their content loads. */
+/**
+ * A message's attachments. The frames start at their final size, so the layout does not shift when
+ * their content loads.
+ */
 export function Attachments({ chat, session, files }: AttachmentsProps) {
   const visuals = files.filter(isVisual)
   const others = files.filter(file => !isVisual(file))

@@ -8,7 +8,7 @@ export interface FileProps {
   readonly file: Attachment
 }
 
-/** A file URL expires within minutes, so request it only when needed. */
+/** Requests a file's URL. It expires within minutes, so call this only when the URL is needed. */
 export async function addressOf(props: FileProps, part: FileRef = props.file): Promise<string> {
   return (await filesOf(props.chat.client).address({ session: props.session }, part)).url
 }

@@ -103,7 +103,7 @@ function TimeDialog({ title, action, kind, atMs: givenMs, onSubmit, children }: 
 function submitOnEnter(event: KeyboardEvent): void {
   if (event.key !== 'Enter' || event.shiftKey || event.isComposing || !hasKeyboard.matches) return
   event.preventDefault()
-  // The key that opened the dialog may still be held down.
+  // Ignore auto-repeat, because the key that opened the dialog may still be held down.
   if (!event.repeat) (event.currentTarget as HTMLTextAreaElement).form!.requestSubmit()
 }
 

@@ -133,7 +133,7 @@ function LaterRow({
   )
 }
 
-/** A reaction marks a reminder as done or snoozed, so that all devices of the user agree. */
+/** The reactions that mark a reminder as done or snoozed on all of the user's devices. */
 const marks = { done: '✅', snoozed: '💤' }
 
 const reminderText = ({ text }: MessageItem): string => text.replace(/^⏰ ?/, '')

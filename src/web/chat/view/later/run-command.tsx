@@ -29,7 +29,7 @@ export async function runCommand(
   send: () => unknown
 ): Promise<void> {
   const text = draft.message.peek()
-  // A reminder is private, so no bot can intercept its command.
+  // Handle reminders first: they are private, so no bot may intercept the command.
   if (remindPattern.test(text)) return await remind(chat, draft, text)
   const name = slashCommandIn(text)
   const commands = name && session ? await commandsOf(chat, session).catch(() => undefined) : []

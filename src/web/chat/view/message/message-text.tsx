@@ -65,7 +65,10 @@ interface MessageTextProps {
 
 const parseBlocks = signal<(...all: Parameters<typeof parseMarkdown>) => Block[]>(parseMarkdown)
 
-/** Until the library is loaded, list and table syntax is shown as plain text. */
+/**
+ * Chooses the parser for a text. Until the library has loaded, lists and tables are shown as plain
+ * text.
+ */
 function parserFor(text: string) {
   if (!mayHaveBlocks(text)) return parseMarkdown
   if (parseBlocks.value === parseMarkdown) {
@@ -79,7 +82,10 @@ function parserFor(text: string) {
   return parseBlocks.value
 }
 
-/** Preact creates elements and text nodes, so HTML in the text has no effect. */
+/**
+ * Renders a message's text. Preact creates elements and text nodes, so HTML in the text has no
+ * effect.
+ */
 export function MessageText({ text, mentions = [], mentionsAll, chat, isWhole }: MessageTextProps) {
   const emoji = text.length < 200 ? withEmoji(text) : text
   if (isOnlyEmoji(emoji)) return <span class="large-emoji">{emoji}</span>

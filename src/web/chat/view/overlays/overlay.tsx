@@ -30,7 +30,7 @@ export function useOverlay() {
   return useContext(Overlay)!
 }
 
-/** Overlays close when the URL changes or the session ends. */
+/** Renders the open dialogs and menus, which close when the URL changes or the session ends. */
 export function Overlays({ chat }: { readonly chat: Chat }) {
   const { notices } = chat
   useLayoutEffect(() => {

@@ -13,7 +13,7 @@ import './personal.css'
 const dayName = (index: number): string =>
   new Date(2024, 0, 1 + index).toLocaleDateString(language.value, { weekday: 'short' })
 
-/** The sound is a per-browser setting, and quiet hours are per user. */
+/** The settings for the sound, which is per browser, and for quiet hours, which are per user. */
 export function AlertSettings({ chat }: { readonly chat: Chat }) {
   const texts = personalTexts()
   const [isSilent, setSilent] = useState(localValues.get(silentKey) === true)

@@ -35,7 +35,8 @@ export function ThreadLine({ chat, open, item }: ItemProps) {
 }
 
 /**
- * The sender supplies the preview, so the card shows its host and must match a link in the text.
+ * A link preview. The sender supplies it, so the card shows its host, and its URL must match a link
+ * in the text.
  */
 export function PreviewCard({ text, preview }: Content) {
   const href = addressAt(preview!.url, 0)?.href

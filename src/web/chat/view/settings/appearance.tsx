@@ -15,7 +15,7 @@ const languageNames = Object.fromEntries(
   Object.entries(languages).map(([language, { name }]) => [language, name])
 ) as Record<Language, string>
 
-/** These settings belong to the browser, not to the user. */
+/** The appearance settings, which are stored per browser rather than per user. */
 export function Appearance({ account, chat }: SectionProps) {
   const { dataset } = document.documentElement
   const store = (key: string, value: string): void => {

@@ -21,7 +21,7 @@ export function Notifications(props: SectionProps) {
   )
 }
 
-/** These settings belong to one user in one browser. */
+/** The notification settings, which are stored per user and browser. */
 function BrowserNotifications({ chat }: SectionProps) {
   const ofUser = notifications.value
   useEffect(() => void ofUser?.readSettings().catch(() => {}), [ofUser])

@@ -10,7 +10,10 @@ export function showSettings(props: SectionProps, first?: string): void {
   showOverlay(<Settings {...props} first={first} />)
 }
 
-/** Part of the initial bundle, unlike its sections, so that a sign-out needs no network. */
+/**
+ * The settings dialog. Unlike its sections, it is in the initial bundle, so that signing out needs
+ * no network.
+ */
 function Settings({ first, ...props }: SectionProps & { readonly first: string | undefined }) {
   const { notices, close } = useOverlay()
   const chosen = useSignal(first)

@@ -198,7 +198,9 @@ function focusComposer(): void {
   document.querySelector<HTMLElement>('.composer textarea')?.focus()
 }
 
-/** A team name takes the space of the *Switch user* link, which moves to the menu. */
+/**
+ * Whether the team has a name. If so, it replaces the *Switch user* link, which moves to the menu.
+ */
 const hasTeamName = (chat: Chat): boolean => chat.people.teamName.value !== ''
 
 const switchUser = () => ({

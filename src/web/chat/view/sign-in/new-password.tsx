@@ -10,7 +10,10 @@ interface NewPasswordProps {
   readonly autofocus?: boolean
 }
 
-/** The password is entered twice, because only an administrator could fix a typo. */
+/**
+ * The fields for a new password. It is entered twice, because only an administrator could fix a
+ * typo.
+ */
 export function NewPassword({ minLength, autofocus = false }: NewPasswordProps) {
   const id = useId()
   const input = { type: 'password', autocomplete: 'new-password', required: true } as const

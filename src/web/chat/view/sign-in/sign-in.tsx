@@ -84,7 +84,8 @@ function proofOf(form: FormData, offer: SignInOffer | undefined): Proof {
   if (credential === undefined) {
     const name = text('user')
     if (!name) throw new RingsetError('BAD_UID')
-    // The name selects the store, and built-in account names are case-insensitive.
+    // Normalize the name, because it selects the store and built-in account names are
+    // case-insensitive.
     const user = offer?.passwordMinLength
       ? withAsciiDomain(name.normalize('NFKC').toLowerCase())
       : name

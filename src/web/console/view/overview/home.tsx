@@ -7,7 +7,10 @@ import { Problems, Verdict } from './overview.tsx'
 
 const recentBackupMs = 2 * 86_400_000
 
-/** A single server never has a spare replica, so its data is as safe as its last backup. */
+/**
+ * The verdict to display. A single server never has a spare replica, so its data is only as safe as
+ * its last backup.
+ */
 function verdictOf({ verdict, atMs, backupAtMs }: Overview): Overview['verdict'] {
   if (verdict.level !== 'exposed' || verdict.problems.length > 0) return verdict
   const isBackedUp = atMs - backupAtMs < recentBackupMs

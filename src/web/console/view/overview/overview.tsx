@@ -134,7 +134,7 @@ function Handlers({ now: { handlers } }: { readonly now: Overview }) {
   )
 }
 
-/** Shown below the sets, so that no button moves when a problem appears. */
+/** The problem list. It is shown below the sets, so that no button moves when a problem appears. */
 export function Problems({ now: { verdict } }: { readonly now: Overview }) {
   const texts = [...verdict.problems, ...verdict.warnings]
   if (texts.length === 0) return null
