@@ -150,23 +150,8 @@ export interface ListedGroup {
   readonly isDefault: boolean
 }
 
-export interface ListedGuest {
-  readonly uid: string
-  readonly name: string
-  readonly state: string
-  /** When the guest's access expires; 0 for no expiry. */
-  readonly untilMs: number
-  readonly invitedBy: string
-  readonly groups: readonly string[]
-}
-
-export interface ListedLink {
-  readonly id: string
-  readonly used: number
-  readonly limit: number
-  readonly expiresAtMs: number
-  readonly createdBy: string
-}
+export type ListedGuest = ApiResponse<'listGuests'>['guests'][number]
+export type ListedLink = ApiResponse<'listTeamLinks'>['links'][number]
 
 /** The options available in forms. */
 export interface Choices {
