@@ -538,7 +538,7 @@ final class FileAddress with Value {
   /// A signed URL of an entry point or of the S3 store.
   final String url;
 
-  /// When the token expires.
+  /// When the URL expires.
   final int expiresAtMs;
 
   /// The JSON form of the server API.

@@ -572,7 +572,7 @@ export type FileAddress = Message$1<"ringset.api.v1.FileAddress"> & {
   url: string;
 
   /**
-   * When the token expires.
+   * When the URL expires.
    *
    * @generated from field: uint64 expires_at_ms = 2;
    */
@@ -4789,7 +4789,7 @@ export type TeamLink = Message$1<"ringset.api.v1.TeamLink"> & {
   used: number;
 
   /**
-   * When the token expires.
+   * When the link expires.
    *
    * @generated from field: uint64 expires_at_ms = 5;
    */
@@ -5237,7 +5237,7 @@ export type AccountLink = Message$1<"ringset.api.v1.AccountLink"> & {
   code: string;
 
   /**
-   * When the token expires.
+   * When the link expires.
    *
    * @generated from field: uint64 expires_at_ms = 3;
    */
