@@ -42,6 +42,8 @@ export interface RunResult {
   readonly duplicates: number
 }
 
+/** The same for all contenders. The steady phase has already warmed up their processes. */
+const saturationWarmUpSeconds = 10
 const signInsAtOnce = 20
 const below = (count: number): number => Math.floor(Math.random() * count)
 
@@ -65,6 +67,7 @@ export async function run(
 
 async function measure(contender: Contender, load: Load, sandbox: Sandbox): Promise<RunResult> {
   const { users, rate, inFlight, warmUp = contender.warmUpSeconds } = load
+  const saturationWarmUp = load.warmUp ?? saturationWarmUpSeconds
   const service = await contender.start(sandbox, users)
   const ledger = new Ledger(sandbox.fail)
   const senders = new Array<Send>(users)
@@ -86,8 +89,8 @@ async function measure(contender: Contender, load: Load, sandbox: Sandbox): Prom
   const toContacts = { service, ledger, load, exchange: () => exchange(5) }
   const toAnyone = { ...toContacts, exchange: () => exchange(users) }
   const steady = await phase(toContacts, warmUp, { perSecond: rate })
-  const contacts = await phase(toContacts, warmUp, { inFlight })
-  const random = await phase(toAnyone, warmUp, { inFlight })
+  const contacts = await phase(toContacts, saturationWarmUp, { inFlight })
+  const random = await phase(toAnyone, saturationWarmUp, { inFlight })
   const stored = (await service.stored?.()) ?? ledger.sent
   if (stored !== ledger.sent) throw new Error(`${stored} of ${ledger.sent} messages were stored.`)
   return { steady, contacts, random, messages: ledger.sent, duplicates: ledger.duplicates }
