@@ -13,7 +13,7 @@ export const directory = z.strictObject({
   }),
   presence: word(['auto', 'contacts', 'team'], 'auto', {
     about:
-      'Whose presence a user can see: only people who have messaged them, or everyone in their tenant. `auto` acts as `contacts`, and becomes `team` when the team is first named on the chat page.',
+      'Whose presence a user can see: only people who have messaged them, or everyone in their tenant. `auto` acts as `contacts`, and becomes `team` when a team name is first entered on the chat page.',
     tradeOff:
       'With `team`, any user can observe when the others are online, unless they hide their presence or block that user. A change applies when a client next connects or changes its presence subscriptions.'
   }),

@@ -50,7 +50,7 @@ const sink = z.strictObject({
   }),
   schema: text('ringset', 63, {
     about: 'For PostgreSQL: the schema that holds the tables. It is created if it does not exist.',
-    tradeOff: 'Each cluster needs its own table.'
+    tradeOff: 'Each cluster needs its own schema.'
   }),
   types: listOf(z.string().max(64), 32, {
     about: 'Filter: an [event type](../build/events.md#types), or a family such as `message.*`.',
