@@ -33,13 +33,13 @@ export function delaysOneUser(): Tampering {
 }
 
 /** Each acknowledgement is sent one and a half seconds late. */
-export function delaysAcknowledgements(isActive = () => true): Tampering {
+export function delaysAcknowledgements(isActive = () => true, delayMs = 1_500): Tampering {
   return {
     links: links =>
       withMethods(links, {
         send: (connId, sent) => {
           if (sent.kind !== 'ACK' || !isActive()) return links.send(connId, sent)
-          setTimeout(() => links.send(connId, sent), 1_500)
+          setTimeout(() => links.send(connId, sent), delayMs)
           return true
         }
       })

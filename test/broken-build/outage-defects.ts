@@ -59,7 +59,7 @@ export const slowWhileNodeDead = (): Tampering => delaysAcknowledgements(whileNo
 export function slowWhileGatewayDown(): Tampering {
   let isActive = (): boolean => false
   return {
-    ...delaysAcknowledgements(() => isActive()),
+    ...delaysAcknowledgements(() => isActive(), 4_000),
     keeper(keeper) {
       const gateways = () => keeper.view().table?.sets.flatMap(set => set.transfers) ?? []
       isActive = () => gateways().some(({ state }) => state === 'down')

@@ -12,7 +12,7 @@ import { connectPatiently, Driver, longLivedToken, runMs, signInAll } from './dr
 import { GroupTraffic } from './group-traffic.ts'
 import { MessageBodies } from './message-bodies.ts'
 import { MessageLog } from './message-log.ts'
-import type { MessageSample, OperationSample, ReadSample } from './message-sample.ts'
+import type { MessagePath, MessageSample, OperationSample, ReadSample } from './message-sample.ts'
 import { ReadBack } from './read-back.ts'
 import { RecordedOperations } from './recorded-operations.ts'
 import { RecordedReads } from './recorded-reads.ts'
@@ -33,6 +33,8 @@ const nextConnectMs = 30_000
  */
 const promptLoginMs = 6_000
 const offlineMaxMs = 3_000
+const probeEveryMs = 60
+const probesMax = 20
 
 /**
  * Users on real connections and logic clients. They work at a fixed rate that does not depend on
@@ -190,17 +192,26 @@ export class Workload {
   }
 
   /**
-   * Sends one extra message that this set must store, from a user who is connected to none of
-   * `lostGateways`. Its latency is the set's failover time. At a low rate, the regular load would
-   * measure the wait for the next message, or its sender's reconnect.
+   * Sends extra messages that this set must store until one completes, from users who are connected
+   * to none of `lostGateways`. At a low rate, the regular load would measure the wait for the next
+   * message, or one sender's reconnect or retry, instead of the set's failover.
    */
   probe(set: string, lostGateways: readonly string[]): void {
     const paths = this.#pairs.all().filter(({ homeSet, sender }) => {
       const gateway = this.#devices.connections.gatewayOf(`${sender}/d1`)
       return homeSet === set && gateway !== undefined && !lostGateways.includes(gateway)
     })
-    const path = paths.find(({ senderSet }) => senderSet === set) ?? paths[0]
-    if (path !== undefined) this.#driver.track(this.#sendOne(performance.now(), path))
+    if (paths.length > 0) this.#driver.track(this.#sendProbes(paths))
+  }
+
+  async #sendProbes(paths: readonly MessagePath[]): Promise<void> {
+    const sends: Promise<true>[] = []
+    while (sends.length < probesMax && !this.#driver.signal.aborted) {
+      const path = paths[this.#random.below(paths.length)]
+      sends.push(this.#sendOne(performance.now(), path).then(() => true))
+      if (await within(probeEveryMs, Promise.race(sends))) break
+    }
+    await Promise.all(sends)
   }
 
   /** Starts no new operations, and waits for those in progress. */
