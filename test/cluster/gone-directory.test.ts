@@ -1,3 +1,4 @@
+import { diagnose } from '@ringset/operations/doctor/doctor.ts'
 import { readdirSync, readFileSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'
@@ -27,7 +28,16 @@ it('a single server whose database is deleted stops, and loses no acknowledged m
   await logic.close()
   expect(await writing).toBe('refused')
   await expect.poll(() => test.cluster.exitedUnexpectedly(), { timeout: 30_000 }).toHaveLength(1)
+  await expect(test.cluster.startNode('n1')).rejects.toThrow(/DATA_GONE.*and start the node/)
+  expect(await diagnose({ features: [], dataDirectory: test.directory })).toContainEqual(
+    expect.objectContaining({ level: 'fail', text: expect.stringContaining('DATA_GONE') })
+  )
+
+  // After a reboot, the node's disk may not be mounted.
+  renameSync(folder, `${folder}.unmounted`)
   await expect(test.cluster.startNode('n1')).rejects.toThrow('DATA_GONE')
+  rmSync(folder, { recursive: true })
+  renameSync(`${folder}.unmounted`, folder)
 
   const rescued = at(readdirSync(folder).find(name => name.startsWith('db.rescued'))!)
   expect(readFileSync(at('db.gone'), 'utf8')).toContain(`move ${rescued} to ${at('db')}`)

@@ -16,7 +16,7 @@ import type { Finding } from '@ringset/server/services/health/finding.ts'
 import { adviceFor, refreshGuarantees } from '@ringset/server/services/health/guarantee-checks.ts'
 import { healthOf } from '@ringset/server/services/health/health.ts'
 import { readRecord } from '../launch/cluster-record.ts'
-import { isRunning } from '../launch/node-process.ts'
+import { isRunning, logTail } from '../launch/node-process.ts'
 import { secretsFolder, supervisedNodes } from '../launch/supervised.ts'
 import { certificates, clientFiles, clientPorts, encryptedAddresses } from './client-checks.ts'
 import { examineCluster, movedTo, type Surroundings } from './cluster-checks.ts'
@@ -165,7 +165,12 @@ function processes(dataDirectory: string): {
   try {
     const recorded = readRecord(folder)?.nodes ?? []
     const living = new Set(recorded.filter(node => isRunning(node, folder)).map(({ id }) => id))
-    if (living.size === 0) return { living, findings: [] }
+    if (living.size === 0) {
+      // After a reboot all nodes are gone too, so only an error in the log counts as a failure.
+      const failed = recorded.filter(({ id }) => logTail(id, folder).at(-1)?.startsWith('error '))
+      const remedy = 'correct this error, and then run `ringset up`'
+      return { living, findings: failed.map(({ id }) => ({ ...ended(id, folder), remedy })) }
+    }
     const findings = recorded.flatMap(({ id }) => (living.has(id) ? [] : [ended(id, folder)]))
     const all = `${living.size} processes started by \`up\` are running`
     return { living, findings: orOk(findings, 'started', all) }
@@ -213,11 +218,13 @@ async function clusterFindings(
     ]
   }
   await refreshGuarantees(control, first)
-  let findings = await look(await control.sample())
+  // Each further sample would wait for an unresponsive node again.
+  const hasTimedOut = first.nodes.some(({ error }) => error === 'TIMEOUT')
+  let findings = await look(hasTimedOut ? first : await control.sample())
   const settles = ({ check, level }: Finding): boolean =>
     level !== 'ok' &&
     ['tables', 'addresses', 'leaders', 'replicas', 'processes', 'service'].includes(check)
-  if (findings.some(settles)) {
+  if (!hasTimedOut && findings.some(settles)) {
     // Wait and sample again, so that transient problems can clear.
     await sleep(convergeMs)
     findings = await look(await control.sample())

@@ -16,8 +16,6 @@ import { fail, ok, orOk, warn } from './finding.ts'
 
 const leastNode = [20, 19] as const
 const problemsShown = 5
-/** The maximum length of a reason. */
-const reasonMax = 300
 
 export function nodeVersion(version = process.versions.node): Finding {
   const [major = 0, minor = 0] = version.split('.').map(Number)
@@ -72,7 +70,7 @@ export function ended(id: string, folder: DataFolder): Finding {
   if (last.includes('"event":"node_stopped"')) {
     return warn('started', `node ${id} was stopped`, remedy)
   }
-  const reason = last.startsWith('error ') ? `: ${last.slice(0, reasonMax)}` : ''
+  const reason = last.startsWith('error ') ? `: ${last}` : ''
   const text = `node ${id} stopped unexpectedly; see ${folder.nodeLogFile(id)}${reason}`
   return fail('started', text, remedy)
 }

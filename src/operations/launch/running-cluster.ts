@@ -262,7 +262,7 @@ export class RunningCluster {
         throw new RingsetError('NOT_RUNNING', `the cluster in ${this.#folder.root} was stopped`)
       }
       if (this.isRunning(id))
-        throw new RingsetError('ALREADY_RUNNING', `node ${id} is already running`)
+        throw new RingsetError('ALREADY_RUNNING', `node ${id} is already running`, { remedy: `If it is paused, run \`ringset node resume ${id}\`.` })
       return this.#spawn(id)
     })
     const look = async (isLast: boolean) => {
@@ -420,7 +420,9 @@ export class RunningCluster {
     if (known !== undefined && isRunning(known, this.#folder)) return
     const exit = known && (await this.exitStatusOf(known))
     const how = exit === undefined ? '' : ` (${exit})`
-    const last = logTail(id, this.#folder).at(-1)?.slice(0, 300) ?? 'its log is empty'
+    const line = logTail(id, this.#folder).at(-1) ?? 'its log is empty'
+    // An error is never shortened, because its remedy may name a path to delete.
+    const last = line.startsWith('error ') ? line : line.slice(0, 300)
     // SIGKILL comes from outside the process, so its log does not record the cause.
     const cause = exit === 'SIGKILL' ? '' : `: ${last}`
     throw new RingsetError('NODE_FAILED', `node ${id} exited${how}${cause}`, { id })

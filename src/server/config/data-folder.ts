@@ -62,6 +62,8 @@ export interface DataFolder {
   readonly configFile: string
   /** The processes that `up` started. */
   readonly clusterFile: string
+  /** Exists once a single server has run here. It outlives an unmounted node directory. */
+  readonly foundedFile: string
   /** Locked while processes are started or stopped. */
   readonly lockFile: string
   /** Locked during a rolling restart or a drill. */
@@ -131,6 +133,7 @@ export function dataFolder(directory: string): DataFolder {
     reportsFolder: join(root, 'reports'),
     backupsFolder: join(root, 'backups'),
     nodesFolder,
+    foundedFile: join(root, 'founded'),
     nodeFolder,
     restoredTableFile: nodeId => join(nodeFolder(nodeId), 'restored-table'),
     lastBackupFile: nodeId => join(nodeFolder(nodeId), 'last-backup'),

@@ -1,3 +1,4 @@
+import { foundingOnce } from './sole-groups.ts'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { dataFolder } from '#config/data-folder.ts'
 import { prepareSecrets } from '#services/pki/prepare-secrets.ts'
@@ -28,7 +29,7 @@ export async function runNode(options: NodeOptions): Promise<RunningNode> {
   }
   await stayDown(dataFolder(dataDirectory).nodeFolder(nodeId))
   const node = new RestartingNode(options)
-  await node.start()
+  await foundingOnce(options, dataFolder(dataDirectory), () => node.start())
   return node
 }
 

@@ -1,4 +1,5 @@
-import { existsSync } from 'node:fs'
+import type { DataFolder } from '#config/data-folder.ts'
+import { existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { ClusterConfig } from '#config/schema/schema.ts'
 import { refuseGoneDirectory } from '#storage/recovery/directory-guard.ts'
@@ -35,4 +36,21 @@ export function databasePlace(config: ClusterConfig, nodeId: string, nodeFolder:
   const isOnlyCopy = [...sole.keys()].some(group => group !== arbiterGroup)
   if (isOnlyCopy) refuseGoneDirectory(directory, existsSync(join(nodeFolder, tableFileName)))
   return { directory, soleGroups: sole, guard: { isOnlyCopy } }
+}
+
+/**
+ * Runs `start`, unless that would found a second cluster in place of a single server's missing
+ * data. In any other cluster, the other nodes detect the loss. Throws DATA_GONE.
+ */
+export async function foundingOnce(
+  { config, nodeId }: { readonly config: ClusterConfig; readonly nodeId: string },
+  folder: DataFolder,
+  start: () => Promise<void>
+): Promise<void> {
+  const hasAllGroups = soleGroups(config, nodeId).size > config.sets.length
+  if (!hasAllGroups) return await start()
+  const hasRun = existsSync(folder.foundedFile)
+  refuseGoneDirectory(join(folder.nodeFolder(nodeId), 'db'), hasRun)
+  await start()
+  if (!hasRun) writeFileSync(folder.foundedFile, '', { mode: 0o600 })
 }

@@ -226,11 +226,12 @@ export class Stage {
 
   async #replaceNodes(fill: () => Promise<unknown>): Promise<string> {
     const { directory } = this.cluster
-    const { nodesFolder, configFile } = dataFolder(directory)
+    const { nodesFolder, configFile, foundedFile } = dataFolder(directory)
     const former = this.#newFolder()
     await this.cluster.stop({ timeoutMs: 0 })
     this.#backend = undefined
     renameSync(nodesFolder, former)
+    rmSync(foundedFile, { force: true })
     await fill()
     this.cluster = await TestCluster.startIn(directory, configFile)
     return former
