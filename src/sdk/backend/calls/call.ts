@@ -221,7 +221,7 @@ export class Call {
   }
 }
 
-/** Whether an error is a router's final response, which shows that its set makes progress. */
+/** Whether an error is a router's non-retryable rejection, which shows that its set is serving. */
 const isDecision = ({ code, outcome }: RingsetError): boolean =>
   outcome === 'not-done' && !errorCodes[code].retry
 

@@ -89,8 +89,8 @@ export class TeamLinks {
   }
 
   /**
-   * Deletes a page of the links with this prefix that predate a change to its tenant. Rejects with
-   * SET_UNAVAILABLE if a set does not answer.
+   * Scans one page of links, and deletes those of this tenant that were created before `epoch`.
+   * Rejects with SET_UNAVAILABLE if a set does not answer.
    * @returns the `after` value for the next page, or undefined after the last page.
    */
   async deleteOlder(prefix: string, epoch: number, after?: string): Promise<string | undefined> {

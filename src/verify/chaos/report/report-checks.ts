@@ -166,7 +166,7 @@ export function isTemporary(code: string): boolean {
   return errorCodes[code as ErrorCode].retry
 }
 
-/** No delivery may take more than this many times the limit, or the longest acknowledgement. */
+/** Each delivery is limited to this multiple of the p99 limit or the slowest acknowledgement. */
 const outOfProportionTimes = 3
 
 export function judgeChecks({ checks }: Judgement): ReportCheck[] {

@@ -44,7 +44,10 @@ const forkLayout = struct({
 })
 
 export const legacyMergeCommands = {
-  /** The legacy form of `appendFork`. It stores only content messages, and adjusts nothing. */
+  /**
+   * The legacy form of `appendFork`. It expects only content messages, and leaves their bodies and
+   * files unchanged.
+   */
   appendDiverged: arrivalCommand({
     number: 225,
     layout: forkLayout,
