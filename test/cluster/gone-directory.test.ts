@@ -1,6 +1,6 @@
-import { diagnose } from '@ringset/operations/doctor/doctor.ts'
 import { readdirSync, readFileSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { diagnose } from '@ringset/operations/doctor/doctor.ts'
 import { dataFolder } from '@ringset/server/config/data-folder.ts'
 import { expect, it, onTestFinished } from 'vitest'
 import { layoutConfig } from '../../src/verify/bench/bench-cluster.ts'

@@ -94,7 +94,7 @@ async function compare(options: Options): Promise<void> {
 }
 
 await new Command('npm run compare --')
-  .description('Compares the build in dist/ with NATS JetStream and ejabberd, in about 20 minutes.')
+  .description('Compares the build in dist/ with NATS JetStream and ejabberd, in about 15 minutes.')
   .addOption(
     new Option('--only <names...>', 'the contenders (default: all)').choices(
       Object.keys(contenders)

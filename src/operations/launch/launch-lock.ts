@@ -35,7 +35,9 @@ export async function withFolderLock<T>(folder: DataFolder, work: () => Promise<
   // Try twice, because the first attempt may only remove a dead process's lock.
   if (!tryLock(rollLockFile) && !tryLock(rollLockFile)) {
     const text = `another \`ringset node restart\`, \`ringset set\` or drill is working on ${folder.root}`
-    throw new RingsetError('ALREADY_RUNNING', text, { remedy: 'Wait for it to finish, and then retry.' })
+    throw new RingsetError('ALREADY_RUNNING', text, {
+      remedy: 'Wait for it to finish, and then retry.'
+    })
   }
   try {
     return await work()

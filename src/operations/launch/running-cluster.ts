@@ -262,7 +262,9 @@ export class RunningCluster {
         throw new RingsetError('NOT_RUNNING', `the cluster in ${this.#folder.root} was stopped`)
       }
       if (this.isRunning(id))
-        throw new RingsetError('ALREADY_RUNNING', `node ${id} is already running`, { remedy: `If it is paused, run \`ringset node resume ${id}\`.` })
+        throw new RingsetError('ALREADY_RUNNING', `node ${id} is already running`, {
+          remedy: `If it is paused, run \`ringset node resume ${id}\`.`
+        })
       return this.#spawn(id)
     })
     const look = async (isLast: boolean) => {

@@ -144,7 +144,10 @@ class MaintenanceLease {
   #refuseOther(holder: LeaseHolder | undefined): void {
     if (holder === undefined || holder.id === this.holder.id) return
     const text = `the maintenance lease is held by ${holder.description}; it expires ${maintenanceLeaseMs / 1_000} s after that process stops`
-    throw new RingsetError('ALREADY_RUNNING', text, { holder: holder.description, remedy: 'Wait for it to finish, and then retry.' })
+    throw new RingsetError('ALREADY_RUNNING', text, {
+      holder: holder.description,
+      remedy: 'Wait for it to finish, and then retry.'
+    })
   }
 }
 

@@ -1,10 +1,10 @@
-import { foundingOnce } from './sole-groups.ts'
 import { RingsetError } from '@ringset/core/base/errors.ts'
 import { dataFolder } from '#config/data-folder.ts'
 import { prepareSecrets } from '#services/pki/prepare-secrets.ts'
 import { stayDown } from './faults/process-faults.ts'
 import { Node, type NodeOptions, type RunningNode } from './node.ts'
 import { createLog } from './observe/log.ts'
+import { foundingOnce } from './sole-groups.ts'
 
 /**
  * The maximum number of automatic restarts within an hour. Beyond it, the process exits and leaves

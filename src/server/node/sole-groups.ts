@@ -1,6 +1,6 @@
-import type { DataFolder } from '#config/data-folder.ts'
 import { existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import type { DataFolder } from '#config/data-folder.ts'
 import type { ClusterConfig } from '#config/schema/schema.ts'
 import { refuseGoneDirectory } from '#storage/recovery/directory-guard.ts'
 import { tableFileName } from './table-cache.ts'
