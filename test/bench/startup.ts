@@ -1,11 +1,11 @@
 /*
  * Measures the CPU time that the default cluster and its everyday commands need to start, in this
- * build and in other built checkouts, which take turns. It needs Linux.
+ * build and in other built checkouts, which take turns. It needs Linux and the default ports.
  *
  *   node --import tsx test/bench/startup.ts [CHECKOUT…]
  */
 
-import { execFileSync } from 'node:child_process'
+import { execFileSync, spawnSync } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
@@ -36,15 +36,14 @@ function measure(checkout: string): Times {
     JSON.parse(readFileSync(join(data, 'cluster.json'), 'utf8')).nodes
   const repeatedMs = (words: string) => medianOf([words, words, words].map(commandMs))
   try {
-    const up =
-      commandMs('up --detach --free-ports') + nodes().reduce((sum, { pid }) => sum + cpuMs(pid), 0)
+    const up = commandMs('up --detach') + nodes().reduce((sum, { pid }) => sum + cpuMs(pid), 0)
     const send = repeatedMs('send --as ann --to bob hello')
     const status = repeatedMs('status')
     commandMs('node kill s1-a')
     commandMs('node start s1-a')
     return { up, status, send, 'node restart': cpuMs(nodes().find(({ id }) => id === 's1-a')!.pid) }
   } finally {
-    commandMs('down')
+    spawnSync(process.execPath, [program, 'down', '--data', data])
     rmSync(data, { recursive: true })
   }
 }
