@@ -68,7 +68,7 @@ function configureMessages(command: Command): void {
     )
     .option('--rate <list>', 'messages per second (default: 1000)', numberList)
     .option('--in-flight <list>', 'in-flight messages at saturation (default: 64,512)', numberList)
-    .option('--warm-up <seconds>', 'warm-up time at each rate', seconds, 2)
+    .option('--warm-up <seconds>', 'warm-up time before each measurement', seconds, 2)
     .option('--against <file>', 'ringset.js of another build: measure it alternately, with ratios')
     .option('--rounds <count>', 'measurements of each build', wholeNumber(1, 100), 1)
     .addOption(

@@ -76,7 +76,7 @@ async function measureMessages(options: MessagesOptions, program: string | undef
     for (const load of loads) {
       runs.push(
         await ('inFlight' in load
-          ? population.saturation(nameOf(load), seconds, load.inFlight)
+          ? population.saturation(nameOf(load), seconds, load.inFlight, warmUp)
           : population.steady(nameOf(load), seconds, load.perSecond, warmUp))
       )
     }

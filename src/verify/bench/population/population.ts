@@ -135,9 +135,14 @@ export class Population {
   }
 
   /** Measures maximum throughput. */
-  saturation(name: string, seconds: number, inFlight: number): Promise<BenchRun> {
+  saturation(
+    name: string,
+    seconds: number,
+    inFlight: number,
+    warmUp = warmupSeconds
+  ): Promise<BenchRun> {
     return this.#messages(name, plan =>
-      closedLoop(this.#message, { inFlight, warmupSeconds, seconds, ...plan })
+      closedLoop(this.#message, { inFlight, warmupSeconds: warmUp, seconds, ...plan })
     )
   }
 
