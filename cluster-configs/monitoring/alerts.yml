@@ -166,6 +166,27 @@ groups:
         annotations:
           summary: "No routing table: {{ $labels.subject }}"
           description: "Start a majority of the arbiters."
+      - alert: RingsetNoLogic
+        expr: max by (cluster, subject) (ringset_health_finding{code="NoLogic"})
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "No logic: {{ $labels.subject }}"
+          description: "Start a node with a logic service for this set."
+      - alert: RingsetNoEntryPoint
+        expr: max by (cluster, subject) (ringset_health_finding{code="NoEntryPoint"})
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "No entry point: {{ $labels.subject }}"
+          description: "Start a node with the role `entry`; until then, users cannot sign in or renew tokens."
+      - alert: RingsetNoApiServer
+        expr: max by (cluster, subject) (ringset_health_finding{code="NoApiServer"})
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "No api server: {{ $labels.subject }}"
+          description: "Start a node with the role `api`; until then, HTTP and gRPC clients cannot connect."
       - alert: RingsetUsersNotServed
         expr: max by (cluster, subject) (ringset_health_finding{code="UsersNotServed"})
         for: 1m

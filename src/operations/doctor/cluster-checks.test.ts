@@ -96,6 +96,20 @@ describe('the checks of a cluster', () => {
     expect(replicas!.text).toBe('1 of 5 are down; the others are healthy and up to date')
   })
 
+  it.for([
+    ['entry', 'NoEntryPoint'],
+    ['api', 'NoApiServer']
+  ] as const)('report an impact on users when the last %s node is down', ([role, code]) => {
+    const findingWith = (...hosts: string[]) => {
+      const { nodes } = statusWith({ nodes: hosts.map(id => ({ id, roles: [role] })) })
+      const say: Shape['say'] = (status, id) => (id === 3 ? undefined : { ...status, nodes })
+      return wrong({ say }).find(finding => finding.code === code)
+    }
+    expect(findingWith('n3')).toMatchObject({ impact: 'refusals' })
+    expect(findingWith('n2', 'n3')).toBeUndefined()
+    expect(findingWith()).toBeUndefined()
+  })
+
   it('count a cluster without a routing table as degraded', () => {
     const { problems } = healthOf({
       ...sampleOf({ say: one => ({ ...one, epoch: 0 }) }),
@@ -186,7 +200,7 @@ describe('the checks of a cluster', () => {
       {
         check: 'leaders',
         text: 'set s1: no leader',
-        remedy: 'start n1, n2; if their data is lost: ringset recover'
+        remedy: 'start or resume n1, n2; if their data is lost: ringset recover'
       },
       { check: 'nodes', level: 'fail', remedy: expect.stringContaining('node resume n1') },
       { check: 'nodes', level: 'fail', remedy: expect.stringContaining('node start n2') }

@@ -49,7 +49,7 @@ interface Scene {
   readonly lost?: true
 }
 
-const lastIndex = 1_000
+const lastIndex = 5_000
 
 function sampleOf(scene: Scene): ClusterSample {
   const { leader = 'n1', silent = [], epochs = {}, transfers = ['up', 'up', 'up'] } = scene
@@ -105,7 +105,7 @@ describe('a rolling restart', () => {
   it('is allowed when all groups are up to date and all nodes have the same table', () => {
     expect(wholenessFault(config, sampleOf({}))).toBeUndefined()
     for (const { id } of config.nodes) expect(stopFault(config, sampleOf({}), id)).toBeUndefined()
-    expect(wholenessFault(config, sampleOf({ behind: ['n2', 200] }))).toBeUndefined()
+    expect(wholenessFault(config, sampleOf({ behind: ['n2', 1_000] }))).toBeUndefined()
   })
 
   it.each<[Scene, string, RegExp]>([
@@ -115,7 +115,11 @@ describe('a rolling restart', () => {
     [{ isolated: 'a3' }, 'REPLICA_DOWN', /^the arbiters: replica 3 .* no contact/],
     [{ quarantined: 'n3' }, 'REPLICA_QUARANTINED', /^set s1: replica 3 \(n3\)/],
     [{ quarantined: 'a2' }, 'REPLICA_QUARANTINED', /^the arbiters: replica 2/],
-    [{ behind: ['n2', 201] }, 'REPLICA_BEHIND', /^set s1: replica 2 \(n2\) is 201 entries behind/],
+    [
+      { behind: ['n2', 1_001] },
+      'REPLICA_BEHIND',
+      /^set s1: replica 2 \(n2\) is 1001 entries behind/
+    ],
     [{ leader: 'nobody' }, 'NO_LEADER', /^set s1/],
     [{ outgoing: [1, 2] }, 'CHANGE_PENDING', /^the arbiters: a membership change/],
     [{ silent: ['g'] }, 'NODE_FAILED', /^node g: does not respond/],

@@ -14,9 +14,6 @@ import {
 } from '@ringset/server/services/control/cluster-status.ts'
 import { readiness, unlistedSets } from '../launch/readiness.ts'
 
-/** A follower that lags by more than this many entries is not considered up to date. */
-const behindEntriesMax = 200
-
 interface Scope {
   /** Ignores the arbiter group, and the routing table, which cannot change without it. */
   readonly withoutArbiters?: boolean | undefined
@@ -204,9 +201,8 @@ function faultOf({ id, name, view }: NamedGroup): RingsetError | undefined {
   for (const member of members) {
     if (!isFit(member)) return refusal('REPLICA_DOWN', member, `is ${member.role}`)
     if (member.isolated) return refusal('REPLICA_DOWN', member, 'has no contact with its leader')
-    const behind = view.commit - member.match
-    if (behind > behindEntriesMax) {
-      return refusal('REPLICA_BEHIND', member, `is ${behind} entries behind`)
+    if (member.isBehind) {
+      return refusal('REPLICA_BEHIND', member, `is ${view.commit - member.match} entries behind`)
     }
   }
   return undefined

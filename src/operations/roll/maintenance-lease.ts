@@ -50,8 +50,8 @@ export async function withMaintenanceLease<T>(
   options: LeaseOptions,
   work: () => Promise<T>
 ): Promise<T> {
-  const lease = new MaintenanceLease(control, options.purpose)
-  if (!(await lease.take(options.withoutArbiters ?? false))) return await work()
+  const lease = new MaintenanceLease(control, options)
+  if (!(await lease.take())) return await work()
   const finished = new AbortController()
   const renewals = lease.renewUntil(finished.signal)
   renewals.catch(options.onLost)
@@ -66,11 +66,12 @@ export async function withMaintenanceLease<T>(
 }
 
 /**
- * Call this right before a node is stopped: the process may have been suspended for longer than the
- * lease lasts. Throws ALREADY_RUNNING. It does nothing outside of `withMaintenanceLease`.
+ * Call this right before a node is stopped: the process may have been suspended, or cut off from
+ * the arbiters, for longer than the lease lasts. Throws as `withMaintenanceLease` does, and does
+ * nothing outside of it.
  */
 export async function confirmMaintenanceLease(): Promise<void> {
-  await current.getStore()?.renew()
+  await current.getStore()?.take()
 }
 
 /** The variables with which a `ringset` command in a child process shares the current lease. */
@@ -82,11 +83,13 @@ export function leaseEnvironment(): Record<string, string> {
 class MaintenanceLease {
   readonly holder: LeaseHolder
   readonly #arbiters: ArbiterCalls<ControlClient>
+  readonly #withoutArbiters: boolean
 
-  constructor(control: ClusterControl, purpose: string) {
+  constructor(control: ClusterControl, { purpose, withoutArbiters = false }: LeaseOptions) {
     const { SUDO_USER, USER = 'an operator' } = process.env
     const since = `${new Date().toISOString().slice(0, 19)}Z`
     this.#arbiters = new ArbiterCalls(control, operatorTimeoutMs)
+    this.#withoutArbiters = withoutArbiters
     this.holder = {
       id: randomUUID(),
       description: `${purpose.slice(0, purposeCharactersMax)}, started by ${SUDO_USER ?? USER} on ${hostname()} (pid ${process.pid}) at ${since}`,
@@ -94,8 +97,8 @@ class MaintenanceLease {
     }
   }
 
-  /** Acquires the lease. Resolves with false if this process needs no lease of its own. */
-  async take(withoutArbiters: boolean): Promise<boolean> {
+  /** Acquires or renews the lease. Resolves with false if this process needs no lease of its own. */
+  async take(): Promise<boolean> {
     try {
       if (!hasLevel(await this.#arbiters.table(), featureLevels.maintenanceLease)) return false
       let holder = await this.#change(this.holder, false)
@@ -108,26 +111,19 @@ class MaintenanceLease {
     } catch (error) {
       if (!isOutage(error)) throw error
       // The periodic renewal acquires the lease as soon as the arbiters are back.
-      if (withoutArbiters) return true
+      if (this.#withoutArbiters) return true
       const text = `cannot take the maintenance lease: ${error.message}. Restarts, upgrades and machine changes accept --without-arbiters if nobody else is working on the cluster`
       throw new RingsetError(error.code, text, {}, error)
     }
     return true
   }
 
-  /**
-   * Renews the lease. Unreachable arbiters are not an error, because nobody else can take the lease
-   * while they are down.
-   */
-  async renew(): Promise<void> {
-    this.#refuseOther(await this.#change(this.holder, false).catch(() => undefined))
-  }
-
   async renewUntil(finished: AbortSignal): Promise<void> {
     for (;;) {
       await pause(renewEveryMs, finished)
       if (finished.aborted) return
-      await this.renew()
+      // Failures are expected while an arbiter restarts. The next node stops only after `take`.
+      this.#refuseOther(await this.#change(this.holder, false).catch(() => undefined))
     }
   }
 

@@ -109,7 +109,10 @@ it('the lease of a killed command is free at once on its machine', async () => {
 })
 
 it('while the arbiters are down, a restart needs the override', async () => {
-  await ofArbiter.kill()
+  await leased(async () => {
+    await ofArbiter.kill()
+    await expect(confirmMaintenanceLease()).rejects.toThrow('--without-arbiters')
+  })
   expect((await ringset.run('node', 'restart', ...connect)).stderr).toContain('--without-arbiters')
   const report = await ringset.json('node', 'restart', '--without-arbiters', ...connect)
   expect(report).toMatchObject({ left: [], lost: 0, duplicated: 0, errors: 0 })

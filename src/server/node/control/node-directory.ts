@@ -45,7 +45,8 @@ export class NodeDirectory implements Role {
         zone: node!.zone
       }
       const hasReplicas = node?.roles.some(role => 'replica' in role) ?? false
-      return { id, controlAddress, zone, hasReplicas }
+      const roles = [...new Set(node?.roles.map(({ role }) => role))]
+      return { id, controlAddress, zone, hasReplicas, roles }
     })
   }
 

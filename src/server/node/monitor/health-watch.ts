@@ -84,7 +84,11 @@ export class HealthWatch {
   async #collect(): Promise<void> {
     if (this.#isCollecting) return
     this.#isCollecting = true
-    const checks = this.#checks.filter(({ scope = 'cluster' }) => scope === 'cluster')
+    // An isolated node cannot tell whether the other nodes are serving users.
+    const isIsolated = this.#ownFindings().some(({ code }) => code === 'NodeIsolated')
+    const checks = this.#checks.filter(
+      ({ scope = 'cluster', impact }) => scope === 'cluster' && !(isIsolated && impact)
+    )
     let { findings } = this.#cluster
     try {
       const sample = await (await this.#control())?.sample()

@@ -27,8 +27,9 @@ export class Readiness {
     const reasons: string[] = []
     const asked = transfers.filter(({ config }) => config.id === (gateway ?? config.id))
     for (const { config, role } of asked) {
-      const { state } = role.departure
-      if (state !== 'up') reasons.push(`gateway ${config.id} is ${state}`)
+      const { state, cutOff } = role.departure
+      if (cutOff) reasons.push(`gateway ${config.id} cannot reach a leader of set ${config.set}`)
+      else if (state !== 'up') reasons.push(`gateway ${config.id} is ${state}`)
     }
     if (gateway !== undefined) return asked.length > 0 ? reasons : ['the node has no such gateway']
     if (this.#yieldsHttp(view.table!)) reasons.push(`zone ${this.#parts.node.zone} is drained`)

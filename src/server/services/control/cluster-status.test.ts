@@ -132,7 +132,8 @@ describe('cluster status', () => {
       id: `n${i + 1}`,
       controlAddress: '',
       zone,
-      hasReplicas: true
+      hasReplicas: true,
+      roles: []
     }))
     const first = node('n1', [])
     const knowing = { ...first, status: { ...first.status!, nodes: places } }

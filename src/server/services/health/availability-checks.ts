@@ -83,7 +83,7 @@ const leaders = topic('leaders', {
         const down = view.replicas.flatMap(({ role, node }) => (role === 'unreachable' ? node : []))
         const remedy =
           down.length > 0
-            ? `start ${down.join(', ')}; if their data is lost: ringset recover`
+            ? `start or resume ${down.join(', ')}; if their data is lost: ringset recover`
             : 'if this persists, check the network between its nodes; if their data is lost: ringset recover'
         return { subject: name, text: `${name}: no leader`, remedy, sets: set ? [set] : [] }
       })
@@ -170,6 +170,13 @@ const withoutRole = (role: 'transfers' | 'logics', name: string) => (facts: Fact
     .filter(set => set[role].every(view => view.state === 'unreachable' || 'isCutOff' in view))
     .map(({ id }) => ({ subject: id, text: `set ${id}: no ${name} is up`, sets: [id] }))
 
+/** The routing table does not list HTTP servers, so this uses the nodes' configurations. */
+const withoutServer = (role: 'entry' | 'api', name: string) => (facts: Facts) => {
+  const hosts = facts.reports.flatMap(({ nodes }) => nodes.filter(it => it.roles.includes(role)))
+  const isDown = hosts.length > 0 && hosts.every(({ id }) => !reportOf(facts, id))
+  return ofCluster(isDown && `no ${name} is up`)
+}
+
 const service = topic('service', {
   NoRoutingTable: {
     severity: 'critical',
@@ -189,9 +196,23 @@ const service = topic('service', {
   NoLogic: {
     severity: 'critical',
     impact: 'outage',
-    scope: 'observer',
+    alertMinutes: 1,
     remedy: 'start a node with a logic service for this set',
     find: withoutRole('logics', 'logic')
+  },
+  NoEntryPoint: {
+    severity: 'critical',
+    impact: 'refusals',
+    alertMinutes: 1,
+    remedy: 'start a node with the role `entry`; until then, users cannot sign in or renew tokens',
+    find: withoutServer('entry', 'entry point')
+  },
+  NoApiServer: {
+    severity: 'critical',
+    impact: 'refusals',
+    alertMinutes: 1,
+    remedy: 'start a node with the role `api`; until then, HTTP and gRPC clients cannot connect',
+    find: withoutServer('api', 'API server')
   },
   UsersNotServed: {
     severity: 'critical',
