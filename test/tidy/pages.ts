@@ -39,7 +39,8 @@ import {
 } from '../../src/core/protocol/packets/layouts.ts'
 import { roomMessage, roomSettings } from '../../src/core/protocol/packets/room-kinds.ts'
 
-const layouts = {
+/** The named layouts that packets refer to. */
+export const layouts = {
   roomMessage,
   roomSettings,
   message,
